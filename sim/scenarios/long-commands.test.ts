@@ -50,7 +50,8 @@ test('the usual timeout holds again after a long command', () => {
   const scenario = start();
   new ScriptedRedisClient(scenario, scenario.follower()).ask('ZUNIONSTORE copy 1 set');
   scenario.pass(4 * TIMEOUT_MS);
-  for (const id of [1, 2, 3]) expect(scenario.state(id).scriptCosts.patienceMs()).toBe(TIMEOUT_MS);
+  for (const id of [1, 2, 3])
+    expect(scenario.state(id).requestTimeout.patienceMs()).toBe(TIMEOUT_MS);
 });
 
 test('a new BLPOP at a node without the group waits for the long command that the node has forwarded', () => {

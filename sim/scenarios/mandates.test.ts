@@ -230,8 +230,8 @@ test.each(['leader', 'follower'] as const)('the rounds of a %s are no contact fo
 test('a round does not overtake a forwarded write of unknown outcome', () => {
   const { scenario, leader, node, reader } = start('follower', 3, { requestTimeoutMs: 600 });
   // The leader gives up first, so the follower keeps its stream.
-  const { scriptCosts } = scenario.state(leader);
-  scriptCosts.patienceMs = () => 100;
+  const { requestTimeout } = scenario.state(leader);
+  requestTimeout.patienceMs = () => 100;
   for (const id of scenario.world.nodes) scenario.stallDisk(id, 250);
   expect(reader.ask('SET k new')[0]).toMatch(/^-UNCERTAIN/);
   expect(reader.ask('GET k')[0]).not.toBe(OLD);

@@ -43,6 +43,7 @@ import { newPubSub } from './pubsub/state.ts';
 import { knownLevel, offeredLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
+import { RequestTimeout } from './requests/request-timeout.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
@@ -174,6 +175,7 @@ export class Node implements NodeDriver {
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
       storeBudget: new Budget(config.turnWorkMax),
       scriptCosts: new ScriptCosts(config),
+      requestTimeout: new RequestTimeout(config),
       pausedJob: null,
       running: newRunningEntry(),
       firstGroup: 0,
@@ -217,7 +219,7 @@ export class Node implements NodeDriver {
   turn(now: Millis, wall: number, micros = now * 1000): void {
     clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
     this.state.storeBudget.spent = 0;
-    this.state.scriptCosts.beginTurn(now, this.state.pausedJob !== null);
+    this.state.requestTimeout.beginTurn(now, this.state.pausedJob !== null);
     this.state.forwarded.clear();
     turn(this.state, now, wall, micros);
   }

@@ -39,6 +39,7 @@ import type { Throttle } from './proposals/throttle.ts';
 import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
+import type { RequestTimeout } from './requests/request-timeout.ts';
 import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { Summary } from './requests/summary.ts';
@@ -190,6 +191,7 @@ export interface NodeState {
   /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
   readonly storeBudget: Budget;
   readonly scriptCosts: ScriptCosts;
+  readonly requestTimeout: RequestTimeout;
   pausedJob: PausedJob | null;
   readonly running: RunningEntry;
   firstGroup: number;

@@ -43,7 +43,7 @@ test('parked errands are a leak only after their deadline, and other requests at
       config: { id: 1 },
       now,
       connections: { count: 0 },
-      scriptCosts: { patienceMs: () => 5000 },
+      requestTimeout: { patienceMs: () => 5000 },
       routes: [{ routing: { parked: Array(500).fill({ requester, since: 0 }) } }],
     } as unknown as NodeState);
   expect(check(new Errand(null), 5000)).not.toThrow();

@@ -56,9 +56,9 @@ export function checkCollectionSizes(node: NodeState): void {
  * No client waits for an errand, so the number of clients does not bound the parked ones. Their
  * deadline does, and queue-bounds.ts checks their limit. They count as leaked once they are overdue.
  */
-function parkedCounts({ routes, now, scriptCosts }: NodeState): Map<object, number> {
+function parkedCounts({ routes, now, requestTimeout }: NodeState): Map<object, number> {
   const counts = ({ requester, since }: Parked): boolean =>
-    !(requester instanceof Errand) || now - since > scriptCosts.patienceMs();
+    !(requester instanceof Errand) || now - since > requestTimeout.patienceMs();
   return new Map(routes.map(({ routing: { parked } }) => [parked, parked.filter(counts).length]));
 }
 

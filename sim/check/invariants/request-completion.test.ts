@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { newDirectory } from '../../../src/node/directory/state.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
+import { RequestTimeout } from '../../../src/node/requests/request-timeout.ts';
 import type { Requester } from '../../../src/node/requests/requester.ts';
-import { ScriptCosts } from '../../../src/node/requests/script-costs.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkRequestsTracked, checkRequestTimeouts } from './request-completion.ts';
 
@@ -62,7 +62,7 @@ describe('timeouts', () => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
         config,
-        scriptCosts: new ScriptCosts({ ...NODE_DEFAULTS, ...config }),
+        requestTimeout: new RequestTimeout({ ...NODE_DEFAULTS, ...config }),
         routes: [{ routing: group, replica: { proposals: group, readRounds: group } }],
         now,
         phase: 'serving',

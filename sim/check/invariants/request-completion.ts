@@ -118,11 +118,11 @@ const SWEEP_MS = 100;
 
 /** `pausedMs` returns how long the process was paused during the last `spanMs`. */
 export function checkAnswered(
-  { connections, config, now, phase, scriptCosts }: NodeState,
+  { connections, config, now, phase, requestTimeout }: NodeState,
   pausedMs: (spanMs: number) => number,
 ): void {
   if (phase !== 'serving') return;
-  const limitMs = WAITS * scriptCosts.patienceMs() + SLACK_MS;
+  const limitMs = WAITS * requestTimeout.patienceMs() + SLACK_MS;
   for (const { slots, protocol } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (!slots.isOpen(slot) || isWaiting(protocol, slot)) continue;
@@ -153,11 +153,11 @@ const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | unde
 
 /** Runs periodically, after a turn. The time of long scripts and commands does not count. */
 export function checkRequestTimeouts(node: NodeState): void {
-  const { config, routes, now, nextSweep, phase, scriptCosts } = node;
+  const { config, routes, now, nextSweep, phase, requestTimeout } = node;
   if (phase !== 'serving') return;
   for (const route of routes) {
     for (const since of oldestOf(route, nextSweep === now + SWEEP_MS)) {
-      if (now - (since ?? now) <= scriptCosts.patienceMs() + SWEEP_MS) continue;
+      if (now - (since ?? now) <= requestTimeout.patienceMs() + SWEEP_MS) continue;
       violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
     }
   }

@@ -11,7 +11,7 @@ import type { ForwardStream } from './stream.ts';
 
 /** Call it when a node asks about an overdue batch. */
 export function tellIfBusy(node: NodeState, group: Group, to: Member): void {
-  const count = Math.ceil(node.scriptCosts.busyMs);
+  const count = Math.ceil(node.requestTimeout.busyMs);
   if (count === 0) return;
   const term = group.raft.currentTerm;
   sendProgress(node, group, to, {
@@ -24,5 +24,7 @@ export function tellIfBusy(node: NodeState, group: Group, to: Member): void {
 }
 
 export function receiveBusy(node: NodeState, stream: ForwardStream, notice: ForwardRequest): void {
-  if (notice.term === stream.term) node.scriptCosts.followLeader(notice.count);
+  if (notice.term !== stream.term) return;
+  node.requestTimeout.followLeader(notice.count);
+  node.scriptCosts.beWary(node.now);
 }

@@ -143,8 +143,8 @@ function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): v
 
 /** Parks the open requests, none of which has had an effect (rules 2 and 3). False: rule 6. */
 function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): boolean {
-  const { connections, scriptCosts } = node;
-  const expiredAt = connections.micros - scriptCosts.patienceMs() * 1000;
+  const { connections, requestTimeout } = node;
+  const expiredAt = connections.micros - requestTimeout.patienceMs() * 1000;
   const all = stream.outstanding.flatMap((batch) =>
     Array.from(requestsOf([batch]), ({ request }) => ({ request, batch })),
   );

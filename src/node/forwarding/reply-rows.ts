@@ -26,7 +26,7 @@ export function deliverRow(
       requester.complete(slot, lane, lane.count - 1);
       const hasRunAway =
         row.status === STATUS.SCRIPT_WORK_LIMIT || row.status === STATUS.SCRIPT_MEMORY_LIMIT;
-      if (hasRunAway) node.scriptCosts.beWary();
+      if (hasRunAway) node.scriptCosts.beWary(node.now);
       break;
     }
     case ROW_KIND.REFUSED:

@@ -169,11 +169,11 @@ function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | nu
  * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
  * work.
  */
-function isBacklogged({ now, scriptCosts }: NodeState, { raft, proposals }: Group): boolean {
+function isBacklogged({ now, requestTimeout }: NodeState, { raft, proposals }: Group): boolean {
   const { waiting, lastTimedOut } = proposals;
   const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
   if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
-  return waiting.length > 0 && now - waiting[0]!.since >= scriptCosts.patienceMs(0.5);
+  return waiting.length > 0 && now - waiting[0]!.since >= requestTimeout.patienceMs(0.5);
 }
 
 /** Null: accepted. */

@@ -53,7 +53,8 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
     engine: scripts.engine,
     ringOf,
     ran(args, work, isLogged, hasPaused) {
-      node.scriptCosts.ran(args, work, isLogged || readExtendsTimeouts(node, id), hasPaused);
+      const isLong = node.scriptCosts.ran(args, work, node.now) || hasPaused;
+      if (isLong && (isLogged || readExtendsTimeouts(node, id))) node.requestTimeout.noteLongWork();
       if (node.crossings.isOn) node.crossings.endScript(args, isOwn(isLogged));
     },
     log(level, line, isLogged) {

@@ -150,7 +150,7 @@ export class Estimator {
     if ((command.flags & COMMAND.SCRIPT) === 0)
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
     const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
-    return node.scriptCosts.estimate(args, namedBytes) + WORD_WORK * args.count;
+    return node.scriptCosts.estimate(args, node.now, namedBytes) + WORD_WORK * args.count;
   }
 
   /** Returns the size of the largest value that a script's first words name. Any argument may be a key. */

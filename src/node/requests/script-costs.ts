@@ -7,10 +7,7 @@
  * 3. A node does not run all scripts that it forwards. Such an unknown one gets a fixed share of a
  *    connection's open work. If one exceeds a limit, or the leader says that it is busy, unknown
  *    scripts go one at a time for a while.
- * 4. Requests wait for the scripts that are ahead of them. So the time of all turns that long scripts
- *    take, here or at the leader, is added to the timeout of requests. So is the rest of any other
- *    job that has become long (store-jobs.ts).
- * 5. Runs on small values say nothing about a call that names a huge one. Such a call is expected to
+ * 4. Runs on small values say nothing about a call that names a huge one. Such a call is expected to
  *    read the whole value, unless the script has run since the first such call and stayed cheap.
  */
 import { getU32 } from '../../base/bytes.ts';
@@ -34,11 +31,7 @@ const UNKNOWN = -1;
 const DECAY = 0.75;
 /** The work of a long script: about 2 ms. */
 const LONG_WORK = 2 * 1024 * 1024;
-/** Rule 4 adds at most this many timeouts. */
-const TIMEOUTS_ADDED_MAX = 24;
-/** A node says that it is busy for this fraction of a timeout after a long script. */
-const BUSY_PER_TIMEOUT = 5;
-/** Rule 5 starts afresh this often, so that one dear run does not count for ever. */
+/** Rule 4 starts afresh this often, so that one dear run does not count for ever. */
 const PEAKS_MS = 60_000;
 
 type Config = Pick<NodeConfig, 'limits' | 'requestTimeoutMs'>;
@@ -52,58 +45,38 @@ function nameOf({ source, at, bytes }: Arguments): number {
 }
 
 export class ScriptCosts {
-  /** What rule 4 adds now. */
-  #addedMs = 0;
   readonly #config: Config;
   readonly #known = new Map<number, number>();
-  /** For rule 5: each script's most work since a call of it has named a huge value. */
+  /** For rule 4: each script's most work since a call of it has named a huge value. */
   readonly #peaks = new Map<number, number>();
   #peaksUntil = 0;
-  #now = 0;
   #waryUntil = 0;
   /** The new scripts since the last pause between them, and when the last one came. */
   #newCount = 0;
   #newAt = 0;
-  /** This turn counts for rule 4, and so does the rest of the job that is paused. */
-  #hasRunLong = false;
-  #ranLongAt = 0;
-  /** When a long script or job last ran on this node. */
-  #ranHereAt = Number.NEGATIVE_INFINITY;
 
   constructor(config: Config) {
     this.#config = config;
   }
 
-  /** How long a request may have waited, for the share of the timeout that the caller allows it. */
-  patienceMs(share = 1): number {
-    return share * this.#config.requestTimeoutMs + this.#addedMs;
-  }
-
-  /** What this node's own long scripts and jobs add to the timeout. 0: none has run lately. */
-  get busyMs(): number {
-    return this.#now - this.#ranHereAt > this.#config.requestTimeoutMs / BUSY_PER_TIMEOUT
-      ? 0
-      : this.#addedMs;
-  }
-
   /** `args`: the words of EVAL or one of its relatives. `namedBytes`: the largest value that they name. */
-  estimate(args: Arguments, namedBytes = 0): number {
+  estimate(args: Arguments, now: Millis, namedBytes = 0): number {
     const { openWorkMax } = this.#config.limits;
     const name = nameOf(args);
     const work = this.#known.get(name);
     if (work !== undefined && work !== UNKNOWN) {
-      const readBytes = namedBytes >= HUGE_BYTES && this.#mayReadHuge(name) ? namedBytes : 0;
+      const readBytes = namedBytes >= HUGE_BYTES && this.#mayReadHuge(name, now) ? namedBytes : 0;
       return Math.ceil(Math.max(openWorkMax / OPEN_MAX, work, readBytes));
     }
-    const isAlone = (work === undefined && this.#noteNew(name)) || this.#now < this.#waryUntil;
+    const isAlone = (work === undefined && this.#noteNew(name, now)) || now < this.#waryUntil;
     return Math.ceil(isAlone ? openWorkMax : openWorkMax / OPEN_UNKNOWN_MAX);
   }
 
-  #mayReadHuge(name: number): boolean {
+  #mayReadHuge(name: number, now: Millis): boolean {
     const peaks = this.#peaks;
-    if (this.#now >= this.#peaksUntil || peaks.size === KNOWN_MAX) {
+    if (now >= this.#peaksUntil || peaks.size === KNOWN_MAX) {
       peaks.clear();
-      this.#peaksUntil = this.#now + PEAKS_MS;
+      this.#peaksUntil = now + PEAKS_MS;
     }
     const peak = peaks.get(name) ?? UNKNOWN;
     if (peak === UNKNOWN) peaks.set(name, UNKNOWN);
@@ -111,60 +84,29 @@ export class ScriptCosts {
   }
 
   /** Returns whether the script goes alone. */
-  #noteNew(name: number): boolean {
+  #noteNew(name: number, now: Millis): boolean {
     if (this.#known.size === KNOWN_MAX) this.#known.clear();
     this.#known.set(name, UNKNOWN);
-    if (this.#now - this.#newAt > this.#config.requestTimeoutMs) this.#newCount = 0;
-    this.#newAt = this.#now;
+    if (now - this.#newAt > this.#config.requestTimeoutMs) this.#newCount = 0;
+    this.#newAt = now;
     return ++this.#newCount <= ALONE_MAX;
   }
 
-  /** `work`: so far. `isCredited`: the time of a long script counts for rule 4. */
-  ran(args: Arguments, work: number, isCredited: boolean, hasPaused = false): void {
+  /** `work` is what the script has done so far. Returns whether that makes it a long script. */
+  ran(args: Arguments, work: number, now: Millis): boolean {
     const known = this.#known;
     const name = nameOf(args);
     const before = known.get(name) ?? UNKNOWN;
     if (before === UNKNOWN && known.size === KNOWN_MAX) known.clear();
     known.set(name, Math.max(work, Math.floor(DECAY * before)));
     if (this.#peaks.size > 0 && work > (this.#peaks.get(name) ?? work)) this.#peaks.set(name, work);
-    if (work >= LONG_WORK && before < LONG_WORK) this.beWary();
-    if (work >= LONG_WORK || hasPaused) this.#hasRunLong ||= isCredited;
-  }
-
-  /** The rest of the paused job counts for rule 4, like a long script. */
-  noteLongJob(): void {
-    this.#hasRunLong = true;
+    if (work >= LONG_WORK && before < LONG_WORK) this.beWary(now);
+    return work >= LONG_WORK;
   }
 
   /** A script was dearer than expected, so unknown ones may be too. */
-  beWary(): void {
-    this.#waryUntil = this.#now + this.#config.requestTimeoutMs;
+  beWary(now: Millis): void {
+    this.#waryUntil = now + this.#config.requestTimeoutMs;
     this.#newCount = 0;
-  }
-
-  /** A leader that this node waits for has reported its `busyMs`. */
-  followLeader(busyMs: number): void {
-    const most = TIMEOUTS_ADDED_MAX * this.#config.requestTimeoutMs;
-    this.#addedMs = Math.max(this.#addedMs, Math.min(busyMs, most));
-    this.#ranLongAt = this.#now;
-    this.beWary();
-  }
-
-  /** `isInJob`: the last turn has left a paused job. */
-  beginTurn(now: Millis, isInJob: boolean): void {
-    const { requestTimeoutMs } = this.#config;
-    if (this.#hasRunLong) {
-      const most = TIMEOUTS_ADDED_MAX * requestTimeoutMs;
-      this.#addedMs = Math.min(this.#addedMs + now - this.#now, most);
-      this.#ranLongAt = now;
-      this.#ranHereAt = now;
-      this.#hasRunLong = isInJob;
-    }
-    this.#now = now;
-  }
-
-  /** Call it before requests are timed out. What rule 4 adds ends one timeout after the last long script. */
-  sweep(): void {
-    if (this.#now - this.#ranLongAt > this.#config.requestTimeoutMs) this.#addedMs = 0;
   }
 }

@@ -40,7 +40,7 @@ export function resumeJob(node: NodeState, { group, since, end }: PausedJob): vo
   const { spent } = storeBudget;
   const isLong = node.now - since >= LONG_SHARE * node.config.requestTimeoutMs;
   if (isLong && (running.entry !== null || readExtendsTimeouts(node, group.id))) {
-    node.scriptCosts.noteLongJob();
+    node.requestTimeout.noteLongWork();
   }
   running.isPaused = false;
   stepStore(node, group.store, RESUME);

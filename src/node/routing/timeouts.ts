@@ -22,8 +22,8 @@ const SWEEP_MS = 100;
 export function expireRequests(node: NodeState): void {
   if (node.phase !== 'serving' || node.now < node.nextSweep) return;
   node.nextSweep = millis(node.now + SWEEP_MS);
-  node.scriptCosts.sweep();
-  const before = node.now - node.scriptCosts.patienceMs();
+  node.requestTimeout.sweep();
+  const before = node.now - node.requestTimeout.patienceMs();
   for (const group of node.groups) expireGroup(node, group, before);
   for (const route of node.routes) expireParked(node, route, before);
   expireForwards(node, before);

@@ -32,7 +32,8 @@ export function block({ waiters }: NodeState, waiter: Waiter): void {
 
 /** A blocked waiter outlasts any outage. A new one has the patience of an ordinary request. */
 export function retry(node: NodeState, waiter: Waiter, code: ErrorCode): void {
-  const isPatient = waiter.isBlocked || node.now - waiter.startedAt < node.scriptCosts.patienceMs();
+  const isPatient =
+    waiter.isBlocked || node.now - waiter.startedAt < node.requestTimeout.patienceMs();
   if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code))) fail(node, waiter, code);
   else later(node, waiter);
 }

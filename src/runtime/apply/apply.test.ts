@@ -43,7 +43,10 @@ async function run(script: string): Promise<number> {
 
 /** Calls `act` inside apply, after each slice of a script. */
 function inScript(act: () => void): void {
-  node().scriptCosts.ran = act;
+  node().scriptCosts.ran = () => {
+    act();
+    return false;
+  };
 }
 
 function fail(): never {

@@ -1,5 +1,6 @@
 /** Pipelines whose replies are far larger than the node has estimated. */
 import { expect, test } from 'vitest';
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
@@ -32,4 +33,22 @@ test('large searches share fewer entries after the first batch, and small ones r
   expect(entriesFor(FIND_ALL)).toBeGreaterThan(usual);
   entriesFor(FIND_NONE);
   expect(entriesFor(FIND_NONE)).toBe(usual);
+});
+
+test('with BCAST, an invalidation does not overtake the postponed reply to a read', () => {
+  // The whole pipeline runs in one turn, as it would after a low estimate.
+  const limits = { ...NODE_DEFAULTS.limits, openWorkMax: 2 ** 25 };
+  const scenario = startScenario(1, { turnWorkMax: 2 ** 25, limits }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const client = new ScriptedRedisClient(scenario, 1);
+  client.ask('HELLO 3', 'SETRANGE large 4500000 x');
+  client.ask('CLIENT TRACKING ON BCAST');
+  // A port may count a turn's bytes only after that turn.
+  scenario.state(1).ports.net.unsentBytes = () => 0;
+  client.send([...Array(3).fill('GET large'), 'GET k', 'SET k new']);
+  expect(client.texts(6).slice(3)).toEqual([
+    '$3\r\nold\r\n',
+    '+OK\r\n',
+    '>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n',
+  ]);
 });

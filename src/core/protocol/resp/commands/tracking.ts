@@ -223,12 +223,14 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   const isKnown = typeof command !== 'function';
   if (!isKnown || !command.name.startsWith('client|')) own.isException = false;
   const wantsReads = mode === 'default' || mode === (isException ? 'optin' : 'optout');
-  if (!isKnown || (!wantsReads && !own.noLoop)) return reply;
+  if (!isKnown || (!wantsReads && !own.noLoop && mode !== 'bcast')) return reply;
   const { read, written, asksStore } = keysOf(call, command, queue);
   const { watching } = call.server;
   if (wantsReads && read.length > 0) watching.noteReads(state, read);
-  const hasScripts = wantsReads && (call.list.flags & COMMAND.SCRIPT) !== 0;
-  const tracked = hasScripts ? trackScripts(call, state, asksStore, reply) : reply;
+  const hasScripts = (call.list.flags & COMMAND.SCRIPT) !== 0;
+  // BCAST registers no keys, but its invalidations must wait for the read's reply too.
+  if (mode === 'bcast' && (read.length > 0 || hasScripts)) watching.noteReads(state, []);
+  const tracked = wantsReads && hasScripts ? trackScripts(call, state, asksStore, reply) : reply;
   if (!own.noLoop || written.length === 0) return tracked;
   const noteRevision = watching.noteWrites(state, written);
   return (out, rows) => {

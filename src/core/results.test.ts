@@ -131,6 +131,20 @@ describe('a lane of results', () => {
     expect(lane.value(0)).toEqual(large);
   });
 
+  test('keeps the buffer of a leap while turns stay large and share no bytes', () => {
+    const lane = new ResultLane();
+    const value = new Uint8Array(1024 * 1024);
+    const keepsAfter = (rows: number, isShared: boolean): boolean => {
+      for (let row = 0; row < rows; row++) lane.push(1, 1, value, 0, value.length);
+      const { buffer } = lane.show(0, 1, isShared);
+      lane.clear();
+      return lane.values.buffer === buffer;
+    };
+    expect(keepsAfter(20, false)).toBe(true);
+    expect(keepsAfter(1, false)).toBe(false);
+    expect(keepsAfter(20, true)).toBe(false);
+  });
+
   describe('with a byte limit', () => {
     const BOUND = 10_000;
     const filled = (): ResultLane => {

@@ -86,6 +86,8 @@ export class ResultLane {
   #isTooLarge(used: number): boolean {
     const { length } = this.values;
     if (used === 0 || length <= SHOWN_BYTES) return false;
+    // The next such turn would leap again, and each leap causes a full garbage collection.
+    if (used >= LEAP.FROM && length <= LEAP.TO && !this.#isShown) return false;
     return !this.#large.isWorthKeeping(length, used) && length > 4 * used;
   }
 

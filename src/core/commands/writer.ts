@@ -10,6 +10,7 @@ import type { Span } from './collections/collection.ts';
 
 const CR = 13;
 const LF = 10;
+const LOW_PART = { DIGITS: 9, LIMIT: 1_000_000_000 } as const;
 
 export class RespWriter {
   readonly arena = new Arena();
@@ -36,6 +37,7 @@ export class RespWriter {
 
   integer(value: number): void {
     if (value >= 0 && value <= 0x7fff_ffff) this.#header(0x3a, value, 0);
+    else if (value > 0 && Number.isSafeInteger(value)) this.#largeInteger(value);
     else this.raw(`:${value}\r\n`);
   }
 
@@ -153,6 +155,19 @@ export class RespWriter {
     bytes[at + digits + 1] = CR;
     bytes[at + digits + 2] = LF;
     return at + digits + 3;
+  }
+
+  /** Writes the number in two small parts, because the engine makes text of a large one slowly. */
+  #largeInteger(value: number): void {
+    const low = value % LOW_PART.LIMIT;
+    const at = this.#header(0x3a, ((value - low) / LOW_PART.LIMIT) | 0, LOW_PART.DIGITS) - 2;
+    const { bytes } = this.arena;
+    for (let place = LOW_PART.DIGITS - 1, rest = low | 0; place >= 0; place--) {
+      bytes[at + place] = 0x30 + (rest % 10);
+      rest = (rest / 10) | 0;
+    }
+    bytes[at + LOW_PART.DIGITS] = CR;
+    bytes[at + LOW_PART.DIGITS + 1] = LF;
   }
 
   #line(at: number, source: Uint8Array, from: number, length: number): void {

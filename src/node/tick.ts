@@ -63,7 +63,7 @@ export function nodeDeadline(node: NodeState): Millis {
     watchDeadline(node),
     node.etcd === null ? NEVER : etcdDeadline(node),
     node.stopping === null ? NEVER : stoppingDeadline(node),
-    node.connections.flushDeadline,
+    node.connections.sender.deadline,
   ) as Millis;
 }
 

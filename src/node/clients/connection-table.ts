@@ -1,7 +1,7 @@
 /**
  * Client connections, with their unanswered requests and unsent replies.
  *
- * 1. Replies are sent in request order, unless HELLO negotiated completion order.
+ * 1. Replies are sent only by a flush. reply-sender.ts decides their order.
  * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
  *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write. Those of
  *    other groups go on.
@@ -10,20 +10,16 @@
  * 5. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
  *    bytes.
  * 6. Each client that the node closes is reported once, with the cause.
- * 7. Once a flush has sent several megabytes to a Redis client, its other replies wait for a later turn.
- *    Copying them all at once could delay the heartbeats.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import type { Millis, NodeId } from '../../base/units.ts';
 import { mayMonitor } from '../../core/access/check.ts';
-import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { type Estimate, ProtocolOut } from '../../core/protocol/requests.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
-import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isResumable } from '../../core/protocol/state.ts';
-import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
+import { commandRow } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead } from '../../core/types.ts';
@@ -53,16 +49,14 @@ import { feedMonitors } from './monitors.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
+import { ReplySender } from './reply-sender.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
-import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
 import { SEVERAL, SLOT } from './slots.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
 
 const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
-/** Rule 7 applies from this many bytes. */
-const FLUSH_BYTES_MAX = 8 * 1024 * 1024;
 
 export class Connections {
   readonly out: ProtocolOut;
@@ -73,6 +67,7 @@ export class Connections {
   readonly loans: Loans;
   readonly http: HttpConnections;
   readonly flow: FlowControl;
+  readonly sender: ReplySender;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -87,10 +82,6 @@ export class Connections {
   readonly #limits: ConnectionLimits;
   readonly #writer: ReplyWriter;
   readonly #dirty: Connection[] = [];
-  /** Connections whose next reply waits for silence (retry-words.ts), or for a later turn (rule 7). */
-  readonly #postponed = new Set<Connection>();
-  /** The earliest time at which one of them may go on. */
-  flushDeadline = Number.POSITIVE_INFINITY;
   slowReadersClosed = 0;
   /** Connections closed because of the total limit on unsent bytes. */
   evicted = 0;
@@ -124,6 +115,7 @@ export class Connections {
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
     this.intake = new Intake(this.out, this.#partial, options.limits, options.turnWorkMax);
     this.#writer = new ReplyWriter(options.nodeId, options.net, options.local, counter);
+    this.sender = new ReplySender(this.#writer, this.intake);
   }
 
   /** The turn's time in microseconds. */
@@ -412,7 +404,7 @@ export class Connections {
 
   /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
-    if (now >= this.flushDeadline) this.#resumePostponed();
+    if (now >= this.sender.deadline) this.sender.resumePostponed(this.#resumed);
     this.flushedAt = now;
     if (this.#activity.monitors.hasLines) feedMonitors(this, this.#local.status().wallMs);
     if (this.out.ready.length > 0) this.http.collect();
@@ -420,7 +412,7 @@ export class Connections {
       connection.isDirty = false;
       if (this.#rows.get(connection.id) !== connection) continue;
       const { http } = connection.protocol;
-      if (http === null) this.#writeReplies(connection, now);
+      if (http === null) this.sender.send(connection, now);
       const sentBytes =
         http === null ? this.#writer.takeSentBytes() : this.http.write(connection, http);
       this.#activity.counts.bytesOut += sentBytes;
@@ -460,68 +452,5 @@ export class Connections {
   /** A Redis client has been pushed the reply that it waited for, or its pause has ended. */
   unblock(id: ConnectionId): void {
     this.#rows.get(id)!.protocol.resp!.flow = 'answered';
-  }
-
-  #writeReplies(connection: Connection, now: Millis): void {
-    const { slots, protocol } = connection;
-    const isAnyOrder = (protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
-    let isInOrder = true;
-    let lastWrite: number | null = null;
-    for (let slot = slots.head; slot < slots.tail; slot++) {
-      if (this.#writer.sentBytes >= FLUSH_BYTES_MAX && this.#postponeRest(connection, now)) break;
-      const state = slots.state[slots.at(slot)]!;
-      if (state === SLOT.FAILED && isInOrder && protocol.resp !== null) {
-        lastWrite ??= lastPossibleWrite(slots);
-        isInOrder = this.#chooseWord(connection, slot, lastWrite, now);
-      }
-      if (state === SLOT.PENDING) {
-        isInOrder = false;
-      } else if (state !== SLOT.GONE) {
-        if (isInOrder || isAnyOrder) this.#writer.write(connection, slot);
-        else if (state === SLOT.RESULT) this.#writer.keep(connection, slot);
-      }
-      if (isInOrder) slots.head = slot + 1;
-    }
-    this.#writer.flush(connection.id);
-  }
-
-  /** Applies rule 7. False: the connection's replies cannot wait for that reason. */
-  #postponeRest(connection: Connection, now: Millis): boolean {
-    const { slots, protocol } = connection;
-    if (protocol.resp === null || this.intake.isStopping) return false;
-    let isBehindPending = false;
-    for (let slot = slots.head; slot < slots.tail; slot++) {
-      const state = slots.state[slots.at(slot)];
-      isBehindPending ||= state === SLOT.PENDING;
-      if (state !== SLOT.RESULT) continue;
-      if (isBehindPending) this.#writer.keep(connection, slot);
-      else this.#writer.keepBriefly(connection, slot);
-    }
-    this.#postpone(connection, now + 1);
-    return true;
-  }
-
-  /** Chooses the first word of a Redis client's refusal. False: the refusal must wait. */
-  #chooseWord(connection: Connection, slot: number, lastWrite: number, now: Millis): boolean {
-    const { slots } = connection;
-    const at = slots.at(slot);
-    if (!isRetriedByClients(slots.failure[at]!.code)) return true;
-    const mayWrite =
-      slot < lastWrite || (!this.intake.isStopping && hasUnseenInput(connection, slot, now));
-    if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
-    if (mayWrite !== 'wait') return true;
-    this.#postpone(connection, connection.heardAt + SILENCE_MS);
-    return false;
-  }
-
-  #postpone(connection: Connection, until: number): void {
-    this.#postponed.add(connection);
-    this.flushDeadline = Math.min(this.flushDeadline, until);
-  }
-
-  #resumePostponed(): void {
-    for (const connection of this.#postponed) this.markDirty(connection);
-    this.#postponed.clear();
-    this.flushDeadline = Number.POSITIVE_INFINITY;
   }
 }

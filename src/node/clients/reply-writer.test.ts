@@ -217,7 +217,7 @@ describe('replies', () => {
       return sent.length;
     });
     expect(sentByTurn).toEqual([3, 5, 7]);
-    expect(connections.flushDeadline).toBe(Number.POSITIVE_INFINITY);
+    expect(connections.sender.deadline).toBe(Number.POSITIVE_INFINITY);
     expect(rows.filter((row) => !replyOf(row).equals(sent[row]!))).toEqual([]);
     expect(sent[6]!.buffer === laneBuffer).toBe(true);
   });

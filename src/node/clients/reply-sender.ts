@@ -1,0 +1,99 @@
+/**
+ * Decides which replies of a connection a flush sends, and which must wait.
+ *
+ * 1. Replies are sent in request order, unless HELLO negotiated completion order.
+ * 2. A refusal that a Redis client would retry may wait until the client is silent (retry-words.ts).
+ * 3. Once a flush has sent several megabytes to a Redis client, its other replies wait for a later turn.
+ *    Copying them all at once could delay the heartbeats.
+ */
+import type { Millis } from '../../base/units.ts';
+import { isRetriedByClients } from '../../core/commands/failures.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { FEATURE } from '../../core/protocol/wire.ts';
+import type { Connection } from './connection.ts';
+import type { Intake } from './intake.ts';
+import type { ReplyWriter } from './reply-writer.ts';
+import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
+import { SLOT } from './slots.ts';
+
+/** Rule 3 applies from this many bytes. */
+const FLUSH_BYTES_MAX = 8 * 1024 * 1024;
+
+export class ReplySender {
+  /** The earliest time at which a postponed connection may go on. */
+  deadline = Number.POSITIVE_INFINITY;
+  /** The connections whose next reply waits because of rule 2 or 3. */
+  readonly #postponed = new Set<Connection>();
+  readonly #writer: ReplyWriter;
+  readonly #intake: Intake;
+
+  constructor(writer: ReplyWriter, intake: Intake) {
+    this.#writer = writer;
+    this.#intake = intake;
+  }
+
+  /** Sends the replies that may go, and keeps a copy of those that must wait. */
+  send(connection: Connection, now: Millis): void {
+    const { slots, protocol } = connection;
+    const isAnyOrder = (protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
+    let isInOrder = true;
+    let lastWrite: number | null = null;
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      if (this.#writer.sentBytes >= FLUSH_BYTES_MAX && this.#postponeRest(connection, now)) break;
+      const state = slots.state[slots.at(slot)]!;
+      if (state === SLOT.FAILED && isInOrder && protocol.resp !== null) {
+        lastWrite ??= lastPossibleWrite(slots);
+        isInOrder = this.#chooseWord(connection, slot, lastWrite, now);
+      }
+      if (state === SLOT.PENDING) {
+        isInOrder = false;
+      } else if (state !== SLOT.GONE) {
+        if (isInOrder || isAnyOrder) this.#writer.write(connection, slot);
+        else if (state === SLOT.RESULT) this.#writer.keep(connection, slot);
+      }
+      if (isInOrder) slots.head = slot + 1;
+    }
+    this.#writer.flush(connection.id);
+  }
+
+  /** Applies rule 3. False: the connection's replies cannot wait for that reason. */
+  #postponeRest(connection: Connection, now: Millis): boolean {
+    const { slots, protocol } = connection;
+    if (protocol.resp === null || this.#intake.isStopping) return false;
+    let isBehindPending = false;
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      const state = slots.state[slots.at(slot)];
+      isBehindPending ||= state === SLOT.PENDING;
+      if (state !== SLOT.RESULT) continue;
+      if (isBehindPending) this.#writer.keep(connection, slot);
+      else this.#writer.keepBriefly(connection, slot);
+    }
+    this.#postpone(connection, now + 1);
+    return true;
+  }
+
+  /** Chooses the first word of a Redis client's refusal. False: the refusal must wait. */
+  #chooseWord(connection: Connection, slot: number, lastWrite: number, now: Millis): boolean {
+    const { slots } = connection;
+    const at = slots.at(slot);
+    if (!isRetriedByClients(slots.failure[at]!.code)) return true;
+    const mayWrite =
+      slot < lastWrite || (!this.#intake.isStopping && hasUnseenInput(connection, slot, now));
+    if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
+    if (mayWrite !== 'wait') return true;
+    this.#postpone(connection, connection.heardAt + SILENCE_MS);
+    return false;
+  }
+
+  #postpone(connection: Connection, until: number): void {
+    this.#postponed.add(connection);
+    this.deadline = Math.min(this.deadline, until);
+  }
+
+  /** Hands every postponed connection to `resume`. */
+  resumePostponed(resume: (connection: Connection) => void): void {
+    for (const connection of this.#postponed) resume(connection);
+    this.#postponed.clear();
+    this.deadline = Number.POSITIVE_INFINITY;
+  }
+}

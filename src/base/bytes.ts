@@ -163,3 +163,12 @@ function digitOf(code: number): number {
   if (code >= 0x30 && code <= 0x39) return code - 0x30;
   return code >= 0x61 && code <= 0x66 ? code - 0x57 : -1;
 }
+
+/** Writes a natural number below 2^31 before `end`, in at least `least` decimal digits. Returns their start. */
+export function putDigits(bytes: Uint8Array, end: number, value: number, least: number): number {
+  let at = end;
+  for (let rest = value | 0; rest > 0 || end - at < least; rest = (rest / 10) | 0) {
+    bytes[--at] = 0x30 + (rest % 10);
+  }
+  return at;
+}

@@ -4,6 +4,7 @@
  *
  * Strings have one character for each byte. RESP3 differs only in nulls, doubles, maps, sets and text.
  */
+import { putDigits } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
 import type { Span } from './collections/collection.ts';
@@ -162,10 +163,7 @@ export class RespWriter {
     const low = value % LOW_PART.LIMIT;
     const at = this.#header(0x3a, ((value - low) / LOW_PART.LIMIT) | 0, LOW_PART.DIGITS) - 2;
     const { bytes } = this.arena;
-    for (let place = LOW_PART.DIGITS - 1, rest = low | 0; place >= 0; place--) {
-      bytes[at + place] = 0x30 + (rest % 10);
-      rest = (rest / 10) | 0;
-    }
+    putDigits(bytes, at + LOW_PART.DIGITS, low, LOW_PART.DIGITS);
     bytes[at + LOW_PART.DIGITS] = CR;
     bytes[at + LOW_PART.DIGITS + 1] = LF;
   }

@@ -1,5 +1,5 @@
 /** An entry's id is one number of 128 bits: milliseconds, then a sequence number. Cells have it big-endian. */
-import { getU32BE, getU64BE, putU32BE } from '../../../base/bytes.ts';
+import { getU32BE, getU64BE, putDigits, putU32BE } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
 import type { Span } from '../collections/collection.ts';
 
@@ -69,20 +69,11 @@ export function writeIdIn(out: RespWriter, key: Span): void {
   }
   const ms = getU64BE(source, at);
   const billions = Math.floor(ms / BILLION);
-  let from = putDigits(sequence, TEXT.length, 1) - 1;
+  let from = putDigits(TEXT, TEXT.length, sequence, 1) - 1;
   TEXT[from] = 0x2d;
-  from = putDigits(ms - billions * BILLION, from, billions > 0 ? 9 : 1);
-  from = putDigits(billions, from, 0);
+  from = putDigits(TEXT, from, ms - billions * BILLION, billions > 0 ? 9 : 1);
+  from = putDigits(TEXT, from, billions, 0);
   out.bulk(TEXT, from, TEXT.length - from);
-}
-
-/** Writes at least `least` digits into TEXT, before `end`. Returns where they start. */
-function putDigits(value: number, end: number, least: number): number {
-  let at = end;
-  for (let rest = value | 0; rest > 0 || end - at < least; rest = (rest / 10) | 0) {
-    TEXT[--at] = 0x30 + (rest % 10);
-  }
-  return at;
 }
 
 /** Like Redis, it refuses a negative i64, and lets any other negative number wrap around. */

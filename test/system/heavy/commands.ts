@@ -6,7 +6,7 @@ import { dataGroupOf, isOnCollections, scaled } from './data.ts';
 import { runNative } from './native.ts';
 import type { Options } from './options.ts';
 import { RowTrial, type Sizes } from './row-trial.ts';
-import { type Role, Target, type Timing } from './target.ts';
+import { Target, type Timing } from './target.ts';
 
 const PIPELINE = 300;
 const SHORT_PIPELINE = 40;
@@ -48,8 +48,7 @@ function trialsOf({ scale, isShort, seed, only }: Options): Trial[] {
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 export async function runCommands(cluster: Cluster, options: Options): Promise<boolean> {
-  const { isShort, seed, only } = options;
-  const roles: readonly Role[] = isShort ? ['leader'] : ['leader', 'follower'];
+  const { isShort, seed, only, roles } = options;
   const timings: Timing[] = [];
   let passed = 0;
   let failed = 0;

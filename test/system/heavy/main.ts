@@ -9,6 +9,7 @@
  *   appends      measures the nodes' CPU time for N and for 10 N APPENDs to one key
  *
  *   --only A,B   commands such as `mset`, `config|get` or `native`; or cases of another test
+ *   --role R     commands: sends them only to the `leader`, or only to a `follower`
  *   --short      commands: a share of the rows, shorter pipelines, smaller collections, only the leader
  *   --seed N     chooses that share. Default: the number of the day
  *   --rounds N   of a measurement. Default: 5

@@ -1,6 +1,7 @@
 /** The flags that main.ts describes. */
 import { parseArgs } from 'node:util';
 import { demand } from '../harness/verdict.ts';
+import { ROLES, type Role } from './target.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -12,6 +13,8 @@ export interface Options {
   readonly rounds: number;
   /** Empty: all. */
   readonly only: readonly string[];
+  /** The nodes that get the commands, one after the other. */
+  readonly roles: readonly Role[];
 }
 
 export function readOptions(): Options {
@@ -23,6 +26,7 @@ export function readOptions(): Options {
       seed: { type: 'string', default: `${Math.floor(Date.now() / DAY_MS)}` },
       rounds: { type: 'string', default: '5' },
       only: { type: 'string' },
+      role: { type: 'string' },
     },
   });
   const scale = Number(values.scale);
@@ -32,5 +36,8 @@ export function readOptions(): Options {
   demand(Number.isInteger(seed) && seed >= 0, '--seed: a whole number');
   demand(Number.isInteger(rounds) && rounds > 0, '--rounds: a whole number above 0');
   const only = values.only?.toLowerCase().split(',') ?? [];
-  return { test: positionals.join(' '), scale, isShort: values.short, seed, rounds, only };
+  const role = values.role ?? (values.short ? 'leader' : null);
+  const roles = ROLES.filter((it) => role === null || it === role);
+  demand(roles.length > 0, `--role: ${ROLES.join(' or ')}`);
+  return { test: positionals.join(' '), scale, isShort: values.short, seed, rounds, only, roles };
 }

@@ -4,7 +4,11 @@ import { type Cluster, type GroupHealth, until } from '../harness/cluster.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { SILENCE_MS_MAX } from './exchange.ts';
 
-export type Role = 'leader' | 'follower';
+export const ROLES = ['leader', 'follower'] as const;
+export type Role = (typeof ROLES)[number];
+
+/** One command's trial can take an hour, so a step that takes this long is shown when it ends. */
+const PROGRESS_MS = 20_000;
 
 export interface Timing {
   readonly what: string;
@@ -48,7 +52,9 @@ export class Target {
     try {
       const since = performance.now();
       const result = await action();
-      this.timings.push({ what, ms: performance.now() - since });
+      const ms = performance.now() - since;
+      this.timings.push({ what, ms });
+      if (ms >= PROGRESS_MS) console.log(`        ${what}: ${Math.round(ms / 1000)} s`);
       const health = await this.#cluster.health(this.#id);
       this.#demandTerm(health?.groups[0] ?? (await settle(this.#cluster)));
       return result;

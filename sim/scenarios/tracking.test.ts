@@ -184,3 +184,35 @@ test('notifications are set once for all nodes, and follow only committed reques
       'b new, a rename_from, b rename_to, b expire, b expired',
   );
 });
+
+/** A follower's client sends `pipeline` while `write` is on its way from the leader to that follower. */
+function raceWith(write: string, first: string[], pipeline: string[]) {
+  const { scenario, leader, one, connect } = start();
+  const [client, writer] = [connect(one), connect(leader)];
+  client.ask(...first);
+  const { counters } = scenario.state(leader);
+  const { proposals } = counters;
+  writer.send([write]);
+  scenario.until(() => counters.proposals > proposals);
+  client.send(pipeline);
+  return { client, writer };
+}
+
+test('the first invalidation follows the replies to HELLO and CLIENT TRACKING', () => {
+  const pipeline = ['SET own 1', 'HELLO 3', 'CLIENT TRACKING ON BCAST PREFIX k'];
+  const { client } = raceWith('SET k 1', ['PING'], pipeline);
+  expect(next(client, 4)).toEqual(['OK', expect.stringContaining('proto 3'), 'OK', 'invalidate k']);
+});
+
+test("a subscriber's messages keep their protocol until the reply to a pipelined HELLO", () => {
+  const first = ['HELLO 3', 'SUBSCRIBE news'];
+  const { client, writer } = raceWith('PUBLISH news early', first, ['SET own 1', 'HELLO 2']);
+  const message = '3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n';
+  expect(client.texts(3)).toEqual([
+    `>${message}$5\r\nearly\r\n`,
+    '+OK\r\n',
+    expect.stringMatching(/^\*14\r\n/),
+  ]);
+  writer.send(['PUBLISH news late']);
+  expect(client.texts(1)).toEqual([`*${message}$4\r\nlate\r\n`]);
+});

@@ -33,7 +33,7 @@ const bytesOf = (names: readonly { readonly length: number }[]): number =>
 
 export class Trackers {
   readonly byConnection = new Map<ConnectionId, Tracker>();
-  /** They have sent a tracked request in this turn. */
+  /** They have sent CLIENT TRACKING or a tracked request in this turn. */
   readonly asking = new Set<Tracker>();
   /** Every tracker with invalidations is here. */
   readonly due = new Set<Tracker>();
@@ -75,6 +75,7 @@ export class Trackers {
     if (this.#prefixBytes + added > this.#bytesMax / PREFIX_SHARE) return false;
     if (this.byConnection.size === 0) this.#skipToEnd();
     this.byConnection.set(connection, tracker);
+    this.asking.add(tracker);
     this.#setPrefixes(tracker, tracking.prefixes);
     return true;
   }

@@ -122,12 +122,28 @@ const hello: Answer = (call, state) => {
   if (isStranger && !call.gate.admitsStranger(state.login)) return HELLO_WITHOUT_LOGIN;
   const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
   if (named !== OK) return named;
-  state.isResp3 = version === 3;
   const mode = isClusterMode(call.server) ? 'cluster' : 'standalone';
   const id = isStranger ? 0 : call.activity.clients.idOffset + state.connection;
   const redisVersion = redisVersionAt(call.server.offeredLevel());
-  return welcome(version, id, { mode, role: helloRole(call.server), redisVersion });
+  const reply = welcome(version, id, { mode, role: helloRole(call.server), redisVersion });
+  return switchProtocol(call, state, version === 3, reply);
 };
+
+/**
+ * Pushes can overtake the replies of a pipeline. So a connection that gets pushes changes its
+ * protocol only when `reply` is written. Inside EXEC, that time has already come.
+ */
+function switchProtocol(call: Call, state: RespState, isResp3: boolean, reply: Reply): Reply {
+  const getsPushes = state.subscriptions !== null || state.tracking !== null;
+  if (!getsPushes || !call.mayAskStore) {
+    state.isResp3 = isResp3;
+    return reply;
+  }
+  return inOrder(call, (out, rows) => {
+    state.isResp3 = isResp3;
+    reply(out, rows);
+  });
+}
 
 type Description = Readonly<Record<'mode' | 'role' | 'redisVersion', string>>;
 

@@ -3,9 +3,7 @@ import { expect, test } from 'vitest';
 import { isPassed, runMemory } from './memory.ts';
 import { memoryJson, memoryTable } from './memory-report.ts';
 
-test('a node is loaded, overwritten, killed, recovered with the same content, and loaded again', {
-  timeout: 60_000,
-}, async () => {
+test('a node is loaded, overwritten, killed, recovered with the same content, and loaded again', async () => {
   const finding = await runMemory({ keys: 2_000, valueBytes: 100, churnBytes: 64 * 4096 });
   const { afterLoad, afterOverwrites, churn, recovery, diskMost } = finding;
   expect(afterLoad.figures.store).toMatchObject({ keys: 2_000, contentBytes: 2_000 * 120 });

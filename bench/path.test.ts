@@ -16,18 +16,12 @@ test.each([
   ['scan of 10', 1, 1],
   ['get', 3, 2],
   ['put', 3, 3],
-] as const)(
-  'a batch of %s on %i nodes takes its leader %i turns',
-  {
-    timeout: 60_000,
-  },
-  async (kind, nodes, turns) => {
-    const shape = { ...LOAD, kind };
-    const trees = nodes === 1 ? [ROOT, ROOT] : [ROOT];
-    const finding = await runPath({ trees, nodes, shape, rounds: 2, operations: 320 });
-    expect(finding.turnsPerBatch).toBe(turns);
-    expect(finding.ratios.length).toBe(trees.length === 2 ? 2 : 0);
-    expect(JSON.parse(pathJson([finding])).rows[0]).toMatchObject({ nodes, shape: { kind } });
-    expect(pathTable([finding])).toContain(kind.toUpperCase());
-  },
-);
+] as const)('a batch of %s on %i nodes takes its leader %i turns', async (kind, nodes, turns) => {
+  const shape = { ...LOAD, kind };
+  const trees = nodes === 1 ? [ROOT, ROOT] : [ROOT];
+  const finding = await runPath({ trees, nodes, shape, rounds: 2, operations: 320 });
+  expect(finding.turnsPerBatch).toBe(turns);
+  expect(finding.ratios.length).toBe(trees.length === 2 ? 2 : 0);
+  expect(JSON.parse(pathJson([finding])).rows[0]).toMatchObject({ nodes, shape: { kind } });
+  expect(pathTable([finding])).toContain(kind.toUpperCase());
+});

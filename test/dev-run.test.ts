@@ -98,7 +98,7 @@ test('a cluster is started, completed, shown, measured, stopped and removed', as
   expect((await run(LAUNCHER, 'client', `127.0.0.1:${port}`, 'PING')).exit).toBe(5);
   await run(SCRIPT, 'clean');
   expect(existsSync(folder)).toBe(false);
-}, 120_000);
+});
 
 test('npm start prints only addresses, and no other command mistakes its cluster', async () => {
   port = await firstFreePort();

@@ -106,7 +106,7 @@ test('a node of a clone runs a bundle, which is built once for each change of th
   expect(runs('serve')).toEqual([bundler, main]);
 });
 
-test("the bundled node's stack traces name the sources", { timeout: 120_000 }, async () => {
+test("the bundled node's stack traces name the sources", async () => {
   // The first turn reads the clock. Without a source map, its frame would name the bundle.
   // The brackets keep the hook's own text from matching.
   const hook = `const { now } = Date;

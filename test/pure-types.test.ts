@@ -38,5 +38,4 @@ test.each(['tsconfig.pure.json', 'tsconfig.sim.json'])(
     rmSync(folder, { recursive: true });
     expect(unknown).toEqual(forbidden);
   },
-  60_000,
 );

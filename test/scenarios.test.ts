@@ -46,12 +46,8 @@ describe.each(scenarios)('$id: $title', ({ file, title, mutant }) => {
   });
 });
 
-test.each(SAMPLE)(
-  '%s passes, and fails under its bug',
-  (id) => {
-    const rows = scenarios.filter((row) => row.id === id).slice(0, 1);
-    expect(runScenarios(rows, null)).toEqual(['passes']);
-    expect(runScenarios(rows, rows[0]!.mutant)).toEqual(['fails']);
-  },
-  120_000,
-);
+test.each(SAMPLE)('%s passes, and fails under its bug', (id) => {
+  const rows = scenarios.filter((row) => row.id === id).slice(0, 1);
+  expect(runScenarios(rows, null)).toEqual(['passes']);
+  expect(runScenarios(rows, rows[0]!.mutant)).toEqual(['fails']);
+});

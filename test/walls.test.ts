@@ -159,7 +159,7 @@ beforeAll(async () => {
     brokenByFile.set(file, await rulesBroken());
     restore(file);
   }
-}, 60_000);
+});
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 

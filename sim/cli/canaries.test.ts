@@ -33,22 +33,18 @@ test.each([
   ['the liveness check', 'canary-liveness', /^liveness$/, 'the nodes do not converge'],
   ['the SWIM world', 'canary-swim', /^swim-/, 'seed'],
   ['a purity trap', 'canary-wall', /^internal$/, 'Math.random was used'],
-])(
-  'a failure seen by %s is a violation: exit 10',
-  async (_, canary, checker, said) => {
-    const { exitCode, text, json } = await fail(canary);
-    expect(exitCode).toBe(10);
-    expect(json.verdict).toBe('violation');
-    expect(json.checker).toMatch(checker);
-    expect(text).toContain(said);
-    expect(text).toContain(`--mutant ${canary}`);
-  },
-  120_000,
-);
+])('a failure seen by %s is a violation: exit 10', async (_, canary, checker, said) => {
+  const { exitCode, text, json } = await fail(canary);
+  expect(exitCode).toBe(10);
+  expect(json.verdict).toBe('violation');
+  expect(json.checker).toMatch(checker);
+  expect(text).toContain(said);
+  expect(text).toContain(`--mutant ${canary}`);
+});
 
 test('a run with too little activity is undecided: exit 11', async () => {
   const { exitCode, text, json } = await fail('canary-undecided');
   expect(exitCode).toBe(11);
   expect(json).toMatchObject({ verdict: 'undecided', checker: null });
   expect(text).toContain('too little has happened');
-}, 120_000);
+});

@@ -49,7 +49,7 @@ test('if a recorded seed does not kill, the hunt continues with the range', asyn
   expect(exitCode).toBe(10);
   expect(json).toMatchObject({ killed: false, trivial: true, seedsTried: 2 });
   expect(readKills(file).get('canary')).toEqual(['2']);
-}, 120_000);
+});
 
 test('a killing seed is recorded and kills first in the next hunt', async () => {
   const file = emptyFile();
@@ -60,4 +60,4 @@ test('a killing seed is recorded and kills first in the next hunt', async () => 
   expect(readKills(file).get('G17')).toEqual([`${seed}`]);
   const again = await hunt('--seeds', '1..200', '--recorded');
   expect(again.json).toMatchObject({ killed: true, seed, seedsTried: 1 });
-}, 120_000);
+});

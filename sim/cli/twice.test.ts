@@ -41,7 +41,7 @@ test('two runs of a sound simulator agree', async () => {
   expect(json).toMatchObject({ verdict: 'pass', twice: 'agrees' });
   expect(json.divergence).toBeUndefined();
   expect(text).toContain('the second run was the same');
-}, 120_000);
+});
 
 test('a Map that outlives a run is found at the first event that differs, with both stacks', async () => {
   const { exitCode, text, json } = await twice(...SMALL, '--mutant', LEAK);
@@ -58,20 +58,20 @@ test('a Map that outlives a run is found at the first event that differs, with b
   expect(scheduled.join('\n')).toContain('planWake');
   expect(text).toContain(`the runs differ from event ${event} on`);
   expect(text.match(/scheduled by/g)?.length).toBe(2);
-}, 120_000);
+});
 
 test('if the same event has different output, the stacks point to that output', async () => {
   const { exitCode, text, json } = await twice(...SMALL, '--mutant', 'canary-counter');
   expect(exitCode).toBe(10);
   for (const { decidedBy } of json.divergence.stacks) expect(decidedBy).toContain('sim/world/');
   expect(text.match(/first decided otherwise by/g)?.length).toBe(2);
-}, 120_000);
+});
 
 test('a purity trap catches an unseeded random number first', async () => {
   const { exitCode, text } = await twice(...SMALL, '--mutant', 'canary-wall');
   expect(exitCode).toBe(10);
   expect(text).toContain('Math.random was used in a simulated run');
-}, 120_000);
+});
 
 test('among many seeds, a seed fails if its two runs differ', () => {
   const spec = parseRequest(['--seed', '3', '--world', 'swim', '--nodes', '3']).spec;

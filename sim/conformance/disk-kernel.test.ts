@@ -63,7 +63,7 @@ describe.each(realDiskWorlds)('$name', ({ name, open }) => {
       sync: ['file'],
       directory: ['directory'],
     });
-  }, 120_000);
+  });
 
   test.for(['write', 'sync'] as const)('a %s fails if the kernel cannot sync', async (kind) => {
     // It takes every write and refuses every sync.

@@ -65,30 +65,22 @@ function reconfiguring(scenario: Scenario): number {
 describe('power loss', () => {
   const names = Object.keys(CRASH_POINTS) as CrashPointName[];
 
-  test.each(names)(
-    '%s',
-    (name) => {
-      const scenario = startScenario(3, SMALL, BUSY);
-      scenario.until(() => scenario.hasApplied(30));
-      for (let round = 0; round < 3; round++) {
-        const id = WHERE[name](scenario);
-        const point = new ArmedPoint(scenario, id, name);
-        scenario.until(
-          () => point.hasCrashed,
-          {},
-          `round ${round}: the crash point was not reached`,
-        );
-        scenario.pass(400);
-        scenario.heal();
-        scenario.start(id);
-        const others = scenario.hasApplied.bind(
-          scenario,
-          scenario.log(leaderOf(scenario)).lastIndex + 10,
-        );
-        scenario.until(others, {}, `round ${round}: no progress after the crash`);
-      }
-      scenario.finish();
-    },
-    60_000,
-  );
+  test.each(names)('%s', (name) => {
+    const scenario = startScenario(3, SMALL, BUSY);
+    scenario.until(() => scenario.hasApplied(30));
+    for (let round = 0; round < 3; round++) {
+      const id = WHERE[name](scenario);
+      const point = new ArmedPoint(scenario, id, name);
+      scenario.until(() => point.hasCrashed, {}, `round ${round}: the crash point was not reached`);
+      scenario.pass(400);
+      scenario.heal();
+      scenario.start(id);
+      const others = scenario.hasApplied.bind(
+        scenario,
+        scenario.log(leaderOf(scenario)).lastIndex + 10,
+      );
+      scenario.until(others, {}, `round ${round}: no progress after the crash`);
+    }
+    scenario.finish();
+  });
 });

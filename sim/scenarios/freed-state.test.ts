@@ -106,7 +106,6 @@ test.each(['powerOff', 'kill'] as const)(
     }
     expect([...stages]).toEqual(['freeing', 'loading', 'installed', 'done']);
   },
-  120_000,
 );
 
 test('during the load, no read sees the empty store, and the limit of the log stays', () => {

@@ -49,14 +49,12 @@ test('the image has chattr and lsattr, which a node needs on btrfs', () => {
   expect(lastStage).toMatch(/apt-get install .* e2fsprogs /);
 });
 
-describe.each(NETS)("the image's node on the %s net", { timeout: 120_000 }, (net) => {
+describe.each(NETS)("the image's node on the %s net", (net) => {
   test.runIf(hasIPv6)('listens on IPv4 and IPv6', () =>
     expectReady(net, ['127.0.0.1', '[::1]'], null),
   );
 });
 
-test.runIf(hasCompiler)(
-  "the image's node listens on IPv4 if the kernel has no IPv6",
-  { timeout: 120_000 },
-  () => expectReady(NETS.at(-1)!, ['127.0.0.1'], WITHOUT_IPV6),
+test.runIf(hasCompiler)("the image's node listens on IPv4 if the kernel has no IPv6", () =>
+  expectReady(NETS.at(-1)!, ['127.0.0.1'], WITHOUT_IPV6),
 );

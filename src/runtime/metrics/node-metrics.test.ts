@@ -100,7 +100,7 @@ test('gossip reports members and round-trip times', async () => {
     const value = await scrape(stage.members[0]!);
     return value('apex_gossip_members{state="alive"}') === 1;
   });
-}, 60_000);
+});
 
 test('readiness falls when the quorum is lost', async () => {
   await stage.boot(3);

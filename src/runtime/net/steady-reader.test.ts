@@ -53,4 +53,4 @@ test('a client that reads slowly but steadily is not closed', async () => {
   socket.destroy();
   expect(daemon.node.state.connections.slowReadersClosed).toBe(0);
   expect(got).toBeGreaterThanOrEqual(VALUES * MIB);
-}, 60_000);
+});

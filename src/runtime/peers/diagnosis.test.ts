@@ -99,7 +99,7 @@ const NETS = [
   ...(addon === null ? [] : [{ net: 'native', open: openNative }]),
 ];
 
-describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open }) => {
+describe.concurrent.each(NETS)('on the $net net', ({ open }) => {
   test('a node on the wrong port reports the port that its peers dial', async (context) => {
     const [a, b, port] = [await open(), await open(), await freePort(new Set())];
     const one = await boot(context, 1, a, [entry(1, a), { ...entry(2, b), port }]);

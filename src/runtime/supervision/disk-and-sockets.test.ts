@@ -133,7 +133,7 @@ describe('a helper that cannot be reopened', () => {
     expect(member!.daemon.node.state.phase).toBe('stopped');
     expect(await ask(member!, '/readyz?verbose')).toContain('clients is down: EADDRINUSE');
     await until(() => isSettled(stage.members.slice(1)));
-  }, 30_000);
+  });
 
   test('leaves the node running if it is the HTTP server', async () => {
     await boot(1, HASTY_CLOCK);
@@ -143,7 +143,7 @@ describe('a helper that cannot be reopened', () => {
     const checked = (): string => JSON.stringify(member!.daemon.helpers());
     await until(() => checked().includes('"name":"http","state":"down"'));
     expect(await putAndGet(ports.port, 1)).toEqual(['OK', 'VALUE value 0']);
-  }, 30_000);
+  });
 });
 
 test('a disk that fails is down, and the node has failed', async () => {

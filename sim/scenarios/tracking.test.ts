@@ -8,6 +8,7 @@ import { FAMILY } from '../check/reference/scripts/family.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
+import type { Scenario } from './scenario.ts';
 
 const shown = (reply: RespReply): string =>
   reply.items.length > 0 ? reply.items.map(shown).join(' ') : `${textOf(reply)}`;
@@ -185,23 +186,28 @@ test('notifications are set once for all nodes, and follow only committed reques
   );
 });
 
+/** Returns once the leader has proposed `write`. */
+function propose(scenario: Scenario, writer: ScriptedRedisClient, write: string): void {
+  const { counters } = scenario.state(scenario.awaitLeader());
+  const { proposals } = counters;
+  writer.send([write]);
+  scenario.until(() => counters.proposals > proposals);
+}
+
 /** A follower's client sends `pipeline` while `write` is on its way from the leader to that follower. */
 function raceWith(write: string, first: string[], pipeline: string[]) {
   const { scenario, leader, one, connect } = start();
   const [client, writer] = [connect(one), connect(leader)];
   client.ask(...first);
-  const { counters } = scenario.state(leader);
-  const { proposals } = counters;
-  writer.send([write]);
-  scenario.until(() => counters.proposals > proposals);
+  propose(scenario, writer, write);
   client.send(pipeline);
   return { client, writer };
 }
 
-test('the first invalidation follows the replies to HELLO and CLIENT TRACKING', () => {
-  const pipeline = ['SET own 1', 'HELLO 3', 'CLIENT TRACKING ON BCAST PREFIX k'];
-  const { client } = raceWith('SET k 1', ['PING'], pipeline);
-  expect(next(client, 4)).toEqual(['OK', expect.stringContaining('proto 3'), 'OK', 'invalidate k']);
+test('the first invalidation follows the reply to CLIENT TRACKING', () => {
+  const pipeline = ['SET own 1', 'CLIENT TRACKING ON BCAST PREFIX k'];
+  const { client } = raceWith('SET k 1', ['HELLO 3'], pipeline);
+  expect(next(client, 3)).toEqual(['OK', 'OK', 'invalidate k']);
 });
 
 test("a subscriber's messages keep their protocol until the reply to a pipelined HELLO", () => {
@@ -215,4 +221,39 @@ test("a subscriber's messages keep their protocol until the reply to a pipelined
   ]);
   writer.send(['PUBLISH news late']);
   expect(client.texts(1)).toEqual([`*${message}$4\r\nlate\r\n`]);
+});
+
+test('an invalidation outlasts a pipeline that leaves RESP3 and returns to it', () => {
+  const { leader, connect } = start();
+  const client = connect(leader);
+  client.ask('HELLO 3', 'CLIENT TRACKING ON', 'GET k');
+  client.ask('SET k 1', 'HELLO 2', 'HELLO 3');
+  expect(next(client)).toEqual(['invalidate k']);
+});
+
+test.each([
+  ['HELLO 3', 'proto 3', 'invalidate k'],
+  ['SUBSCRIBE __redis__:invalidate', 'subscribe', 'message __redis__:invalidate k'],
+])('the target of REDIRECT gets an invalidation after the reply to %s', (command, reply, push) => {
+  const { scenario, leader, one, connect, track } = start();
+  const target = connect(one);
+  track(`BCAST PREFIX k REDIRECT ${target.ask('CLIENT ID')[0]!.slice(1, -2)}`);
+  propose(scenario, connect(leader), 'SET k 1');
+  target.send(['SET own 1', command]);
+  expect(next(target, 3)).toEqual(['OK', expect.stringContaining(reply), push]);
+});
+
+test.each([10, 5000])('a waiting message of %i bytes follows HELLO in the new protocol', (size) => {
+  // With this budget, a turn encodes the message for all subscribers, and sends it to a few.
+  const { leader, connect } = start({ turnWorkMax: 20_000 });
+  const clients = Array.from({ length: 30 }, () => connect(leader));
+  for (const client of clients) client.ask('HELLO 3', 'SUBSCRIBE news');
+  const [switching, staying] = clients.slice(-2);
+  // The payload begins like a push, and must stay as it is.
+  const payload = '>'.repeat(size);
+  // PUBSUB NUMPAT puts HELLO off until the next turn.
+  switching!.ask(`PUBLISH news ${payload}`, 'PUBSUB NUMPAT', 'HELLO 2');
+  const message = `3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$${size}\r\n${payload}\r\n`;
+  expect(switching!.texts(1)).toEqual([`*${message}`]);
+  expect(staying!.texts(1)).toEqual([`>${message}`]);
 });

@@ -8,12 +8,12 @@
  *    messages are closed. If it still grows, all subscribers are.
  */
 import { type Budget, WORK } from '../../core/budget.ts';
-import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import { memoryOfMessage, type Published } from '../../core/commands/publish.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
 import { maySee } from './keyspace.ts';
-import { LARGE_PIECE_BYTES, type Outgoing } from './outgoing.ts';
+import { LARGE_PIECE_BYTES, type Outgoing, PAYLOAD_END } from './outgoing.ts';
 import type { Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
 
@@ -21,7 +21,6 @@ import type { Topic } from './topics.ts';
 export type Job = Generator<number, void>;
 
 const ADD_WORK = 32 * WORK.STEP;
-const LINE_END = latin1Bytes('\r\n');
 
 const isMessage = (item: Published | Job): item is Published => 'payload' in item;
 
@@ -141,6 +140,6 @@ export class FanOut {
       return [out.arena.take()];
     }
     out.raw(`$${payload.length}\r\n`);
-    return [out.arena.take(), payload, LINE_END];
+    return [out.arena.take(), payload, PAYLOAD_END];
   }
 }

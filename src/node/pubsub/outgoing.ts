@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert.ts';
 import { Arena } from '../../core/arena.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Connections } from '../clients/connection-table.ts';
 import type { Subscriber, Subscribers } from './subscribers.ts';
 
@@ -12,6 +13,13 @@ import type { Subscriber, Subscribers } from './subscribers.ts';
 export const LARGE_PIECE_BYTES = 4096;
 /** A system call. */
 const SEND_WORK = 16 * WORK.KEY;
+/** This piece follows every payload that is a piece of its own. */
+export const PAYLOAD_END = latin1Bytes('\r\n');
+
+const ARRAY_MARK = '*'.charCodeAt(0);
+const PUSH_MARK = '>'.charCodeAt(0);
+
+const protocolBit = ({ listener }: Subscriber): number => (listener.isResp3 ? 2 : 1);
 
 export class Outgoing {
   /** Of all subscribers. A shared piece counts for each. */
@@ -29,6 +37,7 @@ export class Outgoing {
     assert(!subscriber.hasLeft, 'delivery', 'a push for a subscriber that has left');
     subscriber.pieces.push(piece);
     subscriber.pieceBytes += piece.length;
+    subscriber.pieceProtocols |= protocolBit(subscriber);
     this.bytes += piece.length;
   }
 
@@ -46,6 +55,7 @@ export class Outgoing {
     this.bytes -= subscriber.pieceBytes;
     subscriber.pieces = [];
     subscriber.pieceBytes = 0;
+    subscriber.pieceProtocols = 0;
     this.#ready.delete(subscriber);
   }
 
@@ -54,16 +64,34 @@ export class Outgoing {
       if (budget.isSpent) return;
       const { pieces, listener } = subscriber;
       budget.spent += SEND_WORK + subscriber.pieceBytes + 8 * WORK.STEP * pieces.length;
+      if (subscriber.pieceProtocols !== protocolBit(subscriber)) this.#reencode(subscriber);
       this.drop(subscriber);
       if (!connections.push(listener.connection, joinPieces(this.#joined, pieces))) {
         subscribers.close(subscriber, 'slow');
       } else if (subscriber.isAnswered) {
         subscriber.change = null;
         subscriber.isAnswered = false;
+        subscriber.wasAnswered = true;
         if (subscriber.isLastReply) connections.close(listener.connection);
         else connections.unblock(listener.connection);
       }
       if (subscriber.bytes === 0 && subscriber.change === null) subscribers.leave(subscriber);
+    }
+  }
+
+  /**
+   * HELLO has changed the protocol while messages waited. The two encodings of a message differ only
+   * in the first byte. Other subscribers share the piece, so this changes a copy.
+   */
+  #reencode({ pieces, listener }: Subscriber): void {
+    const [old, mark] = listener.isResp3 ? [ARRAY_MARK, PUSH_MARK] : [PUSH_MARK, ARRAY_MARK];
+    const arena = this.#joined;
+    for (const [index, piece] of pieces.entries()) {
+      if (piece[0] !== old || pieces[index + 1] === PAYLOAD_END) continue;
+      const at = arena.reserve(piece.length);
+      arena.bytes.set(piece, at);
+      arena.bytes[at] = mark;
+      pieces[index] = arena.take();
     }
   }
 }

@@ -39,10 +39,14 @@ export class Subscriber {
   isAnswered = false;
   /** The connection is closed after that reply. */
   isLastReply = false;
+  /** The reply to its first change has been sent. */
+  wasAnswered = false;
   /** What it gets next (outgoing.ts), and whether that must wait. */
   pieces: Uint8Array[] = [];
   pieceBytes = 0;
   isHeld = false;
+  /** The protocols in which its pieces were encoded, with one bit for each. */
+  pieceProtocols = 0;
   /** It has no pieces and gets none. It is among `leaving` until its subscriptions are gone. */
   hasLeft = false;
   /** Not null: its connection is still to be closed. */

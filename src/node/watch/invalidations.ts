@@ -72,6 +72,7 @@ function send(node: WatchNode, tracker: Tracker): number {
   const resp = target?.protocol.resp ?? null;
   const isBroken = resp === null || resp.login.user?.name !== own.protocol.login.user?.name;
   if (ports.net.unsentBytes(isBroken ? own.id : resp.connection) >= unsentBytesMax(node)) return 0;
+  if (!isBroken && mayReceiveSoon(node, resp)) return 0;
   checkRights(tracker);
   const keys = tracker.take(answeredSlots(own));
   if (keys?.size === 0 || tracking === null) return 0;
@@ -81,6 +82,15 @@ function send(node: WatchNode, tracker: Tracker): number {
   const id = connections.out.call.activity.clients.idOffset + redirect;
   node.watch.out.raw(`>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`);
   return push(node, own.id);
+}
+
+/**
+ * A RESP2 connection without a subscription gets no invalidations. But they are kept while it is in
+ * the middle of a pipeline, which may go on with HELLO 3 or SUBSCRIBE.
+ */
+function mayReceiveSoon({ pubsub }: WatchNode, target: RespState): boolean {
+  if (target.isResp3 || target.flow === 'open' || target.waiting !== null) return false;
+  return pubsub.subscribers.byConnection.get(target.connection)?.wasAnswered !== true;
 }
 
 /** A blocking command is the connection's last, and may wait for ever. */

@@ -24,7 +24,10 @@ import { Watchers } from './watcher-table.ts';
 
 /** What watches take of a node. */
 export type WatchNode = FeedNode &
-  Pick<NodeState, 'watch' | 'connections' | 'ports' | 'cluster' | 'stopping' | 'givenConfig'>;
+  Pick<
+    NodeState,
+    'watch' | 'pubsub' | 'connections' | 'ports' | 'cluster' | 'stopping' | 'givenConfig'
+  >;
 
 const END_CODES = [
   'COMPACTED',

@@ -35,7 +35,7 @@ export class Tracker {
   /** Those under which it has cached. */
   rights: Rights;
   hasLeft = false;
-  /** The slot after its last tracked request. */
+  /** The slot after its last CLIENT TRACKING or tracked request. */
   slot = 0;
   #pending: Pending[] = [];
   #pendingBytes = 0;

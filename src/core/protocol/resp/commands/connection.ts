@@ -130,12 +130,11 @@ const hello: Answer = (call, state) => {
 };
 
 /**
- * Pushes can overtake the replies of a pipeline. So a connection that gets pushes changes its
- * protocol only when `reply` is written. Inside EXEC, that time has already come.
+ * Pushes can overtake the replies of a pipeline. So a connection changes its protocol only when
+ * `reply` is written. Inside EXEC, that time has already come.
  */
 function switchProtocol(call: Call, state: RespState, isResp3: boolean, reply: Reply): Reply {
-  const getsPushes = state.subscriptions !== null || state.tracking !== null;
-  if (!getsPushes || !call.mayAskStore) {
+  if (isResp3 === state.isResp3 || !call.mayAskStore) {
     state.isResp3 = isResp3;
     return reply;
   }

@@ -231,6 +231,21 @@ test('an invalidation outlasts a pipeline that leaves RESP3 and returns to it', 
   expect(next(client)).toEqual(['invalidate k']);
 });
 
+test('a client that has missed an invalidation in RESP2 drops its cache in RESP3', () => {
+  const client = start().track();
+  client.ask('GET k', 'SET k 1', 'HELLO 2', 'BLPOP empty 0.5', 'HELLO 3');
+  expect(next(client)).toEqual(['invalidate null']);
+});
+
+test('a plain handshake does not hold up the commands behind it', () => {
+  const { scenario, leader, connect } = start();
+  const client = connect(leader);
+  const { counters } = scenario.state(leader);
+  const { proposals } = counters;
+  client.ask('SET a 1', 'HELLO 3', 'SET b 1');
+  expect(counters.proposals).toBe(proposals + 1);
+});
+
 test.each([
   ['HELLO 3', 'proto 3', 'invalidate k'],
   ['SUBSCRIBE __redis__:invalidate', 'subscribe', 'message __redis__:invalidate k'],

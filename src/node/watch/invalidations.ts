@@ -49,7 +49,7 @@ function checkTrackers(node: WatchNode): void {
     // It has asked before the node knew its level.
     if (level > 0 && level < COMMANDS_LEVEL)
       node.connections.kill(tracker.observer.connection, 'missed-messages');
-    else if (checkRights(tracker)) trackers.due.add(tracker);
+    else if (checkRights(tracker) || checkMissed(node, tracker)) trackers.due.add(tracker);
   }
 }
 
@@ -61,6 +61,21 @@ function checkRights(tracker: Tracker): boolean {
   tracker.invalidateAll();
   return true;
 }
+
+/** Drops the cache of a tracker that has missed an invalidation. True: its target can now be told. */
+function checkMissed({ connections }: WatchNode, tracker: Tracker): boolean {
+  if (!tracker.hasMissed) return false;
+  const redirect = tracker.observer.tracking?.redirect ?? 0;
+  const target = connections.find(redirect || tracker.observer.connection)?.protocol.resp ?? null;
+  if (target === null || !canReceive(target, redirect)) return false;
+  tracker.hasMissed = false;
+  tracker.invalidateAll();
+  return true;
+}
+
+/** RESP2 has no pushes. There, only a subscriber that is the target of REDIRECT gets invalidations. */
+const canReceive = (target: RespState, redirect: number): boolean =>
+  target.isResp3 || (redirect !== 0 && target.subscriptions !== null);
 
 /** Returns the work. */
 function send(node: WatchNode, tracker: Tracker): number {
@@ -76,7 +91,11 @@ function send(node: WatchNode, tracker: Tracker): number {
   checkRights(tracker);
   const keys = tracker.take(answeredSlots(own));
   if (keys?.size === 0 || tracking === null) return 0;
-  if (!isBroken) return pushKeys(node, resp, keys, redirect !== 0);
+  if (!isBroken) {
+    if (canReceive(resp, redirect)) return pushKeys(node, resp, keys);
+    tracker.hasMissed = true;
+    return 0;
+  }
   tracking.isRedirectBroken = true;
   if (!tracker.observer.isResp3) return 0;
   const id = connections.out.call.activity.clients.idOffset + redirect;
@@ -85,8 +104,8 @@ function send(node: WatchNode, tracker: Tracker): number {
 }
 
 /**
- * A RESP2 connection without a subscription gets no invalidations. But they are kept while it is in
- * the middle of a pipeline, which may go on with HELLO 3 or SUBSCRIBE.
+ * Invalidations wait while a command holds up the input of a RESP2 target that is no subscriber yet.
+ * That command may be HELLO 3 or SUBSCRIBE, and its reply must come first.
  */
 function mayReceiveSoon({ pubsub }: WatchNode, target: RespState): boolean {
   if (target.isResp3 || target.flow === 'open' || target.waiting !== null) return false;
@@ -97,14 +116,14 @@ function mayReceiveSoon({ pubsub }: WatchNode, target: RespState): boolean {
 const answeredSlots = ({ slots, protocol }: Connection): number =>
   slots.pending === 1 && protocol.resp!.waiting !== null ? slots.tail : slots.head;
 
-function pushKeys(node: WatchNode, to: RespState, keys: Set<string> | null, isRedirected: boolean) {
+function pushKeys(node: WatchNode, to: RespState, keys: Set<string> | null): number {
   const { out } = node.watch;
   if (to.isResp3) out.raw('>2\r\n$10\r\ninvalidate\r\n');
-  else if (isRedirected && to.subscriptions !== null) {
+  else {
     out.array(3);
     out.string('message');
     out.string(CHANNEL);
-  } else return 0;
+  }
   if (keys === null) out.raw(to.isResp3 ? '_\r\n' : '$-1\r\n');
   else out.array(keys.size);
   for (const key of keys ?? []) out.string(key);

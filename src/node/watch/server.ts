@@ -28,7 +28,13 @@ export const watchingServer = (getNode: () => WatchNode): Watching => ({
     if (watcher !== null) watchers.remove(watcher);
     return watcher !== null;
   },
-  track: (observer) => getNode().watch.trackers.update(observer),
+  track(observer) {
+    const { watch, connections } = getNode();
+    const redirect = observer.tracking?.redirect ?? 0;
+    const target = redirect === 0 ? null : (connections.find(redirect)?.protocol.resp ?? null);
+    if (target !== null) target.isRedirectTarget = true;
+    return watch.trackers.update(observer);
+  },
   noteReads: (observer, keys) => getNode().watch.trackers.noteReads(observer, keys),
   noteWrites: (observer, keys) => getNode().watch.trackers.noteWrites(observer, keys),
   noteScripts(observer) {

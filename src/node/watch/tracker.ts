@@ -35,6 +35,8 @@ export class Tracker {
   /** Those under which it has cached. */
   rights: Rights;
   hasLeft = false;
+  /** An invalidation was dropped, because its target spoke RESP2 and could not receive it. */
+  hasMissed = false;
   /** The slot after its last CLIENT TRACKING or tracked request. */
   slot = 0;
   #pending: Pending[] = [];

@@ -115,6 +115,8 @@ export interface RespState {
   wait: Wait | null;
   waiting: Waiting | null;
   tracking: Tracking | null;
+  /** CLIENT TRACKING has named this connection after REDIRECT. That tracking may have ended since. */
+  isRedirectTarget: boolean;
 }
 
 export function newRespState(login: Login, now: number): RespState {
@@ -145,6 +147,7 @@ export function newRespState(login: Login, now: number): RespState {
     wait: null,
     waiting: null,
     tracking: null,
+    isRedirectTarget: false,
   };
 }
 

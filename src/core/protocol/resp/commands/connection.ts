@@ -130,11 +130,14 @@ const hello: Answer = (call, state) => {
 };
 
 /**
- * Pushes can overtake the replies of a pipeline. So a connection changes its protocol only when
- * `reply` is written. Inside EXEC, that time has already come.
+ * Pushes can overtake the replies of a pipeline. So a connection that gets messages or
+ * invalidations changes its protocol only when `reply` is written. Inside EXEC, that time has already
+ * come. Other connections change it at once, so that a handshake does not hold up their commands.
  */
 function switchProtocol(call: Call, state: RespState, isResp3: boolean, reply: Reply): Reply {
-  if (isResp3 === state.isResp3 || !call.mayAskStore) {
+  const getsPushes =
+    state.subscriptions !== null || state.tracking !== null || state.isRedirectTarget;
+  if (!getsPushes || isResp3 === state.isResp3 || !call.mayAskStore) {
     state.isResp3 = isResp3;
     return reply;
   }

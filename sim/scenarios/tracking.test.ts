@@ -272,3 +272,38 @@ test.each([10, 5000])('a waiting message of %i bytes follows HELLO in the new pr
   expect(switching!.texts(1)).toEqual([`*${message}`]);
   expect(staying!.texts(1)).toEqual([`>${message}`]);
 });
+
+test('a connection that becomes a target during HELLO 3 gets that reply first', () => {
+  const { scenario, leader, one, connect, track, writer } = start();
+  const [target, reader] = [connect(one), track()];
+  const id = target.ask('CLIENT ID')[0]!.slice(1, -2);
+  reader.ask('GET k');
+  const { connections, watch } = scenario.state(one);
+  const { resp } = connections.find(Number(id) % CLIENT_IDS_PER_NODE)!.protocol;
+  const held = scenario.hold(one, leader);
+  target.send(['SET own 1', 'HELLO 3']);
+  scenario.until(() => resp!.isResp3);
+  reader.ask(`CLIENT TRACKING ON REDIRECT ${id}`);
+  writer.ask('SET k 1');
+  scenario.until(() => !watch.trackers.names.has('k'));
+  scenario.release(held);
+  expect(next(target, 3)).toEqual(['OK', expect.stringContaining('proto 3'), 'invalidate k']);
+});
+
+test('a target that logs in again after RESET is told to drop the cache', () => {
+  const { scenario, one, connect, track, writer } = start();
+  writer.ask('ACL SETUSER u reset on nopass ~* &* +@all');
+  scenario.converge();
+  const target = connect(one);
+  const id = target.ask('AUTH u any', 'CLIENT ID')[1]!.slice(1, -2);
+  const reader = track(`REDIRECT ${id}`, 'AUTH u any');
+  reader.ask('GET k');
+  target.ask('RESET', 'HELLO 3');
+  writer.ask('SET k 1');
+  expect(next(reader)).toEqual([`tracking-redir-broken ${id}`]);
+  // Neither connection gets a push while the target has another user.
+  expect(target.ask('BLPOP empty 1', 'AUTH u any')).toEqual(['_\r\n', '+OK\r\n']);
+  expect(next(target)).toEqual(['invalidate null']);
+  reader.send(['CLIENT TRACKINGINFO']);
+  expect(next(reader)[0]).toContain(`flags on redirect ${id}`);
+});

@@ -20,9 +20,7 @@ const VISIT_WORK = 16 * WORK.STEP;
 export function serveTrackers(node: WatchNode, isBlind: boolean): void {
   const { watch, config, connections, now } = node;
   const { trackers } = watch;
-  for (const tracker of trackers.asking) {
-    tracker.slot = connections.find(tracker.observer.connection)!.slots.tail;
-  }
+  noteOpenSlots(node);
   const isFollowed = trackers.follow(new Budget(config.turnWorkMax));
   // A request that is parsed and not routed has no slot yet.
   if (connections.out.requests.count === 0) trackers.asking.clear();
@@ -39,6 +37,18 @@ export function serveTrackers(node: WatchNode, isBlind: boolean): void {
     if (tracker.hasPending && !tracker.hasLeft) trackers.due.add(tracker);
   }
   watch.hasWork ||= !isFollowed || budget.isSpent;
+}
+
+/** Notes which replies must be sent before the next invalidation. */
+function noteOpenSlots({ watch: { trackers }, connections }: WatchNode): void {
+  for (const tracker of trackers.asking) {
+    tracker.slot = connections.find(tracker.observer.connection)!.slots.tail;
+  }
+  for (const id of trackers.newTargets) {
+    const target = connections.find(id);
+    if (target !== null) target.protocol.resp!.redirectSlot = target.slots.tail;
+    if (target === null || connections.out.requests.count === 0) trackers.newTargets.delete(id);
+  }
 }
 
 function checkTrackers(node: WatchNode): void {
@@ -63,14 +73,23 @@ function checkRights(tracker: Tracker): boolean {
 }
 
 /** Drops the cache of a tracker that has missed an invalidation. True: its target can now be told. */
-function checkMissed({ connections }: WatchNode, tracker: Tracker): boolean {
-  if (!tracker.hasMissed) return false;
-  const redirect = tracker.observer.tracking?.redirect ?? 0;
-  const target = connections.find(redirect || tracker.observer.connection)?.protocol.resp ?? null;
-  if (target === null || !canReceive(target, redirect)) return false;
+function checkMissed(node: WatchNode, tracker: Tracker): boolean {
+  const { tracking } = tracker.observer;
+  if (!tracker.hasMissed || tracking === null) return false;
+  const target = targetOf(node, tracker);
+  if (target === null || !canReceive(target.protocol.resp!, tracking.redirect)) return false;
+  tracking.isRedirectBroken = false;
   tracker.hasMissed = false;
   tracker.invalidateAll();
   return true;
+}
+
+/** The Redis connection that gets a tracker's invalidations. Null: it has closed, or has another user. */
+function targetOf({ connections }: WatchNode, { observer }: Tracker): Connection | null {
+  const { user } = connections.find(observer.connection)!.protocol.login;
+  const target = connections.find(observer.tracking?.redirect || observer.connection);
+  const resp = target?.protocol.resp ?? null;
+  return resp !== null && resp.login.user?.name === user?.name ? target : null;
 }
 
 /** RESP2 has no pushes. There, only a subscriber that is the target of REDIRECT gets invalidations. */
@@ -83,19 +102,16 @@ function send(node: WatchNode, tracker: Tracker): number {
   const own = connections.find(tracker.observer.connection)!;
   const { tracking } = tracker.observer;
   const redirect = tracking?.redirect ?? 0;
-  const target = redirect === 0 ? own : connections.find(redirect);
-  const resp = target?.protocol.resp ?? null;
-  const isBroken = resp === null || resp.login.user?.name !== own.protocol.login.user?.name;
-  if (ports.net.unsentBytes(isBroken ? own.id : resp.connection) >= unsentBytesMax(node)) return 0;
-  if (!isBroken && mayReceiveSoon(node, resp)) return 0;
+  const target = targetOf(node, tracker);
+  if (ports.net.unsentBytes((target ?? own).id) >= unsentBytesMax(node)) return 0;
+  if (target !== null && awaitsHandshake(node, target)) return 0;
   checkRights(tracker);
   const keys = tracker.take(answeredSlots(own));
   if (keys?.size === 0 || tracking === null) return 0;
-  if (!isBroken) {
-    if (canReceive(resp, redirect)) return pushKeys(node, resp, keys);
-    tracker.hasMissed = true;
-    return 0;
-  }
+  const resp = target?.protocol.resp ?? null;
+  if (resp !== null && canReceive(resp, redirect)) return pushKeys(node, resp, keys);
+  tracker.hasMissed = true;
+  if (target !== null) return 0;
   tracking.isRedirectBroken = true;
   if (!tracker.observer.isResp3) return 0;
   const id = connections.out.call.activity.clients.idOffset + redirect;
@@ -104,10 +120,13 @@ function send(node: WatchNode, tracker: Tracker): number {
 }
 
 /**
- * Invalidations wait while a command holds up the input of a RESP2 target that is no subscriber yet.
- * That command may be HELLO 3 or SUBSCRIBE, and its reply must come first.
+ * The reply to HELLO 3 or SUBSCRIBE must come before an invalidation. So invalidations wait for the
+ * commands that were open when the connection became a target. They also wait while a command holds up
+ * the input of a RESP2 target that is no subscriber yet.
  */
-function mayReceiveSoon({ pubsub }: WatchNode, target: RespState): boolean {
+function awaitsHandshake({ pubsub }: WatchNode, connection: Connection): boolean {
+  const target = connection.protocol.resp!;
+  if (answeredSlots(connection) < (target.redirectSlot ?? 0)) return true;
   if (target.isResp3 || target.flow === 'open' || target.waiting !== null) return false;
   return pubsub.subscribers.byConnection.get(target.connection)?.wasAnswered !== true;
 }

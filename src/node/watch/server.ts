@@ -30,10 +30,14 @@ export const watchingServer = (getNode: () => WatchNode): Watching => ({
   },
   track(observer) {
     const { watch, connections } = getNode();
+    if (!watch.trackers.update(observer)) return false;
     const redirect = observer.tracking?.redirect ?? 0;
-    const target = redirect === 0 ? null : (connections.find(redirect)?.protocol.resp ?? null);
-    if (target !== null) target.isRedirectTarget = true;
-    return watch.trackers.update(observer);
+    const target = redirect === 0 ? null : connections.find(redirect);
+    if (target?.protocol.resp?.redirectSlot === null) {
+      target.protocol.resp.redirectSlot = target.slots.tail;
+      watch.trackers.newTargets.add(redirect);
+    }
+    return true;
   },
   noteReads: (observer, keys) => getNode().watch.trackers.noteReads(observer, keys),
   noteWrites: (observer, keys) => getNode().watch.trackers.noteWrites(observer, keys),

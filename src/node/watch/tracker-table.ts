@@ -35,6 +35,8 @@ export class Trackers {
   readonly byConnection = new Map<ConnectionId, Tracker>();
   /** They have sent CLIENT TRACKING or a tracked request in this turn. */
   readonly asking = new Set<Tracker>();
+  /** The ids of new targets of REDIRECT, until all their open commands have slots. */
+  readonly newTargets = new Set<number>();
   /** Every tracker with invalidations is here. */
   readonly due = new Set<Tracker>();
   /** Oldest first. */
@@ -90,6 +92,7 @@ export class Trackers {
     this.due.delete(tracker);
     this.#setPrefixes(tracker, []);
     if (this.byConnection.size > 0) return;
+    this.newTargets.clear();
     this.#forgetNames();
     this.#recent = null;
   }

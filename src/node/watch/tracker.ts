@@ -35,7 +35,7 @@ export class Tracker {
   /** Those under which it has cached. */
   rights: Rights;
   hasLeft = false;
-  /** An invalidation was dropped, because its target spoke RESP2 and could not receive it. */
+  /** An invalidation was dropped, because its target spoke RESP2, had another user or had closed. */
   hasMissed = false;
   /** The slot after its last CLIENT TRACKING or tracked request. */
   slot = 0;

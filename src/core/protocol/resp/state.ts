@@ -115,8 +115,8 @@ export interface RespState {
   wait: Wait | null;
   waiting: Waiting | null;
   tracking: Tracking | null;
-  /** CLIENT TRACKING has named this connection after REDIRECT. That tracking may have ended since. */
-  isRedirectTarget: boolean;
+  /** The slot after the commands that were open when REDIRECT first named this connection, if it has. */
+  redirectSlot: number | null;
 }
 
 export function newRespState(login: Login, now: number): RespState {
@@ -147,7 +147,7 @@ export function newRespState(login: Login, now: number): RespState {
     wait: null,
     waiting: null,
     tracking: null,
-    isRedirectTarget: false,
+    redirectSlot: null,
   };
 }
 

@@ -136,7 +136,7 @@ const hello: Answer = (call, state) => {
  */
 function switchProtocol(call: Call, state: RespState, isResp3: boolean, reply: Reply): Reply {
   const getsPushes =
-    state.subscriptions !== null || state.tracking !== null || state.isRedirectTarget;
+    state.subscriptions !== null || state.tracking !== null || state.redirectSlot !== null;
   if (!getsPushes || isResp3 === state.isResp3 || !call.mayAskStore) {
     state.isResp3 = isResp3;
     return reply;

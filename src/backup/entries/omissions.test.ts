@@ -176,6 +176,19 @@ test('recover refuses a choice that it cannot honour', async () => {
   await refuses('--before-entry', '0:5:1', 'Expected GROUP:INDEX');
 });
 
+test('a skip behind a stop is refused, and one at the stop is accepted', async () => {
+  const node = await LoneNode.boot();
+  await node.run('RPUSH list a', 'LPOP list', 'RPOP list');
+  await stop(node);
+  const [first, second] = [await find(node, 'LPOP'), await find(node, 'RPOP')];
+  const flags = ['--before-entry', first.entry, '--skip-entry'];
+  expect(await kv('recover', node.path, ...flags, second.entry)).toEqual({
+    status: 2,
+    text: expect.stringContaining(`--before-entry ${first.entry} ends the replay earlier`),
+  });
+  expect(await (await recovered(node, ...flags, first.entry)).target.run(LIST)).toEqual(['a']);
+});
+
 test('restore does not claim that a recovered file has the entry that it lacks', async () => {
   const [node, target] = [await LoneNode.boot(), await LoneNode.boot()];
   await node.run('RPUSH list a', 'LPOP list');

@@ -8,7 +8,8 @@
  * 3. A placeholder keeps the request's session and sequence, so a retry is left out too.
  * 4. Sessions, settings and the clock are skipped only by their request's number. They change no
  *    key, and all later writes may depend on them.
- * 5. A name that can have no effect is an error.
+ * 5. A name that can have no effect is an error. Both flags may name the same entry, because
+ *    REPLAY_FAILED advises a stop at an entry that fails although it is skipped.
  */
 import { COMMAND_FLAG, rewritten } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, encodeEntry, readEntryHeader } from '../../core/entry.ts';
@@ -44,6 +45,12 @@ export class Omissions {
   constructor(names: Record<'skips' | 'stops', readonly EntryName[]>, progress: Progress) {
     const first = [...names.skips, ...names.stops].find(({ index }) => index === 1);
     if (first !== undefined) throw refusal(first, "it is the cluster's formation");
+    for (const { group, index } of names.stops) {
+      const later = names.skips.find((it) => it.group === group && it.index > index);
+      if (later === undefined) continue;
+      const cause = `--before-entry ${group}:${index} ends the replay earlier`;
+      throw refusal(later, `${cause}. Remove one of the two flags`);
+    }
     this.#skips = names.skips;
     this.#stops = names.stops;
     this.#progress = progress;

@@ -47,11 +47,17 @@ export interface Directory {
 /** `path` is a node's directory, or a `--wal-dir` that has some. */
 export function directoriesIn(path: string): string[] {
   const isNode = (folder: string): boolean => fs.existsSync(join(folder, IDENTITY_FILE));
-  const names = reading(path, () => fs.readdirSync(path));
+  const names = reading(path, () => namesIn(path));
+  if (names === null) throw new BackupError('BAD_PLACE', `there is no directory ${path}`);
   const inner = names.filter((name) => /^apex-\d+$/.test(name)).map((name) => join(path, name));
   const found = isNode(path) ? [path] : inner.filter(isNode);
   if (found.length > 0) return found;
   throw new BackupError('BAD_PLACE', `${path} is not a node's data directory, and has none`);
+}
+
+/** Null: the path is missing, or is a file. */
+function namesIn(path: string): string[] | null {
+  return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ? fs.readdirSync(path) : null;
 }
 
 export function readDirectory(path: string): Directory {

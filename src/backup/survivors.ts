@@ -21,11 +21,15 @@ import type { Replica } from './replica.ts';
 const WHILE_RUNNING =
   'A running node may take writes that this backup lacks. Stop it and run this again, ' +
   'or use `kv backup create` if the cluster has a quorum';
+const OLDER = 'name only directories with an older snapshot';
 
 export interface Recovery {
   readonly paths: readonly string[];
   readonly progress: Progress;
-  /** Where the backup of this cluster and time goes. Null: it only reports. */
+  /**
+   * Where the backup of this cluster and time goes. Null: it only reports. It is also called before
+   * the replay, with the time 0, so that an unusable place fails before the operator has waited.
+   */
   readonly destination: (cluster: string, time: number) => Promise<Destination | null>;
 }
 
@@ -45,6 +49,7 @@ export async function recover(
 ) {
   const directories = usableIn(paths.flatMap(directoriesIn), progress);
   const sources = { directories, selection };
+  if (directories.length > 0) await destination(directories[0]!.cluster!, 0);
   const times: number[] = [];
   const doubtful: number[] = [];
   const survey = async (group: number): Promise<Replica> => {
@@ -74,6 +79,7 @@ export async function recover(
     );
   }
   progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
+  if (Math.min(...times) < Math.max(...times)) progress.say(idleGroupNote(times));
   progress.say('the last writes before then may never have been acknowledged');
   const to = await destination(cluster, Math.max(...times));
   if (to === null) return null;
@@ -88,6 +94,17 @@ export async function recover(
 }
 
 const clockOf = ({ state }: Replica): number => state.logTime - state.clockOffset;
+
+/** The reported time must hold for every group, so an idle one makes it look alarmingly old. */
+function idleGroupNote(times: readonly number[]): string {
+  const earliest = Math.min(...times);
+  const group = `group ${times.indexOf(earliest)}`;
+  const cause =
+    earliest === 0
+      ? `that time is 1970 because the log of ${group} has no write`
+      : `that time is of the last entry in ${group}, which may have been idle since`;
+  return `note: ${cause}. The latest entry of any group is from ${timeText(Math.max(...times))}`;
+}
 
 /** A node holds only some of several groups. */
 function demandAll(directories: readonly Directory[], count: number): void {
@@ -169,16 +186,13 @@ async function selectedOf(survivor: Survivor, selection: Selection, progress: Pr
   const index = firstNamed(selection, group);
   if (index <= snapshotIndex) {
     const cause = `the snapshot in ${path} already has its effects`;
-    const advice = 'Remove the flag to keep them, or name only directories with an older snapshot';
+    const advice = `Remove the flag to keep them, or ${OLDER}`;
     throw refusal({ group, index, request: null }, `${cause}. ${advice}`);
   }
   const replica = await replicaOf(survivor, selection, progress);
   if (selection.time === null || clockOf(replica) <= selection.time) return replica;
-  const start = timeText(clockOf(replica));
-  throw new BackupError(
-    'BAD_FLAG',
-    `--at is too early: ${path} has group ${group} only from ${start} on`,
-  );
+  const cause = `${path} has group ${group} only from ${timeText(clockOf(replica))} on`;
+  throw new BackupError('BAD_FLAG', `--at is too early: ${cause}. Name a later time, or ${OLDER}`);
 }
 
 /** Whether some majority of the voters could have committed a write that no intact log here has. */

@@ -1,5 +1,6 @@
 /** `kv recover`: makes a backup from the data directories of a cluster that cannot start. */
-import { resolve } from 'node:path';
+import { realpathSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { directoriesIn } from '../backup/directory.ts';
 import { demandRecipients } from '../backup/encryption/full-file.ts';
@@ -8,6 +9,7 @@ import { BackupError, runAction } from '../backup/failure.ts';
 import { fullName } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { recover } from '../backup/survivors.ts';
+import { attempt } from '../base/attempt.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import type { Moment } from '../terminal/time.ts';
@@ -54,8 +56,8 @@ export function register(program: Command): void {
 
 async function run(paths: string[], flags: Flags, progress: Progress): Promise<void> {
   const location = flags.to === undefined ? null : await locate(flags.to, flags);
-  const folder = `${resolve(location?.place.pathOf('') ?? '/')}/`;
-  const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${resolve(it)}/`));
+  const folder = `${realPath(location?.place.pathOf('') ?? '/')}/`;
+  const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${realPath(it)}/`));
   if (inside !== undefined && !flags.to!.startsWith('s3://')) {
     throw new BackupError('BAD_PLACE', `--to is inside ${inside}, which must stay as it is`);
   }
@@ -70,4 +72,10 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
   const result = await recover({ paths, progress, destination }, { omissions, time });
   if (result === null) progress.say('nothing was written; name a place with --to');
   else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
+}
+
+/** The absolute path without symbolic links. Its last folders need not exist yet. */
+function realPath(path: string): string {
+  const whole = resolve(path);
+  return attempt(() => realpathSync(whole)) ?? join(realPath(dirname(whole)), basename(whole));
 }

@@ -168,6 +168,7 @@ test('recover refuses a choice that it cannot honour', async () => {
   await node.run('LPOP list');
   await stop(node);
   await refuses('--at', '2020-01-01T00:00:00Z', '--at is too early');
+  await refuses('--at', '2020-01-01T00:00:00Z', 'Name a later time, or name only directories');
   await refuses('--skip-entry', early.entry, 'already has its effects');
   await refuses('--skip-entry', '0:9999', 'the log of group 0 ends at entry');
   await refuses('--skip-entry', '7:5', 'no group 7');

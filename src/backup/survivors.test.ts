@@ -4,19 +4,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import * as inspect from '../cli/inspect/command.ts';
 import * as recover from '../cli/recover.ts';
-import { runCaptured } from '../cli/testing/captured.ts';
+import { runToExit } from '../cli/testing/captured.ts';
 import { RespConnection } from '../client/resp-connection.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { LoneNode } from './testing/backup-stage.ts';
 
-async function kv(...args: string[]) {
-  const { status, text } = await runCaptured([recover, inspect], args);
-  const exit = process.exitCode ?? status;
-  process.exitCode = undefined;
-  return { status: exit, text };
-}
+const kv = (...args: string[]) => runToExit([recover, inspect], args);
 
 /** It uses Redis' protocol, because the session of our library would write to every group. */
 async function stoppedAfter(groups: number, ...commands: string[]): Promise<LoneNode> {

@@ -5,19 +5,14 @@ import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import * as inspect from '../../cli/inspect/command.ts';
 import * as recover from '../../cli/recover.ts';
 import * as restore from '../../cli/restore.ts';
-import { runCaptured } from '../../cli/testing/captured.ts';
+import { runToExit } from '../../cli/testing/captured.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { locate } from '../places/place.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
 
-async function kv(...args: string[]) {
-  const { status, text } = await runCaptured([recover, restore, inspect], args);
-  const exit = process.exitCode ?? status;
-  process.exitCode = undefined;
-  return { status: exit, text };
-}
+const kv = (...args: string[]) => runToExit([recover, restore, inspect], args);
 
 /** Finds the request whose line in `kv inspect` starts so. */
 async function find(node: LoneNode, start: string) {

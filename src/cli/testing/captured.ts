@@ -16,3 +16,11 @@ export async function runCaptured(files: CommandFile[], args: readonly string[])
   });
   return { status: status ?? 0, text };
 }
+
+/** Like `runCaptured`, for a command that reports its status in `process.exitCode`. It clears that. */
+export async function runToExit(files: CommandFile[], args: readonly string[]) {
+  const { status, text } = await runCaptured(files, args);
+  const exit = process.exitCode ?? status;
+  process.exitCode = undefined;
+  return { status: exit, text };
+}

@@ -6,6 +6,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 
 export interface Tally {
   readonly passed: number;
@@ -53,6 +54,9 @@ export interface Outcome extends Tally {
 /** Linux may share the CPU among sessions first. So the stage gets its own, and lowers that too. */
 const LOW_PRIORITY = 'echo "$0" 2>/dev/null >/proc/self/autogroup; exec nice -n "$0" "$@"';
 
+/** bin/kv uses the same folder. Without it, each process that runs the sources compiles them. */
+const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/kv');
+
 /** With `isShown`, the stage's output also appears while it runs. */
 export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
   const began = performance.now();
@@ -64,7 +68,12 @@ export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
     detached,
     stdio: ['ignore', 'pipe', 'pipe'],
     // Output is indented and saved in logs, so turn off escape codes.
-    env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined },
+    env: {
+      NODE_COMPILE_CACHE: COMPILE_CACHE,
+      ...process.env,
+      NO_COLOR: '1',
+      FORCE_COLOR: undefined,
+    },
   });
   if (detached) endWithThisProcess(child);
   const stdout: Buffer[] = [];

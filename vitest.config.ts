@@ -17,9 +17,14 @@ const MACHINES = [
 /** The slowest of them, which `npm test` leaves to `npm run ci`. */
 const LONG = [
   'src/core/protocol/fuzz.test.ts',
-  'src/core/store/collections/quota.test.ts',
+  'src/core/store/collections/{quota,reference,sequence}.test.ts',
+  'src/core/store/transactions/{lone,reference}.test.ts',
+  'src/core/store/{addresses,restored-keys,scripts/long,table/large-records}.test.ts',
+  'src/core/swim/{sweep,world}.test.ts',
   'src/core/wal/recovery/crash.test.ts',
+  'src/node/clients/{grpc-limits,http-fuzz}.test.ts',
   'sim/budgets/{disk,log-bound}.test.ts',
+  'sim/check/{linearizable/check,probes/probes,reference/etcd/store}.test.ts',
   'sim/run/{raft-trace,safety}.test.ts',
   'sim/swim/world.test.ts',
   'sim/scenarios/{client-pause,revocations}.test.ts',
@@ -28,21 +33,29 @@ const LONG = [
   'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
   'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots,snapshot-room}.test.ts',
   'sim/scenarios/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
+  'sim/scenarios/{all-faults,disk-damage,published-bugs,redis-failover,unsafe-power-loss}.test.ts',
+  'sim/scenarios/{follower-overload,heavy-clients,large-replies,long-commands}.test.ts',
+  'sim/scenarios/{blocking,direct-reads,directory,eviction,feeds,follow,groups}.test.ts',
+  'sim/scenarios/{etcd-clients,etcd-snapshots,etcd-watch,pubsub,waiting-requests,watch}.test.ts',
 ];
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
   'src/**/{before,catching-up,encryption,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/{audit,completion,serve,user,client/value-files}.test.ts',
+  'src/cli/{descriptor-limit,http-users,serve-environment}.test.ts',
+  'src/backup/{archiver,cold,entries/omissions,long-keys,standby/lost-source}.test.ts',
+  'src/backup/restore/{etcd,match,tags}.test.ts',
+  'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',
   'src/{backup/standby/catalog,transfer/writer}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
-  'src/test-server/{example,remote}.test.ts',
+  'src/test-server/{example,remote,server}.test.ts',
   'src/transfer/safety/second-check.test.ts',
   'sim/conformance/net.test.ts',
-  'test/deploy/{image,log-schemas,status}.test.ts',
+  'test/deploy/{healthcheck,image,log-schemas,status}.test.ts',
 ];
 
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */

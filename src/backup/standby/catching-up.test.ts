@@ -1,6 +1,15 @@
 /** A standby stays whole when the source no longer has the entries that it has missed. */
 import { expect, test } from 'vitest';
-import { allOfEtcd, etcd, numbers, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
+import { catchUp } from '../../transfer/follow/cut-over.ts';
+import {
+  allOfEtcd,
+  beforeChange,
+  etcd,
+  numbers,
+  putEtcd,
+  start,
+  TIMEOUT_MS,
+} from '../testing/standby-stage.ts';
 import { applyToEtcd } from './etcd.ts';
 import { cutOverFrom, promote } from './switch-over.ts';
 
@@ -85,7 +94,7 @@ test('after a death halfway, it goes on from the last whole state, and can be pr
   expect(await target.run('EXISTS kept k0 k1 k2')).toBe(4);
 });
 
-test("a comparison finds etcd's keys that differ, and the next importer corrects them", async () => {
+test("a comparison finds etcd's keys that differ, and a new importer's first round corrects them", async () => {
   const { source, progress, sides, follow, differences, ended } = await start(1, 1);
   await follow();
   await Promise.all(['a', 'b', 'c'].map((key) => putEtcd(source, key)));
@@ -102,7 +111,11 @@ test("a comparison finds etcd's keys that differ, and the next importer corrects
     'b\tanother value\tetcd',
     'd\tonly in the cluster\tetcd',
   ]);
+  // The source audits the new importer's read. The old importer takes those entries first, so
+  // only the unrelated write starts the round that compares all keys.
+  beforeChange(sides.fence, 'TAKEOVER', () => catchUp(sides, TIMEOUT_MS, 'behind'));
   await follow();
+  await source.run('SET unrelated 1');
   expect(await differences()).toEqual([]);
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   await ended();

@@ -60,9 +60,10 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'simulated-moves', run: 'node sim/cli/main.ts --world moves --jobs 2 --keep-going --json --seeds 1..3000', list: 'full', tally: simulatorTally },
   // The short form has fixed seeds for about two minutes of one core. The full form draws new ones.
   { name: 'limits', run: 'node test/system/limits/main.ts', short: '--seed 2 --seeds 8 --short', full: '--minutes 60', hasDeadlines: true },
-  { name: 'native-build', run: 'node scripts/checks/native.ts --build', short: '--short', needs: 'cmake' },
   // The recorded seed usually kills, so in the short form a second job would only run a needless one.
   { name: 'mutants', run: 'node sim/cli/main.ts --recorded --seeds 1..60 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
+  // It comes last because it uses both cores when the system tests have ended.
+  { name: 'native-build', run: 'node scripts/checks/native.ts --build', short: '--short', needs: 'cmake' },
 ]);
 
 /** These start real processes, and run one at a time. */

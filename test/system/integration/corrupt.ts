@@ -1,21 +1,25 @@
 /** Corrupts the files of a stopped node. */
-import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { fromHex } from '../../../src/base/bytes.ts';
+import { decodeIdentity } from '../../../src/core/identity/format.ts';
+import { IDENTITY_FILE } from '../../../src/core/identity/state.ts';
+import { BLOCK_BYTES, type FlushHeader, readFlushHeader } from '../../../src/core/wal/flush.ts';
+import { segmentFile, sequenceOf } from '../../../src/core/wal/state.ts';
 import { demand } from '../harness/verdict.ts';
 
 const DAMAGED_BYTES = 4096;
 
-/** Overwrites the middle of the data in the fullest log segment. */
+/** Overwrites the middle of the data in the fullest live segment of the log. */
 export function damageLog(directory: string): void {
-  let fullest = { file: '', used: 0 };
-  for (const name of readdirSync(directory)) {
-    if (!name.endsWith('.segment')) continue;
-    const file = join(directory, name);
-    const used = usedBytes(file);
-    if (used > fullest.used) fullest = { file, used };
-  }
-  demand(fullest.used > 4 * DAMAGED_BYTES, `there is no log to damage in ${directory}`);
-  overwrite(fullest.file, Math.floor(fullest.used / 2));
+  const flushes = lastFlushes(directory);
+  const firstLive = Math.max(...flushes.map((flush) => flush.firstLive));
+  const [fullest] = flushes
+    .map(({ position }) => position)
+    .filter(({ sequence, offset }) => sequence >= firstLive && offset > 4 * DAMAGED_BYTES)
+    .sort((left, right) => right.offset - left.offset);
+  demand(fullest !== undefined, `there is no log to damage in ${directory}`);
+  overwrite(join(directory, segmentFile(fullest.sequence)), fullest.offset / 2);
 }
 
 export function overwrite(file: string, at: number): void {
@@ -24,11 +28,22 @@ export function overwrite(file: string, at: number): void {
   closeSync(descriptor);
 }
 
-/** Counts up to the last non-zero byte, because segments are preallocated. */
-function usedBytes(file: string): number {
-  const descriptor = openSync(file, 'r');
-  const bytes = new Uint8Array(fstatSync(descriptor).size);
-  readSync(descriptor, bytes);
-  closeSync(descriptor);
-  return bytes.findLastIndex((byte) => byte !== 0) + 1;
+/**
+ * The header of the last flush in each segment that has one. A reused file is not zeroed, so only
+ * the headers tell where its data ends.
+ */
+function lastFlushes(directory: string): FlushHeader[] {
+  const reading = decodeIdentity(readFileSync(join(directory, IDENTITY_FILE)));
+  demand(reading.kind === 'identity', `the identity file in ${directory} cannot be read`);
+  const store = fromHex(reading.identity.storeId);
+  return readdirSync(directory).flatMap((name) => {
+    const sequence = sequenceOf(name);
+    if (sequence === 0) return [];
+    const bytes = readFileSync(join(directory, name));
+    for (let at = bytes.length - BLOCK_BYTES; at >= 0; at -= BLOCK_BYTES) {
+      const header = readFlushHeader(bytes, at, store, sequence);
+      if (header !== null) return [header];
+    }
+    return [];
+  });
 }

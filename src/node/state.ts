@@ -1,7 +1,7 @@
 /** The whole state of one node. */
 
 import type { Failure } from '../base/errors.ts';
-import type { ClusterId, GroupId, Millis, NodeId, Ticket } from '../base/units.ts';
+import type { ClusterId, GroupId, LogIndex, Millis, NodeId, Term, Ticket } from '../base/units.ts';
 import type { Budget } from '../core/budget.ts';
 import type { FormationOut, FormationState } from '../core/formation/state.ts';
 import type { Identity, IdentityOut, IdentityState } from '../core/identity/state.ts';
@@ -152,6 +152,8 @@ export interface NodeState {
   readonly foreign: Map<NodeId, ClusterId>;
   /** The highest feature level that each peer knows, by its last frame. */
   readonly levels: PeerLevels;
+  /** An entry that sets feature level 4 or higher, and that was logged but not applied at the boot. */
+  loggedRaise: { readonly index: LogIndex; readonly term: Term } | null;
   readonly connections: Connections;
   readonly direct: DirectReads;
   readonly cache: Cache;

@@ -29,6 +29,7 @@ import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { routeOf } from '../replicas/create-route.ts';
 import { applySettings } from '../replicas/settings.ts';
+import { findLoggedRaise } from '../replication/feature-level.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
 import { advance, findGroup, type NodeState } from '../state.ts';
@@ -116,6 +117,7 @@ function finishLoading(node: NodeState): void {
   for (const loading of node.loading) {
     const group = addGroup(node, loading);
     node.userWatch.hasPendingChange ||= mayChangeUsers(loading.recovered.entries);
+    if (group.id === CATALOG_GROUP) node.loggedRaise = findLoggedRaise(group);
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
     if (loading.recovered.isDropped === true) awaitState(node, group);
   }

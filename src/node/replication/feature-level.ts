@@ -12,8 +12,16 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind, FIRST_OPERATION_AT } from '../../core/entry.ts';
+import {
+  ENTRY_HEADER_BYTES,
+  ENTRY_KIND,
+  entryIndex,
+  entryKind,
+  entryTerm,
+  FIRST_OPERATION_AT,
+} from '../../core/entry.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
+import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   COMMANDS_LEVEL,
@@ -92,6 +100,26 @@ export function knownLevel({ groups, routes }: Pick<NodeState, 'groups' | 'route
     if (level < lowest) lowest = isCurrent(group) ? level : 0;
   }
   return lowest;
+}
+
+/**
+ * Whether Redis' commands must be sent as their words. Level 3's steps know only strings, and would
+ * overwrite a collection. A level never falls, so the answer needs no leader. A node without settings
+ * refuses the request when it routes it, whereas a translation into steps might answer by itself.
+ */
+export function takesWords({ routes, loggedRaise }: NodeState): boolean {
+  const group = routes[0]?.replica ?? null;
+  if ((group?.store.settings?.featureLevel ?? COMMANDS_LEVEL) >= COMMANDS_LEVEL) return true;
+  if (loggedRaise === null || loggedRaise.index <= group!.store.appliedIndex) return false;
+  return termAt(group!.raft.log, loggedRaise.index) === loggedRaise.term;
+}
+
+/** Finds the entry of a recovered log that sets level 4 or a higher one. */
+export function findLoggedRaise({ raft, store }: Group): NodeState['loggedRaise'] {
+  const entry = controlEntriesAfter(raft.log, store.appliedIndex).findLast(
+    (control) => levelSetBy(control) >= COMMANDS_LEVEL,
+  );
+  return entry === undefined ? null : { index: entryIndex(entry), term: entryTerm(entry) };
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */

@@ -4,7 +4,7 @@
  * 1. Every command gets exactly one row, so replies keep their order. A row without an operation
  *    is answered by the node.
  * 2. From feature level 4 on, a command on keys is sent as its words. Below, it is translated into
- *    a transaction's steps here. Steps work at every level, so a node that lags may send them too.
+ *    a transaction's steps here. Steps know only strings, so they are no fallback at later levels.
  * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation at every level.
  * 4. Plain GET and SET skip the table. Most other commands on keys go straight into their row.
  */
@@ -179,7 +179,7 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const isUntouched = state.isNoTouch && command.isUse;
   const isNative =
     !isUntouched && hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
-  const prefersWords = call.server.level() >= COMMANDS_LEVEL;
+  const prefersWords = call.server.takesWords();
   if (command.level < COMMANDS_LEVEL && (!prefersWords || (isNative && watch === null))) {
     const reply = command.translate!(call, state);
     const isOneStep = payload.count <= 1 && !payload.hasLongKey;

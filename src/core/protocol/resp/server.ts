@@ -12,6 +12,8 @@ export interface Server {
   level(): number;
   /** Commands above this feature level are unknown to clients. It is at least 4. */
   offeredLevel(): number;
+  /** Whether commands go to the store as words, not as steps. It is valid while `level` is 0 too. */
+  takesWords(): boolean;
   status(): ServerStatus;
   members(): readonly ListedMember[];
   /** Returns 32 bits that nobody can guess. Null: the machine runs without a node. */
@@ -141,6 +143,7 @@ export const NO_CLIENTS: Clients = {
 export const NO_SERVER: Server = {
   level: () => 0,
   offeredLevel: () => FEATURE_LEVEL_MAX,
+  takesWords: () => false,
   members: () => [],
   secretWord: null,
   directory: NO_DIRECTORY,

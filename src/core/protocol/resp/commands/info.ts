@@ -163,7 +163,7 @@ const DBSIZE = Arguments.of([latin1Bytes('DBSIZE')]);
 
 /** Asks the store for the number of keys. Returns how to read that of each database in turn. */
 function countKeys({ server, list, payload, database }: Call): (rows: Rows, at: number) => number {
-  if (server.level() < COMMANDS_LEVEL && database === 0) {
+  if (!server.takesWords() && database === 0) {
     payload.addWithKey(TX.COUNT);
     return (rows, at) => (at === 0 && rows.next() === STATUS.VALUE ? rows.number() : 0);
   }

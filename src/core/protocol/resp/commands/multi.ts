@@ -154,7 +154,7 @@ function counted(call: Call, { login }: RespState, { numbers }: Queue, reply: Re
 }
 
 function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply {
-  const reply = call.server.level() < COMMANDS_LEVEL ? trySteps(call, queue, watched) : null;
+  const reply = call.server.takesWords() ? null : trySteps(call, queue, watched);
   if (reply !== null) return reply;
   call.payload.clear();
   if (watched !== null) addConditions(call, watched);

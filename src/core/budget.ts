@@ -17,6 +17,8 @@ export const WORK = {
   STEP: 4,
   /** One unit of a script's fuel. */
   FUEL: 2,
+  /** Building a report, such as the reply to INFO. */
+  REPORT: 512 * 512,
 } as const;
 
 export class Budget {

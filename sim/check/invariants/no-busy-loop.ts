@@ -4,7 +4,7 @@
  *
  * Only sliced work may ask for the next turn at once: writing a snapshot, freeing memory, and
  * what has stopped at the turn's budget or was committed late in the turn. Watchers must advance,
- * and so must a cache's census.
+ * and so must a cache's census and a long EXEC.
  */
 import type { Millis } from '../../../src/base/units.ts';
 import { store } from '../../../src/core/store/step.ts';
@@ -38,6 +38,7 @@ export class BusyLoopCheck {
       this.#progress += node.etcd.watchers.search.reads + node.etcd.watchers.ownReads;
     for (const { position } of node.watch.watchers.all) this.#progress += position;
     for (const group of node.groups) this.#progress += group.store.eviction?.census.position ?? 0;
+    this.#progress += node.connections.sender.builder.commands;
     const isBusy = hasRetried || this.#progress !== progress || hasWork(node);
     if (dueAt > before + NEAR_MS || isBusy) this.#moments = 0;
     else if (node.now > before) this.#moments++;

@@ -26,7 +26,7 @@ export function checkProtocol(state: ProtocolState): void {
 
 function checkResp(
   { mode, tail }: ProtocolState,
-  { flow, queue, watch, listing }: RespState,
+  { flow, queue, watch, listing, longExec }: RespState,
 ): void {
   const isBounded = tail.used <= COMMAND_BYTES_MAX + LINE_BYTES_MAX + 1;
   assert(isBounded, 'memory-bound', 'a connection keeps more than one command');
@@ -35,5 +35,6 @@ function checkResp(
   const isListed = queue === null || queue.replies.length >= queue.list.commands;
   assert(isListed, 'internal', 'a queued command without a reply');
   assert(listing === null || flow !== 'open', 'internal', 'a command may overtake KEYS');
+  assert(longExec === null || flow === 'blocked', 'internal', 'a command may overtake EXEC');
   assert(mode === 'resp' || (queue ?? watch ?? listing) === null, 'internal', 'kept after closing');
 }

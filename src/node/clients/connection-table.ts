@@ -167,6 +167,7 @@ export class Connections {
     this.flow.unsentBytes -= connection.unsent;
     this.#partial.forget(connection);
     this.intake.forget(connection);
+    this.sender.forget(connection);
     this.loans.forget(connection);
     this.#activity.monitors.connections.delete(id);
     const { resp, http } = connection.protocol;

@@ -5,12 +5,14 @@
  * 2. A refusal that a Redis client would retry may wait until the client is silent (retry-words.ts).
  * 3. Once a flush has sent several megabytes to a Redis client, its other replies wait for a later turn.
  *    Copying them all at once could delay the heartbeats.
+ * 4. The reply to a long EXEC waits until it is built (exec-builder.ts).
  */
 import type { Millis } from '../../base/units.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FEATURE } from '../../core/protocol/wire.ts';
 import type { Connection } from './connection.ts';
+import { ExecBuilder } from './exec-builder.ts';
 import type { Intake } from './intake.ts';
 import type { ReplyWriter } from './reply-writer.ts';
 import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
@@ -22,8 +24,9 @@ const FLUSH_BYTES_MAX = 8 * 1024 * 1024;
 export class ReplySender {
   /** The earliest time at which a postponed connection may go on. */
   deadline = Number.POSITIVE_INFINITY;
-  /** The connections whose next reply waits because of rule 2 or 3. */
+  /** The connections whose next reply waits because of rules 2 to 4. */
   readonly #postponed = new Set<Connection>();
+  readonly builder = new ExecBuilder();
   readonly #writer: ReplyWriter;
   readonly #intake: Intake;
 
@@ -45,15 +48,28 @@ export class ReplySender {
         lastWrite ??= lastPossibleWrite(slots);
         isInOrder = this.#chooseWord(connection, slot, lastWrite, now);
       }
-      if (state === SLOT.PENDING) {
+      if (state === SLOT.PENDING || state === SLOT.BUILDING) {
         isInOrder = false;
       } else if (state !== SLOT.GONE) {
-        if (isInOrder || isAnyOrder) this.#writer.write(connection, slot);
+        if (isInOrder || isAnyOrder) isInOrder = this.#writer.write(connection, slot) && isInOrder;
         else if (state === SLOT.RESULT) this.#writer.keep(connection, slot);
       }
       if (isInOrder) slots.head = slot + 1;
     }
     this.#writer.flush(connection.id);
+    if (protocol.resp?.longExec) this.#awaitExec(connection, now);
+  }
+
+  #awaitExec(connection: Connection, now: Millis): void {
+    const { slots } = connection;
+    if (slots.state[slots.at(slots.head)] !== SLOT.BUILDING) return;
+    this.builder.queue.add(connection);
+    this.#postpone(connection, now + 1);
+  }
+
+  /** Call it when the connection is closed. */
+  forget(connection: Connection): void {
+    this.builder.queue.delete(connection);
   }
 
   /** Applies rule 3. False: the connection's replies cannot wait for that reason. */
@@ -90,8 +106,9 @@ export class ReplySender {
     this.deadline = Math.min(this.deadline, until);
   }
 
-  /** Hands every postponed connection to `resume`. */
+  /** Goes on with the long EXECs, and hands every postponed connection to `resume`. */
   resumePostponed(resume: (connection: Connection) => void): void {
+    this.builder.buildSlice();
     for (const connection of this.#postponed) resume(connection);
     this.#postponed.clear();
     this.deadline = Number.POSITIVE_INFINITY;

@@ -77,13 +77,15 @@ export class ReplyWriter {
     this.#writer = new FrameWriter(nodeId);
   }
 
-  /** Writes the reply in `slot` and releases the slot. */
-  write(connection: Connection, slot: number): void {
+  /** Writes the reply in `slot` and releases the slot. False: it is BUILDING instead. */
+  write(connection: Connection, slot: number): boolean {
     const { slots } = connection;
     const at = slots.at(slot);
     const { resp } = connection.protocol;
-    if (resp !== null && slots.state[at] !== SLOT.KEPT) this.#writeResp(connection, at);
-    else if (slots.state[at] !== SLOT.RESULT) {
+    if (resp !== null && slots.state[at] !== SLOT.KEPT) {
+      this.#writeResp(connection, at);
+      if (resp.longExec !== null && this.#beginBuilding(connection, slot)) return false;
+    } else if (slots.state[at] !== SLOT.RESULT) {
       this.#sendFrames(connection.id);
       this.#writeOther(connection, at);
     } else if (this.#frame(connection.id, slots, at)) this.#counter.count(connection, at, null);
@@ -92,6 +94,16 @@ export class ReplyWriter {
       this.#writeResult(connection, at);
     }
     slots.release(at);
+    return true;
+  }
+
+  /** False: the slot is not that of the connection's long EXEC, which is its only blocking request. */
+  #beginBuilding(connection: Connection, slot: number): boolean {
+    const { slots, protocol } = connection;
+    if ((slots.flags[slots.at(slot)]! & RESP_FLAG.BLOCKS) === 0) return false;
+    this.#counter.count(connection, slots.at(slot), null);
+    slots.setBuilding(slot, protocol.resp!.longExec!.bytes);
+    return true;
   }
 
   /** The lanes are cleared after the turn, so an answer that must wait is encoded now. */
@@ -101,6 +113,7 @@ export class ReplyWriter {
     const { resp } = connection.protocol;
     if (resp === null) this.#writeResult(connection, slots.at(slot));
     else this.#writeResp(connection, slots.at(slot));
+    if (resp?.longExec && this.#beginBuilding(connection, slot)) return;
     slots.release(slots.at(slot));
     slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
   }
@@ -169,7 +182,7 @@ export class ReplyWriter {
     } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
     else answers.failure(slots.failure[at]!.code, slots.failure[at]!.detail);
     const from = arena.start + before;
-    // Only the last page of KEYS has a reply.
+    // Only the last page of KEYS has a reply, and a long EXEC gets its reply later.
     if (from === arena.used) return;
     const error = errorWord(arena.bytes, from);
     this.#counter.count(connection, at, error);

@@ -26,6 +26,8 @@ export const SLOT = {
   REDIRECT: 5,
   /** Answered out of order, as HELLO agreed. */
   GONE: 6,
+  /** It is an EXEC that has run, and whose reply is built over several turns (exec-builder.ts). */
+  BUILDING: 7,
 } as const;
 
 /** In place of a slot's group: it has parts in several, or it waits for requests of others. */
@@ -86,8 +88,8 @@ export class Slots {
       const at = this.at(slot);
       const state = this.state[at];
       const isHere = this.group[at] === group;
-      if (isHere && (state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.GONE))
-        return slot;
+      const hasResult = state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.BUILDING;
+      if (isHere && (hasResult || state === SLOT.GONE)) return slot;
       const isUncertain = this.failure[at]?.code === 'UNCERTAIN';
       if (isUncertain && (isHere || this.group[at] === SEVERAL)) return slot;
     }
@@ -98,6 +100,10 @@ export class Slots {
   notePart(slot: number, group: number, bytes: number): void {
     while (this.#partsRun.length <= group) this.#partsRun.push(-1);
     this.#partsRun[group] = Math.max(this.#partsRun[group]!, slot);
+    this.#addPartBytes(slot, bytes);
+  }
+
+  #addPartBytes(slot: number, bytes: number): void {
     this.#partBytes ??= new Map();
     this.#partBytes.set(slot, (this.#partBytes.get(slot) ?? 0) + bytes);
     this.keptBytes += bytes;
@@ -148,6 +154,13 @@ export class Slots {
     const at = this.at(slot);
     this.state[at] = SLOT.REDIRECT;
     this.row[at] = leader;
+  }
+
+  /** `bytes`: what the unfinished reply holds so far. */
+  setBuilding(slot: number, bytes: number): void {
+    this.state[this.at(slot)] = SLOT.BUILDING;
+    this.dropParts(slot);
+    this.#addPartBytes(slot, bytes);
   }
 
   setKept(slot: number, frame: Uint8Array): void {

@@ -29,8 +29,7 @@ import { RecentCells } from './recent-cells.ts';
 import type { KeyName } from './recent-sizes.ts';
 import { LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 
-/** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
-const REPORT_WORK = 512 * WORK.KEY;
+/** A report such as CLIENT LIST has a line for each connection. */
 const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
 export const SLOW_PATH_WORK = 3 * WORK.KEY;
@@ -64,7 +63,7 @@ const NO_BYTES = new Uint8Array(0);
 export function localWork(node: NodeState, requests: RequestLane, row: number): number {
   const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
   const isReport = isBlocking || isCall(requests.command[row]!);
-  return isReport ? REPORT_WORK + LINE_WORK * node.connections.count : 0;
+  return isReport ? WORK.REPORT + LINE_WORK * node.connections.count : 0;
 }
 
 /** Each estimate also notes how large the request may leave its values. So ask only once. */

@@ -116,7 +116,8 @@ export class RowTrial {
       }
       await this.#send(form, what(), words, times);
     }
-    if (this.#isLocal) return;
+    // Commands such as EXEC and RESET are not queued.
+    if (hasFlag(this.#row, COMMAND.CONTROL)) return;
     if (hasFlag(this.#row, COMMAND.WRITES)) await this.#prepare(form, bytes);
     await this.#sendInMulti(form, what(), words, times);
   }

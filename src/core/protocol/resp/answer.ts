@@ -89,6 +89,7 @@ export class RespAnswers {
   }
 
   #unblock(): void {
-    if ((this.#flags & RESP_FLAG.BLOCKS) !== 0) this.#state!.flow = 'answered';
+    if ((this.#flags & RESP_FLAG.BLOCKS) === 0 || this.#state!.longExec !== null) return;
+    this.#state!.flow = 'answered';
   }
 }

@@ -16,6 +16,7 @@ import { type Gather, largeBytes } from '../gather.ts';
 import type { Gate, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
+import type { LongExec } from './long-exec.ts';
 import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
 import type { Server } from './server.ts';
@@ -50,8 +51,9 @@ export interface Queue {
   readonly after: RespState;
   /** An estimate of the memory in use. */
   bytes: number;
-  /** Whether a command reads or changes the connection's own state. */
-  hasLocal: boolean;
+  /** The number of commands that the node answers itself, and of the costly ones among them. */
+  locals: number;
+  reports: number;
   /** What the connection might do at MULTI. */
   readonly rights: Rights;
   /** A command was rejected, so EXEC fails. */
@@ -109,6 +111,8 @@ export interface RespState {
   queue: Queue | null;
   watch: Watch | null;
   listing: Listing | null;
+  /** The flow stays blocked until the node has built this reply. */
+  longExec: LongExec | null;
   /** The node keeps it current (pubsub.ts). */
   subscriptions: Subscriptions | null;
   /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
@@ -143,6 +147,7 @@ export function newRespState(login: Login, now: number): RespState {
     queue: null,
     watch: null,
     listing: null,
+    longExec: null,
     subscriptions: null,
     wait: null,
     waiting: null,
@@ -182,6 +187,8 @@ export class Call implements Translation {
   needsRows = false;
   blocks = false;
   isExec = false;
+  /** Only with `isExec`: the number of reports that its reply builds at once. */
+  reports = 0;
   wait: Wait | null = null;
   closes = false;
   /** The node refuses the command with this code, as if it had been routed. */

@@ -5,6 +5,7 @@
  *    wrong number of words or an exceeded limit aborts the queue.
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
  * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
+ * 4. Many local commands run over several turns (long-exec.ts).
  */
 
 import type { Arguments } from '../../../commands/arguments.ts';
@@ -23,9 +24,10 @@ import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../.
 import { hasLongKey } from '../../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';
-import type { Refusal } from '../../logins.ts';
+import type { Login, Refusal } from '../../logins.ts';
 import { errorWord } from '../activity/counts.ts';
 import { type Answer, type AnyCommand, localCommands, refuse } from '../local.ts';
+import { type ExecPart, LOCAL_COMMANDS_MAX, LongExec } from '../long-exec.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Queue, RespState, Watch } from '../state.ts';
 import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
@@ -33,7 +35,7 @@ import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
 /** Roughly the memory of a queued command, without its words. */
 const QUEUED_BYTES = 96;
 const QUEUED_LOCAL_BYTES = 1024;
-/** The same for a long report. All reports of a queue are written in one turn. */
+/** The same for a long report. */
 const QUEUED_REPORT_BYTES = 128 * 1024;
 
 const QUEUED = literal('+QUEUED\r\n');
@@ -45,7 +47,8 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   numbers: [],
   after: { ...state, queue: null, watch: null },
   bytes: 0,
-  hasLocal: false,
+  locals: 0,
+  reports: 0,
   rights: state.login.rights,
   isAborted,
 });
@@ -58,6 +61,10 @@ export function abortQueue(state: RespState): void {
   if (state.queue?.isAborted === false) state.queue = newQueue(state, true);
 }
 
+/** Most commands about the connection, such as SELECT or PING, cost little. */
+const isReport = (command: AnyCommand): boolean =>
+  command.group !== 'connection' || hasFlag(command, COMMAND.SLOW);
+
 export function enqueue(call: Call, state: RespState, command: AnyCommand): Reply {
   const queue = state.queue!;
   const { args } = call;
@@ -69,7 +76,8 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   if (!isLocal) list.add(args, command.flags, after.database, after.isResp3);
   else if (command.switches) command.translate!(call.answering(args, after), after);
   queue.numbers.push(state.lastCommand);
-  queue.hasLocal ||= isLocal;
+  if (isLocal) queue.locals++;
+  if (isLocal && isReport(command)) queue.reports++;
   const localBytes = hasFlag(command, COMMAND.SLOW) ? QUEUED_REPORT_BYTES : QUEUED_LOCAL_BYTES;
   queue.bytes += args.spanBytes + (isLocal ? localBytes : QUEUED_BYTES);
   const isLong = hasLongKey(command, args);
@@ -125,14 +133,51 @@ const exec: Answer = (call, state) => {
   const refused = queue.rights === state.login.rights ? null : recheck(call, state, queue);
   if (refused !== null) return refuse(call, refused);
   if (watched?.isBroken === true) return WATCH_FAILED;
-  call.blocks = queue.hasLocal;
+  call.blocks = queue.locals > 0;
   call.isExec = true;
-  return counted(call, state, queue, sendQueue(call, queue, watched));
+  const parts = sendQueue(call, queue, watched);
+  const isLong = queue.locals > LOCAL_COMMANDS_MAX;
+  call.reports = isLong ? 0 : queue.reports;
+  if (isLong) return inSlices(call, state, queue, parts);
+  return counted(call, state, queue, inArray(queue.replies.length, parts));
 };
+
+/** Applies rule 4. `replies` has one element for each command. */
+function inSlices(call: Call, state: RespState, queue: Queue, replies: readonly Reply[]): Reply {
+  const partOf = (reply: Reply, position: number): ExecPart => {
+    const number = queue.numbers[position]!;
+    return {
+      isLocal: queue.replies[position] !== null,
+      reply(out, rows) {
+        const { arena } = out;
+        const before = arena.pendingBytes;
+        reply(out, rows);
+        const own = arena.bytes.subarray(arena.start + before, arena.used);
+        countCommand(call, state.login, number, { source: own, at: 0 });
+      },
+    };
+  };
+  return (out, rows) => {
+    if (rows.status === STATUS.CONDITION_FAILED) WATCH_FAILED(out, rows);
+    else state.longExec = new LongExec(replies.map(partOf), rows, state);
+  };
+}
+
+/** Counts one queued command, whose reply starts at `at`. */
+function countCommand(
+  { activity: { counts }, gate }: Call,
+  login: Login,
+  number: number,
+  { source, at }: Pick<Rows, 'source' | 'at'>,
+): void {
+  counts.commands[number]!.calls++;
+  const word = errorWord(source, at);
+  if (word !== null) counts.noteError(number, word, false);
+  if (word === 'ERR') gate.refusals.addFromReply(source, at, login);
+}
 
 /** Counts the queued commands and their errors, if they ran. */
 function counted(call: Call, { login }: RespState, { numbers }: Queue, reply: Reply): Reply {
-  const { counts } = call.activity;
   return (out, rows) => {
     const { arena } = out;
     const before = arena.pendingBytes;
@@ -144,32 +189,26 @@ function counted(call: Call, { login }: RespState, { numbers }: Queue, reply: Re
     written.at = arena.start + before;
     written.nextInteger();
     for (const number of numbers) {
-      counts.commands[number]!.calls++;
-      const word = errorWord(arena.bytes, written.at);
-      if (word !== null) counts.noteError(number, word, false);
-      if (word === 'ERR') call.gate.refusals.addFromReply(arena.bytes, written.at, login);
+      countCommand(call, login, number, written);
       written.skipReply();
     }
   };
 }
 
-function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply {
-  const reply = call.server.takesWords() ? null : trySteps(call, queue, watched);
-  if (reply !== null) return reply;
+/** Returns how to write the elements of EXEC's reply. */
+function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply[] {
+  const parts = call.server.takesWords() ? null : trySteps(call, queue, watched);
+  if (parts !== null) return parts;
   call.payload.clear();
   if (watched !== null) addConditions(call, watched);
   call.list.append(queue.list);
   const { replies } = queue;
-  if (queue.hasLocal)
-    return inArray(
-      replies.length,
-      replies.map((own) => own ?? NEXT_REPLY),
-    );
-  return inArray(replies.length, replies.length === 0 ? [] : [REPLIES]);
+  if (queue.locals > 0) return replies.map((own) => own ?? NEXT_REPLY);
+  return replies.length === 0 ? [] : [REPLIES];
 }
 
 /** Translates the queue. Null: it needs feature level 4. */
-function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): Reply | null {
+function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): Reply[] | null {
   const { payload, database, listReader: reader } = call;
   if (watched !== null && !tryAddChecks(call, watched)) return null;
   list.finish();
@@ -196,7 +235,7 @@ function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): 
   reader.end();
   call.needsRows = true;
   const isWhole = parts.length === replies.length && step.targetDatabase === database;
-  return isWhole ? inArray(parts.length, parts) : null;
+  return isWhole ? parts : null;
 }
 
 /** The reply sees only the rows of its own steps. */

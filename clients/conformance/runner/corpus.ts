@@ -18,7 +18,7 @@ import { SUBSCRIPTIONS } from '../scripts/subscriptions.ts';
 import { WATCHES } from '../scripts/watches.ts';
 import { WORDS } from '../scripts/words.ts';
 import type { Backend } from './backend.ts';
-import type { Driver } from './driver.ts';
+import type { Client, Driver } from './driver.ts';
 import { FakeBackend } from './fake-backend.ts';
 import { type Cluster, RealBackend } from './real-backend.ts';
 import { PATIENCE_MS, type Script } from './script.ts';
@@ -94,6 +94,7 @@ export async function runScript(
   const names = { script: script.name, driver: driver.name, on } as const;
   const server = await ScriptedServer.open(backend);
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-script-'));
+  const clients: Client[] = [];
   const hung = Promise.withResolvers<never>();
   const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000);
   if (backend instanceof RealBackend) backend.onRestart.push(() => timer.refresh());
@@ -104,8 +105,11 @@ export async function runScript(
       folder,
       seconds,
       key: `${driver.name}/${script.name}:`,
-      open: (options, addresses = server.addresses) =>
-        driver.open(addresses, { ...PATIENT, ...options }),
+      async open(options, addresses = server.addresses) {
+        const client = await driver.open(addresses, { ...PATIENT, ...options });
+        clients.push(client);
+        return client;
+      },
     });
     const state = (await Promise.race([run, hung.promise])) ?? 'passed';
     assert.deepEqual([...new Set(server.violations)], []);
@@ -116,7 +120,10 @@ export async function runScript(
     return { ...names, state: 'failed', detail: `${place} ${message.slice(0, 1500)}` };
   } finally {
     clearTimeout(timer);
-    server.close();
+    // An open client renews its leases, and would reach the next server that gets one of these ports.
+    server.retire();
+    const closing = clients.map((client) => client.start({ op: 'close' }));
+    void Promise.allSettled(closing).then(() => server.close());
     rmSync(folder, { recursive: true });
   }
 }

@@ -89,6 +89,15 @@ export class ScriptedServer {
     for (const socket of this.sockets) socket.destroy();
   }
 
+  /** Serves nobody from now on, but keeps its ports. They do not keep the process alive. */
+  retire(): void {
+    this.cutConnections();
+    for (const listener of this.#listeners) {
+      listener.removeAllListeners('connection');
+      listener.on('connection', (socket) => socket.destroy()).unref();
+    }
+  }
+
   close(): void {
     this.cutConnections();
     for (const listener of this.#listeners) listener.close();

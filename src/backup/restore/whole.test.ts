@@ -163,6 +163,14 @@ test('maxmemory does not limit a restore, but the writes after it', async () => 
   await expect(target.run('SET more v')).rejects.toEqual(code('QUOTA_EXCEEDED'));
 });
 
+test('maxmemory does not limit the scripts of a restore either', async () => {
+  const source = await LoneNode.boot();
+  const target = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 1000 } });
+  const load = (n: number) => ['SCRIPT', 'LOAD', `return ${n} --${'x'.repeat(600_000)}`];
+  await source.run(load(1), load(2));
+  expect(await target.restore(await source.backUp())).toMatchObject({ scripts: 2 });
+});
+
 /** Returns the quota that a restore into that many groups asks for, and its note on it. */
 async function quotaAfter(
   source: LoneNode,

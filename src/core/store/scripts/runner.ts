@@ -43,6 +43,7 @@ import { countedBytes } from '../etcd/share.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
 import type { DraftKey } from '../transactions/draft.ts';
+import { spareBytes } from '../transactions/margin.ts';
 import { RUN } from '../transactions/progress.ts';
 import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
@@ -338,7 +339,9 @@ export class ScriptRunner implements Scripts {
   #spareBytes(): number {
     const { draft, progress } = this.#context;
     if (progress.mustNotGrow) return 0;
-    const { limitBytes } = this.#state;
+    const { limitBytes, settings } = this.#state;
+    if (settings!.featureLevel >= LEVEL_6) return spareBytes(this.#state, draft, false);
+    // Below that level, `maxmemory` also limits the scripts that a restore or an importer loads.
     return limitBytes - countedBytes(this.#state, limitBytes) - draft.addedBytes;
   }
 

@@ -94,6 +94,25 @@ test('a node that has applied nothing does not claim that there are no hashes', 
   expect(askWithoutLeader(scenario, id, ['SCAN 0 TYPE hash'])[0]).toMatch(/^-CLUSTERDOWN /);
 });
 
+test('CONFIG SET without a leader does not take its outdated value for the current one', () => {
+  const scenario = start(5);
+  const id = scenario.follower();
+  const atLeader = new ScriptedRedisClient(scenario, scenario.awaitLeader());
+  scenario.isolate(id);
+  expect(atLeader.ask('CONFIG SET maxmemory-policy allkeys-lru')).toEqual(['+OK\r\n']);
+  const change = ['CONFIG SET maxmemory-policy noeviction'];
+  expect(askWithoutLeader(scenario, id, change)).toEqual(['+OK\r\n']);
+  expect(atLeader.ask('CONFIG GET maxmemory-policy')[0]).toContain('noeviction');
+});
+
+test('CONFIG SET is refused while the node cannot tell whether its level has the setting', () => {
+  const scenario = start(4);
+  const id = scenario.follower();
+  scenario.isolate(id);
+  const [reply] = askWithoutLeader(scenario, id, ['CONFIG SET maxmemory-policy noeviction']);
+  expect(reply).toMatch(/^-ERR .*Try again/);
+});
+
 test('a cluster at level 3 serves commands that arrive without a leader', () => {
   const scenario = start(3);
   const id = scenario.follower();

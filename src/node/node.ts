@@ -40,7 +40,7 @@ import { newPlacementState } from './placement/state.ts';
 import { newThrottle } from './proposals/throttle.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
-import { knownLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
+import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { RequestTimeout } from './requests/request-timeout.ts';
@@ -129,6 +129,7 @@ export class Node implements NodeDriver {
           status: () => serverStatus(state),
           level: () => knownLevel(state),
           offeredLevel: () => offeredLevel(state),
+          leastLevel: () => leastLevel(state),
           takesWords: () => takesWords(state),
           members: () => listMembers(state),
           secretWord: () => ports.entropy.word(),

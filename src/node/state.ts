@@ -152,8 +152,8 @@ export interface NodeState {
   readonly foreign: Map<NodeId, ClusterId>;
   /** The highest feature level that each peer knows, by its last frame. */
   readonly levels: PeerLevels;
-  /** An entry that sets feature level 4 or higher, and that was logged but not applied at the boot. */
-  loggedRaise: { readonly index: LogIndex; readonly term: Term } | null;
+  /** An entry that sets a feature level, and that was logged but not applied at the boot. */
+  loggedRaise: { readonly index: LogIndex; readonly term: Term; readonly level: number } | null;
   readonly connections: Connections;
   readonly direct: DirectReads;
   readonly cache: Cache;

@@ -46,6 +46,7 @@ function bench(...ids: number[]) {
     status: NO_SERVER.status,
     level: () => 0,
     offeredLevel: () => 4,
+    leastLevel: () => 0,
     takesWords: () => false,
     directory: NO_SERVER.directory,
     pubsub: NO_SERVER.pubsub,

@@ -55,6 +55,7 @@ class Fixture {
       status: () => expect.unreachable(),
       level: () => 0,
       offeredLevel: () => 4,
+      leastLevel: () => 0,
       takesWords: () => false,
       directory: NO_SERVER.directory,
       pubsub: NO_SERVER.pubsub,

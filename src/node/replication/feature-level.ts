@@ -103,23 +103,34 @@ export function knownLevel({ groups, routes }: Pick<NodeState, 'groups' | 'route
 }
 
 /**
- * Whether Redis' commands must be sent as their words. Level 3's steps know only strings, and would
- * overwrite a collection. A level never falls, so the answer needs no leader. A node without settings
- * refuses the request when it routes it, whereas a translation into steps might answer by itself.
+ * The level that this node has applied, or that its log held at the boot. 0: it has no settings.
+ * A level never falls, so this needs no leader. If the logged raise is lost, rule 3 refuses the request.
  */
-export function takesWords({ routes, loggedRaise }: NodeState): boolean {
+export function leastLevel({ routes, loggedRaise }: NodeState): number {
   const group = routes[0]?.replica ?? null;
-  if ((group?.store.settings?.featureLevel ?? COMMANDS_LEVEL) >= COMMANDS_LEVEL) return true;
-  if (loggedRaise === null || loggedRaise.index <= group!.store.appliedIndex) return false;
-  return termAt(group!.raft.log, loggedRaise.index) === loggedRaise.term;
+  const applied = group?.store.settings?.featureLevel ?? 0;
+  if (applied === 0 || loggedRaise === null || loggedRaise.level <= applied) return applied;
+  const { index, term, level } = loggedRaise;
+  const isPending = index > group!.store.appliedIndex && termAt(group!.raft.log, index) === term;
+  return isPending ? level : applied;
 }
 
-/** Finds the entry of a recovered log that sets level 4 or a higher one. */
+/**
+ * Whether Redis' commands must be sent as their words. Level 3's steps know only strings, and would
+ * overwrite a collection. A node without settings refuses the request when it routes it, whereas a
+ * translation into steps might answer by itself.
+ */
+export function takesWords(node: NodeState): boolean {
+  const level = leastLevel(node);
+  return level === 0 || level >= COMMANDS_LEVEL;
+}
+
+/** Finds the last entry of a recovered log that sets a level. */
 export function findLoggedRaise({ raft, store }: Group): NodeState['loggedRaise'] {
-  const entry = controlEntriesAfter(raft.log, store.appliedIndex).findLast(
-    (control) => levelSetBy(control) >= COMMANDS_LEVEL,
-  );
-  return entry === undefined ? null : { index: entryIndex(entry), term: entryTerm(entry) };
+  const entries = controlEntriesAfter(raft.log, store.appliedIndex);
+  const entry = entries.findLast((control) => levelSetBy(control) > 0);
+  if (entry === undefined) return null;
+  return { index: entryIndex(entry), term: entryTerm(entry), level: levelSetBy(entry) };
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */

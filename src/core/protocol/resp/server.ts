@@ -12,6 +12,8 @@ export interface Server {
   level(): number;
   /** Commands above this feature level are unknown to clients. It is at least 4. */
   offeredLevel(): number;
+  /** The highest level that this node has seen, even while `level` is 0. 0: it has seen none. */
+  leastLevel(): number;
   /** Whether commands go to the store as words, not as steps. It is valid while `level` is 0 too. */
   takesWords(): boolean;
   status(): ServerStatus;
@@ -143,6 +145,7 @@ export const NO_CLIENTS: Clients = {
 export const NO_SERVER: Server = {
   level: () => 0,
   offeredLevel: () => FEATURE_LEVEL_MAX,
+  leastLevel: () => 0,
   takesWords: () => false,
   members: () => [],
   secretWord: null,

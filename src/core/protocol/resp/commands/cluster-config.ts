@@ -39,6 +39,11 @@ const levelOf = (setting: Setting): number =>
     ? setting.level
     : Math.max(LEVEL_6, setting.level);
 
+const UNSURE = 'this node is starting or has no leader. Try again';
+
+const hasLevel = ({ server }: Call, level: number): boolean =>
+  Math.max(server.level(), server.leastLevel()) >= level;
+
 export function isInConfig({ server }: Call, setting: Setting): boolean {
   if (setting.store === 'placement' && !server.directory.stores()?.policy) return false;
   return OF_REDIS.includes(setting.name) || server.offeredLevel() >= levelOf(setting);
@@ -57,7 +62,7 @@ export function localTexts({ server }: Call): (setting: Setting) => string {
 /** Adds the command that reads the setting from the store. False: `localTexts` must do. */
 export function askStore(call: Call, setting: Setting): boolean {
   const { server } = call;
-  if (!call.mayAskStore || server.level() < levelOf(setting)) return false;
+  if (!call.mayAskStore || !hasLevel(call, levelOf(setting))) return false;
   // A node with few file descriptors has a lower limit than the cluster.
   const { maxclients } = server.directory.named();
   if (setting.key === 'maxclients' && server.status().connectionsMax < maxclients) return false;
@@ -95,6 +100,8 @@ export class ClusterChange {
       return setting.key === 'maxmemory' ? NO_SIZE : `argument must be ${setting.kind.help}`;
     }
     const obstacle = this.#obstacleTo(setting);
+    // The value that such a node knows may be outdated.
+    if (obstacle === UNSURE) return obstacle;
     // Tools set the values that they have read, which must succeed.
     if (obstacle !== null)
       return plainText(value) === localTexts(this.#call)(setting) ? null : obstacle;
@@ -119,8 +126,9 @@ export class ClusterChange {
 
   #obstacleAt(level: number, command: string): string | null {
     const { server, gate, mayAskStore } = this.#call;
-    if (gate.isSeeding || server.level() === 0) return 'the cluster is starting. Try again';
-    if (server.level() < level) return `it needs feature level ${level}`;
+    if (gate.isSeeding) return 'the cluster is starting. Try again';
+    if (!hasLevel(this.#call, level))
+      return server.level() === 0 ? UNSURE : `it needs feature level ${level}`;
     return mayAskStore ? null : `use ${command} here`;
   }
 

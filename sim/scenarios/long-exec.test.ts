@@ -1,14 +1,14 @@
 /** An EXEC with many local commands runs them over several turns. */
 import { expect, test } from 'vitest';
 import { WORK } from '../../src/core/budget.ts';
-import { LOCAL_COMMANDS_MAX } from '../../src/core/protocol/resp/long-exec.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
-const MANY = 100 * LOCAL_COMMANDS_MAX;
+const PINGS_PER_TURN = 256;
+const MANY = 40 * PINGS_PER_TURN;
 const PINGS: string[] = Array(MANY).fill('PING');
 const PONGS = '+PONG\r\n'.repeat(MANY);
 
@@ -27,7 +27,7 @@ function start(own: Partial<Settings> = {}, limits = NODE_DEFAULTS.limits) {
     client!.ask('MULTI', ...commands);
     client!.send(['EXEC', ...later]);
     scenario.until(() => callsOf('ping') > 0, { stepUs: 100 });
-    expect(callsOf('ping')).toBeLessThanOrEqual(LOCAL_COMMANDS_MAX);
+    expect(callsOf('ping')).toBeLessThanOrEqual(PINGS_PER_TURN);
   };
   return { scenario, id, connections, client: client!, other: other!, callsOf, begin };
 }
@@ -52,8 +52,8 @@ test.each([{}, { featureLevel: 3 }, { groupCount: 3 }])(
 test('a shorter one does not wait for its end', () => {
   const { other, begin, callsOf } = start();
   begin(PINGS);
-  const replies = other.ask('MULTI', ...Array(40).fill('ECHO a'), 'EXEC');
-  expect(replies.at(-1)).toBe(`*40\r\n${'$1\r\na\r\n'.repeat(40)}`);
+  const replies = other.ask('MULTI', ...Array(300).fill('ECHO a'), 'EXEC');
+  expect(replies.at(-1)).toBe(`*300\r\n${'$1\r\na\r\n'.repeat(300)}`);
   expect(callsOf('ping')).toBeLessThan(MANY);
 });
 
@@ -65,12 +65,12 @@ test('it waits for an earlier reply from another group', () => {
   const slow = keys.find((key) => leaderOf(key) !== id)!;
   const fast = keys.find((key) => leaderOf(key) !== leaderOf(slow))!;
   const rule = scenario.hold(leaderOf(slow), id);
-  client.send([`INCR ${slow}`, 'MULTI', `INCRBY ${fast} 5`, ...PINGS.slice(0, 20), 'EXEC']);
+  client.send([`INCR ${slow}`, 'MULTI', `INCRBY ${fast} 5`, ...Array(20).fill('UNWATCH'), 'EXEC']);
   scenario.until(() => callsOf('exec') === 1);
   expect(client.texts()).toEqual([]);
   scenario.release(rule);
   const replies = client.texts(24);
-  expect([replies[0], replies[23]]).toEqual([':1\r\n', `*21\r\n:5\r\n${'+PONG\r\n'.repeat(20)}`]);
+  expect([replies[0], replies[23]]).toEqual([':1\r\n', `*21\r\n:5\r\n${'+OK\r\n'.repeat(20)}`]);
 });
 
 test('a failed WATCH runs none of its commands', () => {
@@ -135,17 +135,20 @@ test('CLIENT REPLY OFF silences it', () => {
 });
 
 test('a node that stops sends its reply first', () => {
-  const { scenario, id, client, begin } = start();
-  begin(PINGS);
+  const { scenario, id, client, other, callsOf } = start();
+  // At the usual pace, these would outlast the stop.
+  for (const own of [client, other]) own.ask('MULTI', ...Array(MANY).fill('TIME'));
+  for (const own of [client, other]) own.send(['EXEC']);
+  scenario.until(() => callsOf('exec') === 2);
   scenario.shutDown(id);
-  expect(client.texts(1)).toEqual([`*${MANY}\r\n${PONGS}`]);
+  for (const own of [client, other]) expect(own.read(1)[0]!.items.length).toBe(MANY);
 });
 
 test('it ends when its reply exceeds the limit on unsent bytes', () => {
   const limits = { ...NODE_DEFAULTS.limits, unsentTotalBytesMax: 100_000 };
   const { scenario, client, connections, callsOf } = start({}, limits);
-  client.ask('MULTI', ...Array(MANY).fill('COMMAND LIST'), 'EXEC');
+  client.ask('MULTI', ...Array(1_000).fill('COMMAND LIST'), 'EXEC');
   scenario.pass(500);
   expect([client.isClosed, connections.evicted, connections.unsentBytes]).toEqual([true, 1, 0]);
-  expect(callsOf('command|list')).toBeLessThan(MANY / 10);
+  expect(callsOf('command|list')).toBeLessThan(100);
 });

@@ -38,7 +38,7 @@ export class BusyLoopCheck {
       this.#progress += node.etcd.watchers.search.reads + node.etcd.watchers.ownReads;
     for (const { position } of node.watch.watchers.all) this.#progress += position;
     for (const group of node.groups) this.#progress += group.store.eviction?.census.position ?? 0;
-    this.#progress += node.connections.sender.builder.commands;
+    this.#progress += node.connections.sender.execWork;
     const isBusy = hasRetried || this.#progress !== progress || hasWork(node);
     if (dueAt > before + NEAR_MS || isBusy) this.#moments = 0;
     else if (node.now > before) this.#moments++;

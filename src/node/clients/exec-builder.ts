@@ -6,23 +6,26 @@
  * 3. What is built counts as unsent, so flow-control.ts limits its memory.
  */
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
-import { LOCAL_COMMANDS_MAX } from '../../core/protocol/resp/long-exec.ts';
+import { LOCAL_WORK_MAX } from '../../core/protocol/resp/long-exec.ts';
 import { NO_BYTES } from '../../core/protocol/state.ts';
 import type { Connection } from './connection.ts';
 
+/** A node that closes its connections has given up its leadership, and has little time left. */
+const STOPPING_FACTOR = 256;
+
 export class ExecBuilder {
   readonly queue = new Set<Connection>();
-  /** The number of local commands that have run. */
-  commands = 0;
+  /** The work of all local commands that have run here. */
+  work = 0;
 
   /** The caller must flush the queued connections afterwards. */
-  buildSlice(): void {
-    const end = this.commands + LOCAL_COMMANDS_MAX;
+  buildSlice(isStopping: boolean): void {
+    const end = this.work + LOCAL_WORK_MAX * (isStopping ? STOPPING_FACTOR : 1);
     for (const connection of this.queue) {
-      if (this.commands === end) return;
+      if (this.work >= end) return;
       const { slots, protocol } = connection;
       const exec = protocol.resp!.longExec!;
-      this.commands += exec.advance(end - this.commands);
+      this.work += exec.advance(end - this.work);
       // A command may have closed its own connection, which is then no longer queued.
       if (!this.queue.delete(connection)) continue;
       if (exec.isDone) finish(connection);

@@ -26,13 +26,18 @@ export class ReplySender {
   deadline = Number.POSITIVE_INFINITY;
   /** The connections whose next reply waits because of rules 2 to 4. */
   readonly #postponed = new Set<Connection>();
-  readonly builder = new ExecBuilder();
+  readonly #builder = new ExecBuilder();
   readonly #writer: ReplyWriter;
   readonly #intake: Intake;
 
   constructor(writer: ReplyWriter, intake: Intake) {
     this.#writer = writer;
     this.#intake = intake;
+  }
+
+  /** It grows while long EXECs advance. */
+  get execWork(): number {
+    return this.#builder.work;
   }
 
   /** Sends the replies that may go, and keeps a copy of those that must wait. */
@@ -63,13 +68,13 @@ export class ReplySender {
   #awaitExec(connection: Connection, now: Millis): void {
     const { slots } = connection;
     if (slots.state[slots.at(slots.head)] !== SLOT.BUILDING) return;
-    this.builder.queue.add(connection);
+    this.#builder.queue.add(connection);
     this.#postpone(connection, now + 1);
   }
 
   /** Call it when the connection is closed. */
   forget(connection: Connection): void {
-    this.builder.queue.delete(connection);
+    this.#builder.queue.delete(connection);
   }
 
   /** Applies rule 3. False: the connection's replies cannot wait for that reason. */
@@ -108,7 +113,7 @@ export class ReplySender {
 
   /** Goes on with the long EXECs, and hands every postponed connection to `resume`. */
   resumePostponed(resume: (connection: Connection) => void): void {
-    this.builder.buildSlice();
+    this.#builder.buildSlice(this.#intake.isStopping);
     for (const connection of this.#postponed) resume(connection);
     this.#postponed.clear();
     this.deadline = Number.POSITIVE_INFINITY;

@@ -10,7 +10,6 @@
  */
 
 import { ACCESS } from '../../access/rights.ts';
-import { WORK } from '../../budget.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
@@ -272,7 +271,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   }
   frame.flags = (call.blocks ? RESP_FLAG.BLOCKS : 0) | (call.isExec ? RESP_FLAG.EXEC : 0);
   if (call.blocks) state.flow = 'blocked';
-  if (call.isExec) out.credit -= call.reports * WORK.REPORT;
+  if (call.isExec) out.credit -= call.localWork;
   state.wait = call.wait;
   frame.database = call.database;
   frame.source = payload.bytes;

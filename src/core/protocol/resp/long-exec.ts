@@ -6,17 +6,19 @@
  * 2. Nothing is sent, and no further command of the connection is parsed, until the reply is whole.
  * 3. Pushes may overtake the reply. So they keep the protocol from before a HELLO of the transaction.
  */
+import { WORK } from '../../budget.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';
 
-/** An EXEC with more local commands is long. All long ones together run this many in a turn. */
-export const LOCAL_COMMANDS_MAX = 16;
+/** An EXEC whose local commands need more work is long. All long ones do this much in a turn. */
+export const LOCAL_WORK_MAX = 16 * WORK.REPORT;
 
 /** One command of the transaction. */
 export interface ExecPart {
   readonly reply: Reply;
-  readonly isLocal: boolean;
+  /** It is 0 for a command that the store has run. */
+  readonly work: number;
 }
 
 export class LongExec {
@@ -47,20 +49,20 @@ export class LongExec {
     return this.#rows.source.length + this.#out.arena.pendingBytes;
   }
 
-  /** Writes the next replies, with at most `most` of local commands. Returns the number of those. */
+  /** Writes the next replies until their work reaches `most`, and returns that work. */
   advance(most: number): number {
     const connection = this.#connection;
     const { isResp3: forPushes } = connection;
     connection.isResp3 = this.#isResp3;
-    let locals = 0;
-    while (locals < most && !this.isDone) {
-      const { reply, isLocal } = this.#parts[this.#next++]!;
+    let spent = 0;
+    while (spent < most && !this.isDone) {
+      const { reply, work } = this.#parts[this.#next++]!;
       reply(this.#out, this.#rows);
-      if (isLocal) locals++;
+      spent += work;
     }
     this.#isResp3 = connection.isResp3;
     if (!this.isDone) connection.isResp3 = forPushes;
-    return locals;
+    return spent;
   }
 
   take(): Uint8Array {

@@ -51,9 +51,9 @@ export interface Queue {
   readonly after: RespState;
   /** An estimate of the memory in use. */
   bytes: number;
-  /** The number of commands that the node answers itself, and of the costly ones among them. */
-  locals: number;
-  reports: number;
+  /** The estimated work of each local command, and the sum of that. */
+  readonly localWorks: number[];
+  localWork: number;
   /** What the connection might do at MULTI. */
   readonly rights: Rights;
   /** A command was rejected, so EXEC fails. */
@@ -187,8 +187,8 @@ export class Call implements Translation {
   needsRows = false;
   blocks = false;
   isExec = false;
-  /** Only with `isExec`: the number of reports that its reply builds at once. */
-  reports = 0;
+  /** Only with `isExec`: the work of the local commands that its reply runs at once. */
+  localWork = 0;
   wait: Wait | null = null;
   closes = false;
   /** The node refuses the command with this code, as if it had been routed. */

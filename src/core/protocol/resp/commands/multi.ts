@@ -8,6 +8,7 @@
  * 4. Many local commands run over several turns (long-exec.ts).
  */
 
+import { WORK } from '../../../budget.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { CommandList } from '../../../commands/payload.ts';
 import {
@@ -27,7 +28,7 @@ import { STATUS } from '../../../types.ts';
 import type { Login, Refusal } from '../../logins.ts';
 import { errorWord } from '../activity/counts.ts';
 import { type Answer, type AnyCommand, localCommands, refuse } from '../local.ts';
-import { type ExecPart, LOCAL_COMMANDS_MAX, LongExec } from '../long-exec.ts';
+import { type ExecPart, LOCAL_WORK_MAX, LongExec } from '../long-exec.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Queue, RespState, Watch } from '../state.ts';
 import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
@@ -47,8 +48,8 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   numbers: [],
   after: { ...state, queue: null, watch: null },
   bytes: 0,
-  locals: 0,
-  reports: 0,
+  localWorks: [],
+  localWork: 0,
   rights: state.login.rights,
   isAborted,
 });
@@ -62,8 +63,10 @@ export function abortQueue(state: RespState): void {
 }
 
 /** Most commands about the connection, such as SELECT or PING, cost little. */
-const isReport = (command: AnyCommand): boolean =>
-  command.group !== 'connection' || hasFlag(command, COMMAND.SLOW);
+const workOf = (command: AnyCommand): number =>
+  command.group === 'connection' && !hasFlag(command, COMMAND.SLOW)
+    ? WORK.REPORT / 16
+    : WORK.REPORT;
 
 export function enqueue(call: Call, state: RespState, command: AnyCommand): Reply {
   const queue = state.queue!;
@@ -76,8 +79,11 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   if (!isLocal) list.add(args, command.flags, after.database, after.isResp3);
   else if (command.switches) command.translate!(call.answering(args, after), after);
   queue.numbers.push(state.lastCommand);
-  if (isLocal) queue.locals++;
-  if (isLocal && isReport(command)) queue.reports++;
+  if (isLocal) {
+    const work = workOf(command);
+    queue.localWorks.push(work);
+    queue.localWork += work;
+  }
   const localBytes = hasFlag(command, COMMAND.SLOW) ? QUEUED_REPORT_BYTES : QUEUED_LOCAL_BYTES;
   queue.bytes += args.spanBytes + (isLocal ? localBytes : QUEUED_BYTES);
   const isLong = hasLongKey(command, args);
@@ -133,21 +139,22 @@ const exec: Answer = (call, state) => {
   const refused = queue.rights === state.login.rights ? null : recheck(call, state, queue);
   if (refused !== null) return refuse(call, refused);
   if (watched?.isBroken === true) return WATCH_FAILED;
-  call.blocks = queue.locals > 0;
+  call.blocks = queue.localWork > 0;
   call.isExec = true;
   const parts = sendQueue(call, queue, watched);
-  const isLong = queue.locals > LOCAL_COMMANDS_MAX;
-  call.reports = isLong ? 0 : queue.reports;
+  const isLong = queue.localWork > LOCAL_WORK_MAX;
+  call.localWork = isLong ? 0 : queue.localWork;
   if (isLong) return inSlices(call, state, queue, parts);
   return counted(call, state, queue, inArray(queue.replies.length, parts));
 };
 
 /** Applies rule 4. `replies` has one element for each command. */
 function inSlices(call: Call, state: RespState, queue: Queue, replies: readonly Reply[]): Reply {
+  const localWorks = queue.localWorks.values();
   const partOf = (reply: Reply, position: number): ExecPart => {
     const number = queue.numbers[position]!;
     return {
-      isLocal: queue.replies[position] !== null,
+      work: queue.replies[position] === null ? 0 : localWorks.next().value!,
       reply(out, rows) {
         const { arena } = out;
         const before = arena.pendingBytes;
@@ -203,7 +210,7 @@ function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply[] {
   if (watched !== null) addConditions(call, watched);
   call.list.append(queue.list);
   const { replies } = queue;
-  if (queue.locals > 0) return replies.map((own) => own ?? NEXT_REPLY);
+  if (queue.localWork > 0) return replies.map((own) => own ?? NEXT_REPLY);
   return replies.length === 0 ? [] : [REPLIES];
 }
 

@@ -110,7 +110,7 @@ test('an invalidation does not overtake the reply that has turned tracking on', 
 
 test('the reports of a short one count as work of its connection', () => {
   const { scenario, client, connections } = start();
-  client.ask('MULTI', 'INCR n', 'INFO', 'CONFIG GET *', 'PING');
+  client.ask('MULTI', 'INCR n', 'INFO', 'CLIENT KILL ID 999', 'PING');
   client.send(['EXEC']);
   scenario.until(() => connections.intake.openWork > 0, { stepUs: 10 });
   expect(Math.floor(connections.intake.openWork / WORK.REPORT)).toBe(2);

@@ -62,9 +62,9 @@ export function abortQueue(state: RespState): void {
   if (state.queue?.isAborted === false) state.queue = newQueue(state, true);
 }
 
-/** Most commands about the connection, such as SELECT or PING, cost little. */
+/** SELECT, PING and the like cost little. CLIENT LIST and CLIENT KILL visit every connection. */
 const workOf = (command: AnyCommand): number =>
-  command.group === 'connection' && !hasFlag(command, COMMAND.SLOW)
+  command.group === 'connection' && !hasFlag(command, COMMAND.SLOW | COMMAND.ADMIN)
     ? WORK.REPORT / 16
     : WORK.REPORT;
 

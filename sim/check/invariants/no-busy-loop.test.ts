@@ -8,7 +8,7 @@ const IDLE = {
   watch: { watchers: { position: 0, all: [], search: { reads: 0 } } },
   etcd: null,
   storeBudget: { spent: 0 },
-  connections: { intake: { budget: { spent: 0 } } },
+  connections: { sender: { execWork: 0 }, intake: { budget: { spent: 0 } } },
 };
 
 /** Runs one turn per millisecond. `dueIn` is the time to the node's next deadline. */

@@ -10,7 +10,7 @@ import { LOCAL_WORK_MAX } from '../../core/protocol/resp/long-exec.ts';
 import { NO_BYTES } from '../../core/protocol/state.ts';
 import type { Connection } from './connection.ts';
 
-/** A node that closes its connections has given up its leadership, and has little time left. */
+/** A node that closes its connections has transferred its leadership, and has little time left. */
 const STOPPING_FACTOR = 256;
 
 export class ExecBuilder {

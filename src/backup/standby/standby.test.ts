@@ -13,17 +13,20 @@ import {
 } from '../testing/standby-stage.ts';
 import { cutOverFrom, promote, reopen } from './switch-over.ts';
 
+const longValue = (round: number): string => `${round}`.padEnd(300, 'x');
+
 /** Changes of large collections. Long values lie outside their leaves. */
 function changesOf(round: number): Word[][] {
   const n = (round * 37) % 600;
-  const long = `${round}`.padEnd(300, 'x');
+  const long = longValue(round);
   return [
     ['HSET', 'hash', n, long, `new${round}`, 1],
     ['HSET', 'hash', 'long', long],
     ['HDEL', 'hash', n + 1],
     ['HPEXPIRE', 'hash', round % 2 === 0 ? 1 : 600_000, 'FIELDS', 1, n + 2],
     ['HPERSIST', 'hash', 'FIELDS', 1, n - 35],
-    ['SPOP', 'set', 3],
+    // SPOP draws at random, so it runs only while all members are short.
+    round === 0 ? ['SPOP', 'set', 3] : ['SREM', 'set', n, n + 1, longValue(0)],
     ['SADD', 'set', long],
     ['ZINCRBY', 'zset', 1.5, n],
     ['ZREMRANGEBYRANK', 'zset', 5, 9],

@@ -45,7 +45,7 @@ const SLOW = [
   'src/cli/{audit,completion,serve,user,client/value-files}.test.ts',
   'src/cli/{descriptor-limit,http-users,serve-environment}.test.ts',
   'src/backup/{archiver,cold,entries/omissions,long-keys,standby/lost-source}.test.ts',
-  'src/backup/restore/{etcd,match,tags}.test.ts',
+  'src/backup/restore/{etcd,match,quota,tags}.test.ts',
   'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',

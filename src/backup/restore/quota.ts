@@ -9,12 +9,12 @@ import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { etcdItemsOf, itemsOf, librariesOf } from '../contents.ts';
+import { etcdItemsOf, itemsOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
 
 const MIB = 1024 * 1024;
-/** A group's own records, such as its indexes, count towards its quota too. */
+/** The target's own records, such as its users and the state of the restore, count towards the quota too. */
 const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
@@ -27,8 +27,7 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
   const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
   const total = quotaBytes * before;
   const named = (quota: number, cause: string | null): number => {
-    const each = groups === 1 ? '' : `, ${sizeText(quota)} for each of ${groups} groups`;
-    const now = `${sizeText(quota * groups)} in all${each}`;
+    const now = totalText(quota, groups);
     const change = `goes from ${sizeText(total)} to ${now}, because ${cause}`;
     job.progress.say(`note: the quota ${cause === null ? `stays ${now}` : change}`);
     return quota;
@@ -43,16 +42,43 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
   const mayNotFit = isSpreadAnew || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
-  const raised = Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
-  return named(raised, `the fullest group needs ${sizeText(needed)}`);
+  return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);
 }
+
+const quotaFor = (needed: number): number =>
+  Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
+
+/**
+ * A group of the backup may have filled its quota, or hold more: by the margin for queues, or because
+ * the quota was lowered. That shows only once the group is loaded. Returns null if the quota stays.
+ */
+export function raisedQuota({ progress }: Job, status: GroupStatus, quota: number, needed: number) {
+  const groups = dataGroupCount(status.groups);
+  const mayRaise = status.quota === defaultQuotaBytes(groups) && quota < QUOTA_BYTES_MAX;
+  if (needed <= quota || !mayRaise) return null;
+  const raised = quotaFor(needed);
+  const change = `goes from ${sizeText(quota * groups)} to ${totalText(raised, groups)}`;
+  progress.say(`note: the quota ${change}, because a group needs ${sizeText(needed)}`);
+  return raised;
+}
+
+function totalText(quota: number, groups: number): string {
+  const each = groups === 1 ? '' : `, ${sizeText(quota)} for each of ${groups} groups`;
+  return `${sizeText(quota * groups)} in all${each}`;
+}
+
+/** The room for a group's scripts, for its catalog with the libraries, and for the target's records. */
+export const bytesBesideKeys = ({ tables }: StoreState): number =>
+  tables
+    .filter(({ database }) => database === SCRIPTS || database === CATALOG)
+    .reduce((sum, { logicalBytes }) => sum + logicalBytes, RECORDS_BYTES);
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
 async function fullestBytes(job: QuotaJob, first: StoreState, status: GroupStatus) {
   const { plan, progress, keepsEtcdLeases } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
-  let scriptBytes = 0;
+  let besideKeys = 0;
   for (const group of plan.groups) {
     const isLoaded = group.group === CATALOG_GROUP;
     const state = isLoaded ? first : (await replicaAt(plan.archive, group, progress)).state;
@@ -63,10 +89,7 @@ async function fullestBytes(job: QuotaJob, first: StoreState, status: GroupStatu
     for (const item of etcdItemsOf(state))
       if (keepsEtcdLeases || !item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
     if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (state.etcd?.leases ?? 0);
-    const scripts = state.tables.find(({ database }) => database === SCRIPTS);
-    scriptBytes = Math.max(scriptBytes, scripts?.logicalBytes ?? 0);
+    besideKeys = Math.max(besideKeys, bytesBesideKeys(state));
   }
-  const hasLibraries = librariesOf(first).length > 0;
-  const catalog = first.tables.find(({ database }) => database === CATALOG && hasLibraries);
-  return Math.max(...bytes) + scriptBytes + (catalog?.logicalBytes ?? 0) + RECORDS_BYTES;
+  return Math.max(...bytes) + besideKeys;
 }

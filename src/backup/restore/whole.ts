@@ -41,7 +41,7 @@ import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
-import { chooseQuota } from './quota.ts';
+import { bytesBesideKeys, chooseQuota, raisedQuota } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
 import {
@@ -163,6 +163,7 @@ class WholeRestore {
   readonly #filler: Filler;
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
+  #bytesBesideKeys = 0;
   #etcdLeases: readonly EtcdLease[] = [];
   #users: string[] = [];
   #latestUsers: LatestUsers | null = null;
@@ -242,6 +243,7 @@ class WholeRestore {
     const writes = [];
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
+    await this.#raiseQuota(state);
     this.#demandQuota();
     if (isCopying(state)) {
       progress.say(
@@ -374,11 +376,22 @@ class WholeRestore {
     assert(done === total, 'internal', 'a restore has written other keys than it has counted');
   }
 
+  get #quota(): number {
+    return this.report.settings.quota ?? this.#status.quota;
+  }
+
+  async #raiseQuota(state: StoreState): Promise<void> {
+    this.#bytesBesideKeys = Math.max(this.#bytesBesideKeys, bytesBesideKeys(state));
+    const needed = Math.max(...this.#bytes) + this.#bytesBesideKeys;
+    const quota = raisedQuota(this.#job, this.#status, this.#quota, needed);
+    if (quota === null) return;
+    this.report.settings = { ...this.report.settings, quota };
+    // A cluster that is still open gets all its settings when it is closed.
+    if (this.isClosed) await this.#job.changeSettings({ quota });
+  }
+
   #demandQuota(): void {
-    const [needed, quota] = [
-      Math.max(...this.#bytes),
-      this.report.settings.quota ?? this.#status.quota,
-    ];
+    const [needed, quota] = [Math.max(...this.#bytes), this.#quota];
     if (needed <= quota) return;
     const detail = `the keys need a quota of ${sizeText(needed)}, and the cluster's is ${sizeText(quota)}`;
     throw new BackupError('QUOTA_EXCEEDED', detail);

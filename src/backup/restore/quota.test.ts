@@ -31,8 +31,8 @@ describe.each([1, 2])('groups: %d', (groups) => {
     return source;
   }
 
-  async function restore(source: LoneNode) {
-    const [target, progress] = [await boot(defaultQuotaBytes(groups)), new Transcript()];
+  async function restore(source: LoneNode, given?: LoneNode) {
+    const [target, progress] = [given ?? (await boot(defaultQuotaBytes(groups))), new Transcript()];
     const changeSettings = (change: object) => configure(target, change);
     await target.restore(await source.backUp(), { progress, changeSettings });
     expect(await target.run('STRLEN key')).toBe(await source.run('STRLEN key'));
@@ -40,7 +40,7 @@ describe.each([1, 2])('groups: %d', (groups) => {
     return { quota, notes: progress.lines.filter((line) => line.includes('quota')) };
   }
 
-  const RAISED = { quota: 2 * MIB, notes: [expect.stringContaining('because a group needs')] };
+  const RAISED = { quota: 2 * MIB, notes: [expect.stringContaining('so it becomes')] };
 
   test('a cluster with some room keeps its quota', async () => {
     const source = await boot(MIB);
@@ -50,6 +50,19 @@ describe.each([1, 2])('groups: %d', (groups) => {
 
   test('a full quota is raised, because the restore needs room for its own record', async () => {
     expect(await restore(await fullSource())).toEqual(RAISED);
+  });
+
+  test('a repeated restore raises the quota that the first attempt has set', async () => {
+    const target = await boot(MIB);
+    await target.run('BACKUP BEGIN 0 first 0');
+    expect(await restore(await fullSource(), target)).toEqual(RAISED);
+  });
+
+  test("a dry run warns that the backup fills the cluster's own quota", async () => {
+    const [source, target, progress] = [await fullSource(), await boot(MIB), new Transcript()];
+    const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+    expect(report!.settings.quota).toBeUndefined();
+    expect(progress.lines).toContainEqual(expect.stringContaining('kv config set quota 2MiB'));
   });
 
   test('scripts beyond a full quota raise it', async () => {
@@ -63,4 +76,14 @@ describe.each([1, 2])('groups: %d', (groups) => {
     await configure(source, { quota: MIB / 2 });
     expect(await restore(source)).toEqual(RAISED);
   });
+});
+
+test('one raise makes room for all groups of the backup', async () => {
+  const source = await LoneNode.boot({ groupCount: groupCountFor(3) });
+  const value = 'x'.repeat(10_000);
+  await source.run(...Array.from({ length: 600 }, (_, n) => ['SET', `k${n}`, value]));
+  await configure(source, { quota: MIB / 4 });
+  const target = await LoneNode.boot({ quotaBytes: defaultQuotaBytes(1) });
+  const report = await target.restore(await source.backUp(), { isDryRun: true });
+  expect(report!.settings.quota).toBe(8 * MIB);
 });

@@ -14,7 +14,7 @@ import { replicaAt } from '../replica.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
 
 const MIB = 1024 * 1024;
-/** The target's own records, such as its users and the state of the restore, count towards the quota too. */
+/** An allowance for the target's own records, such as the state of the restore and a few users. */
 const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
@@ -23,9 +23,9 @@ type QuotaJob = Job & { readonly keepsEtcdLeases: boolean };
 
 /** `first`: the backup's group 0. It says what becomes of the total. */
 export async function chooseQuota(job: QuotaJob, first: StoreState, status: GroupStatus) {
-  const { quotaBytes, groupCount } = first.settings!;
+  const { groupCount } = first.settings!;
   const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
-  const total = quotaBytes * before;
+  const total = totalOf(first);
   const named = (quota: number, cause: string | null): number => {
     const now = totalText(quota, groups);
     const change = `goes from ${sizeText(total)} to ${now}, because ${cause}`;
@@ -33,7 +33,7 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
     return quota;
   };
   const share = Math.ceil(total / groups);
-  if (status.quota !== defaultQuotaBytes(groups)) {
+  if (!isQuotaFree(first, status)) {
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
   if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
@@ -48,18 +48,38 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
 const quotaFor = (needed: number): number =>
   Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
 
+const totalOf = ({ settings }: StoreState): number =>
+  settings!.quotaBytes * dataGroupCount(settings!.groupCount);
+
 /**
- * A group of the backup may have filled its quota, or hold more: by the margin for queues, or because
- * the quota was lowered. That shows only once the group is loaded. Returns null if the quota stays.
+ * Whether the restore may choose the quota. An interrupted restore has already replaced the default
+ * with the backup's quota.
  */
-export function raisedQuota({ progress }: Job, status: GroupStatus, quota: number, needed: number) {
+export function isQuotaFree(first: StoreState, status: GroupStatus): boolean {
   const groups = dataGroupCount(status.groups);
-  const mayRaise = status.quota === defaultQuotaBytes(groups) && quota < QUOTA_BYTES_MAX;
-  if (needed <= quota || !mayRaise) return null;
-  const raised = quotaFor(needed);
-  const change = `goes from ${sizeText(quota * groups)} to ${totalText(raised, groups)}`;
-  progress.say(`note: the quota ${change}, because a group needs ${sizeText(needed)}`);
-  return raised;
+  if (status.quota === defaultQuotaBytes(groups)) return true;
+  const share = Math.ceil(totalOf(first) / groups);
+  return status.restore.startsWith('filling ') && status.quota === share;
+}
+
+/**
+ * Returns the quota for a backup that has turned out to fill `quota`, or to exceed it. That shows
+ * only once a group is loaded, and measuring all groups in advance would slow every restore.
+ */
+export async function enlargeQuota(
+  job: QuotaJob,
+  loaded: StoreState,
+  status: GroupStatus,
+  { quota, isFree }: { readonly quota: number; readonly isFree: boolean },
+): Promise<number> {
+  const groups = dataGroupCount(status.groups);
+  const raised = quotaFor(await fullestBytes(job, loaded, status));
+  if (raised <= quota) return quota;
+  const effect = isFree
+    ? `so it becomes ${totalText(raised, groups)}`
+    : `so the restore may fail. \`kv config set quota ${raised / MIB}MiB\` makes room`;
+  job.progress.say(`note: the backup fills the quota of ${sizeText(quota * groups)}, ${effect}`);
+  return isFree ? raised : quota;
 }
 
 function totalText(quota: number, groups: number): string {
@@ -74,14 +94,14 @@ export const bytesBesideKeys = ({ tables }: StoreState): number =>
     .reduce((sum, { logicalBytes }) => sum + logicalBytes, RECORDS_BYTES);
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
-async function fullestBytes(job: QuotaJob, first: StoreState, status: GroupStatus) {
+async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStatus) {
   const { plan, progress, keepsEtcdLeases } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
   let besideKeys = 0;
   for (const group of plan.groups) {
-    const isLoaded = group.group === CATALOG_GROUP;
-    const state = isLoaded ? first : (await replicaAt(plan.archive, group, progress)).state;
+    const isLoaded = group.group === loaded.config.group;
+    const state = isLoaded ? loaded : (await replicaAt(plan.archive, group, progress)).state;
     for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;

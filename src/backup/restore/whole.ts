@@ -41,7 +41,7 @@ import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
-import { bytesBesideKeys, chooseQuota, raisedQuota } from './quota.ts';
+import { bytesBesideKeys, chooseQuota, enlargeQuota, isQuotaFree } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
 import {
@@ -164,6 +164,8 @@ class WholeRestore {
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
   #bytesBesideKeys = 0;
+  #isQuotaFree = false;
+  #hasFilledQuota = false;
   #etcdLeases: readonly EtcdLease[] = [];
   #users: string[] = [];
   #latestUsers: LatestUsers | null = null;
@@ -258,6 +260,7 @@ class WholeRestore {
 
   /** They are written before the groups are closed, or after the keys are counted. */
   async #takeSettings(state: StoreState): Promise<null> {
+    this.#isQuotaFree = isQuotaFree(state, this.#status);
     const quota = await chooseQuota(this.#job, state, this.#status);
     this.report.settings = this.#within(quota, earlySettings(this.#status, state, quota));
     this.report.lateSettings = await lateSettings(this.#job, state, quota);
@@ -383,8 +386,11 @@ class WholeRestore {
   async #raiseQuota(state: StoreState): Promise<void> {
     this.#bytesBesideKeys = Math.max(this.#bytesBesideKeys, bytesBesideKeys(state));
     const needed = Math.max(...this.#bytes) + this.#bytesBesideKeys;
-    const quota = raisedQuota(this.#job, this.#status, this.#quota, needed);
-    if (quota === null) return;
+    if (needed <= this.#quota || this.#hasFilledQuota) return;
+    this.#hasFilledQuota = true;
+    const filled = { quota: this.#quota, isFree: this.#isQuotaFree };
+    const quota = await enlargeQuota(this.#job, state, this.#status, filled);
+    if (quota === filled.quota) return;
     this.report.settings = { ...this.report.settings, quota };
     // A cluster that is still open gets all its settings when it is closed.
     if (this.isClosed) await this.#job.changeSettings({ quota });

@@ -215,6 +215,10 @@ function withTimes(form: Form, pieces: readonly Piece[], times: number): Shape {
   return { head, repeated: pieces.slice(from, to), times, tail: pieces.slice(to), rounds: 1 };
 }
 
+/** Limits how often a preparation repeats these words, because the search holds them all in memory. */
+const affordable = (wanted: number, pieces: readonly Piece[]): number =>
+  Math.min(wanted, Math.ceil((2 * TX_BYTES_MAX) / bytesOf(pieces)));
+
 /** If the command is repeated on one key, that key gets a number of elements of its own. */
 function prepare(stream: Stream, group: string, stretch: Stretch, count: number): Shape[] {
   const isMatched = stretch.numbered === 'keys' || stretch.numbered === 'elements';
@@ -229,7 +233,7 @@ function prepare(stream: Stream, group: string, stretch: Stretch, count: number)
     : own.numbered === 'nothing'
       ? 1
       : drawCount(stream, bytesOf(pieces), TX_BYTES_MAX);
-  const total = Math.min(wanted, Math.ceil((2 * TX_BYTES_MAX) / bytesOf(pieces)));
+  const total = affordable(wanted, pieces);
   const hasElements = form.some(({ repeats }) => repeats);
   if (own.numbered === 'elements' && group !== 'stream') {
     if (!hasElements) return [single(pieces)];
@@ -248,9 +252,9 @@ function prepare(stream: Stream, group: string, stretch: Stretch, count: number)
   const reading = [
     'XGROUP CREATE key group 0',
     'XREADGROUP GROUP group consumer STREAMS key >',
-  ].map((line) => ({
-    ...single(line.split(' ').map((word) => words[word] ?? literal(word))),
-    rounds: own.numbered === 'keys' ? total : 1,
-  }));
+  ].map((line) => {
+    const head = line.split(' ').map((word) => words[word] ?? literal(word));
+    return { ...single(head), rounds: own.numbered === 'keys' ? affordable(total, head) : 1 };
+  });
   return [creation, ...reading];
 }

@@ -8,6 +8,7 @@
  * 3. No DataView and no BigInt: plain indexing is faster and allocates nothing.
  */
 import { assert } from './assert.ts';
+import { LOOP_BLOCK_BYTES, skipEqualBlocks } from './long-loops.ts';
 
 const TWO_32 = 0x1_0000_0000;
 
@@ -107,7 +108,8 @@ export function align8(size: number): number {
 /** Byte-wise order: negative, zero or positive. A prefix sorts first. */
 export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   const shared = Math.min(left.length, right.length);
-  for (let at = 0; at < shared; at++) {
+  const from = shared > LOOP_BLOCK_BYTES ? skipEqualBlocks(left, 0, right, 0, shared) : 0;
+  for (let at = from; at < shared; at++) {
     const difference = left[at]! - right[at]!;
     if (difference !== 0) return difference;
   }

@@ -41,3 +41,18 @@ test.each([
   expect(steps).toBeGreaterThan(0);
   expect(steps).toBeLessThan(stepsPerByte * text.length);
 });
+
+test('a segment is found at every place, and costs the steps up to its end', () => {
+  const segment = 'ab'.repeat(20);
+  const glob = new Glob(bytesOf(`*${segment}*`));
+  glob.takeSteps();
+  for (let at = 0; at < 600; at++) {
+    const text = bytesOf(`${'a'.repeat(at)}${segment}`.padEnd(700, 'c'));
+    const end = at + segment.length;
+    expect(glob.matches(text, 0, text.length)).toBe(true);
+    expect(glob.takeSteps()).toBe(2 + 2 * (end + 1));
+    if (at === 0) continue;
+    expect(glob.matches(text, 0, end - 1)).toBe(false);
+    expect(glob.takeSteps()).toBe(2 + 2 * end);
+  }
+});

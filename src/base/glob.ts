@@ -17,6 +17,8 @@ const ESCAPE = 0x5c;
 const CLOSE = 0x5d;
 const CARET = 0x5e;
 const NO_MATCH = -1;
+/** A search works in blocks (long-loops.ts). They are short, because a byte can take many steps. */
+const SEARCH_BLOCK_BYTES = 256;
 
 /** The rows of the table that follow those of the 256 bytes. */
 const NEGATED = 256;
@@ -94,6 +96,20 @@ export class Glob {
     const firstWord = first >>> 5;
     const lastWord = last >>> 5;
     for (let word = firstWord; word <= lastWord; word++) table[partial + word] = 0;
+    let end = NO_MATCH;
+    for (let at = from; at < to && end === NO_MATCH; at += SEARCH_BLOCK_BYTES) {
+      end = this.#searchBlock(first, last, text, at, Math.min(to, at + SEARCH_BLOCK_BYTES));
+    }
+    this.#steps += ((end === NO_MATCH ? to : end) - from + 1) * (lastWord - firstWord + 1);
+    return end;
+  }
+
+  /** Continues the search for elements [first, last] from the matches in the row PARTIAL. */
+  #searchBlock(first: number, last: number, text: Uint8Array, from: number, to: number): number {
+    const table = this.#table;
+    const partial = PARTIAL * this.#rowWords;
+    const firstWord = first >>> 5;
+    const lastWord = last >>> 5;
     let at = from;
     let isFound = false;
     while (at < to && !isFound) {
@@ -106,7 +122,6 @@ export class Glob {
       }
       isFound = (table[partial + lastWord]! & (1 << last)) !== 0;
     }
-    this.#steps += (at - from + 1) * (lastWord - firstWord + 1);
     return isFound ? at : NO_MATCH;
   }
 

@@ -4,6 +4,7 @@
  */
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
+import { LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/long-loops.ts';
 import { WORK } from '../../budget.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { Job, Span } from './collection.ts';
@@ -15,7 +16,9 @@ const COMPARE_WORK = 8 * WORK.STEP;
 
 export function compareSpans(left: Span, right: Span): number {
   const common = Math.min(left.bytes, right.bytes);
-  for (let n = 0; n < common; n++) {
+  const isLong = common > LOOP_BLOCK_BYTES;
+  const from = isLong ? skipEqualBlocks(left.source, left.at, right.source, right.at, common) : 0;
+  for (let n = from; n < common; n++) {
     const order = left.source[left.at + n]! - right.source[right.at + n]!;
     if (order !== 0) return order;
   }

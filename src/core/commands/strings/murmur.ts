@@ -3,6 +3,7 @@
  * It has no secret, so it must not place keys in a table.
  */
 import { getU32 } from '../../../base/bytes.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
 
 const FACTOR_HIGH = 0xc6a4_a793 | 0;
 const FACTOR_LOW = 0x5bd1_e995;
@@ -35,8 +36,18 @@ export class Murmur {
   }
 
   hash(bytes: Uint8Array, from: number, to: number): void {
-    let high = productHigh(0, to - from);
-    let low = Math.imul(to - from, FACTOR_LOW) ^ this.#seed;
+    this.high = productHigh(0, to - from);
+    this.low = Math.imul(to - from, FACTOR_LOW) ^ this.#seed;
+    for (let at = from; at < to; at += LOOP_BLOCK_BYTES) {
+      this.#addBlock(bytes, at, Math.min(to, at + LOOP_BLOCK_BYTES));
+    }
+    const low = this.low ^ (this.high >>> SHIFT);
+    this.high = productHigh(this.high, low);
+    this.low = Math.imul(low, FACTOR_LOW) ^ (this.high >>> SHIFT);
+  }
+
+  #addBlock(bytes: Uint8Array, from: number, to: number): void {
+    let { high, low } = this;
     for (let at = from; at < to; at += 8) {
       let wordHigh = halfIn(bytes, at + 4, to);
       let wordLow = halfIn(bytes, at, to);
@@ -49,8 +60,7 @@ export class Murmur {
       high = productHigh(high ^ wordHigh, low ^ wordLow);
       low = Math.imul(low ^ wordLow, FACTOR_LOW);
     }
-    low ^= high >>> SHIFT;
-    this.high = productHigh(high, low);
-    this.low = Math.imul(low, FACTOR_LOW) ^ (this.high >>> SHIFT);
+    this.high = high;
+    this.low = low;
   }
 }

@@ -6,6 +6,7 @@
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
+import { LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/long-loops.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { EMPTY, ORDER, type Span } from '../../commands/collections/collection.ts';
 import type { KeyHash } from '../table/table.ts';
@@ -410,6 +411,7 @@ export class Cursor {
   #compareBytes({ source, at, bytes }: Span, other: Uint8Array, otherAt: number, length: number) {
     const common = Math.min(bytes, length);
     let same = 0;
+    if (common > LOOP_BLOCK_BYTES) same = skipEqualBlocks(source, at, other, otherAt, common);
     while (same < common && source[at + same] === other[otherAt + same]) same++;
     this.space.budget.spent += same;
     return same < common ? source[at + same]! - other[otherAt + same]! : bytes - length;

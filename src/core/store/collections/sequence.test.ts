@@ -191,3 +191,21 @@ test.each(CASES)('a sequence by %s equals an array, seed %i', (shape, seed) => {
   while (hasGarbage(state));
   expect(state.tables.at(-1)!.keys).toBe(1);
 });
+
+test('long keys are sorted by their first difference, and a search counts the equal bytes', () => {
+  const keyOf = (same: number): Span => span(`${'a'.repeat(same)}b`.padEnd(13_000, 'a'));
+  const trial = new Trial('bytes', 1);
+  const { budget } = trial.replica.state.scratch.transaction.draft;
+  trial.request((cells) => {
+    cells.put(keyOf(12_500), span(''));
+    const otherWork = [100, 4095, 4096, 8193, 12_499, 12_999].map((same) => {
+      const before = budget.spent;
+      expect(cells.find(keyOf(same))).toBe(false);
+      const work = budget.spent - before;
+      expect(cells.seekFrom(keyOf(same))).toBe(same < 12_500 ? 1 : 0);
+      return work - Math.min(same, 12_500);
+    });
+    expect(new Set(otherWork).size).toBe(1);
+    expect(cells.find(keyOf(12_500))).toBe(true);
+  }, false);
+});

@@ -5,10 +5,11 @@
  *    Client frames are big-endian: `get…BE`/`put…BE`.
  * 2. u64 values are numbers at or below 2^53 - 1; a larger one read from outside is reported by
  *    `isSafeU64` before it is used.
- * 3. No DataView and no BigInt: plain indexing is faster and allocates nothing.
+ * 3. Integers need no DataView and no BigInt: plain indexing is faster and allocates nothing.
  */
 import { assert } from './assert.ts';
-import { LOOP_BLOCK_BYTES, skipEqualBlocks } from './long-loops.ts';
+import { skipEqualBlocks } from './copy.ts';
+import { LOOP_BLOCK_BYTES } from './long-loops.ts';
 
 const TWO_32 = 0x1_0000_0000;
 

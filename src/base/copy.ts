@@ -1,9 +1,11 @@
 /**
- * Copies and compares a few bytes without allocating.
+ * Copies and compares ranges of bytes. Short ranges need no allocation.
  *
  * `set(subarray)` allocates a view per call. Below about 60 bytes a loop is faster and creates no
  * garbage. Above that, the engine's memmove is much faster.
  */
+import { LOOP_BLOCK_BYTES } from './long-loops.ts';
+
 const BY_HAND_BYTES_MAX = 64;
 
 /** Copies `length` bytes of `source` from `sourceAt` to `targetAt`. They must not overlap. */
@@ -47,13 +49,11 @@ export function equalRanges(
   if (length >= BY_WORD_BYTES_MIN) {
     const leftWords = new DataView(left.buffer, left.byteOffset + leftAt, length);
     const rightWords = new DataView(right.buffer, right.byteOffset + rightAt, length);
-    for (; at + 16 <= length; at += 16) {
-      const difference =
-        (leftWords.getInt32(at, true) ^ rightWords.getInt32(at, true)) |
-        (leftWords.getInt32(at + 4, true) ^ rightWords.getInt32(at + 4, true)) |
-        (leftWords.getInt32(at + 8, true) ^ rightWords.getInt32(at + 8, true)) |
-        (leftWords.getInt32(at + 12, true) ^ rightWords.getInt32(at + 12, true));
-      if (difference !== 0) return false;
+    const wordsEnd = length - (length & 15);
+    while (at < wordsEnd) {
+      const to = Math.min(wordsEnd, at + LOOP_BLOCK_BYTES);
+      if (!equalWords(leftWords, rightWords, at, to)) return false;
+      at = to;
     }
   }
   for (; at + 4 <= length; at += 4) {
@@ -66,4 +66,34 @@ export function equalRanges(
   }
   for (; at < length; at++) if (left[leftAt + at] !== right[rightAt + at]) return false;
   return true;
+}
+
+function equalWords(left: DataView, right: DataView, from: number, to: number): boolean {
+  for (let at = from; at < to; at += 16) {
+    const difference =
+      (left.getInt32(at, true) ^ right.getInt32(at, true)) |
+      (left.getInt32(at + 4, true) ^ right.getInt32(at + 4, true)) |
+      (left.getInt32(at + 8, true) ^ right.getInt32(at + 8, true)) |
+      (left.getInt32(at + 12, true) ^ right.getInt32(at + 12, true));
+    if (difference !== 0) return false;
+  }
+  return true;
+}
+
+/**
+ * Returns how many bytes the equal blocks at the start of two ranges have. The caller compares the
+ * rest, which always includes the last block. Both ranges must lie within their arrays.
+ */
+export function skipEqualBlocks(
+  left: Uint8Array,
+  leftAt: number,
+  right: Uint8Array,
+  rightAt: number,
+  length: number,
+): number {
+  let at = 0;
+  for (; at + LOOP_BLOCK_BYTES < length; at += LOOP_BLOCK_BYTES) {
+    if (!equalRanges(left, leftAt + at, right, rightAt + at, LOOP_BLOCK_BYTES)) break;
+  }
+  return at;
 }

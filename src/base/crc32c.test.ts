@@ -118,3 +118,12 @@ test('a patched CRC is that of the overwritten message', () => {
   });
   fc.assert(property, { numRuns: 40 });
 });
+
+test('the CRC of a long message equals the chained CRCs of its single bytes', () => {
+  const bytes = Uint8Array.from({ length: 9_000 }, (_, at) => at % 251);
+  let chained = 0;
+  for (let to = 2; to <= bytes.length; to++) {
+    chained = crc32c(bytes, to - 1, to, chained);
+    expect(crc32c(bytes, 1, to)).toBe(chained);
+  }
+});

@@ -12,6 +12,7 @@
  * CRC detects accidental damage, not tampering.
  */
 import { assert } from './assert.ts';
+import { LOOP_BLOCK_BYTES } from './long-loops.ts';
 
 const POLYNOMIAL = 0x82f6_3b78;
 const SLICES = 16;
@@ -146,8 +147,16 @@ function crcOfShort(bytes: Uint8Array, from: number, to: number, before: number)
 
 /** Reads words. The length must be a multiple of SLICES. */
 function crcOfLong(bytes: Uint8Array, from: number, to: number, before: number): number {
-  const table = TABLE;
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  let crc = before;
+  for (let at = from; at < to; at += LOOP_BLOCK_BYTES) {
+    crc = crcOfBlock(words, at, Math.min(to, at + LOOP_BLOCK_BYTES), crc);
+  }
+  return crc;
+}
+
+function crcOfBlock(words: DataView, from: number, to: number, before: number): number {
+  const table = TABLE;
   let crc = before;
   for (let at = from; at < to; at += SLICES) {
     const first = crc ^ words.getInt32(at, true);

@@ -8,8 +8,7 @@
  * 3. Integers need no DataView and no BigInt: plain indexing is faster and allocates nothing.
  */
 import { assert } from './assert.ts';
-import { skipEqualBlocks } from './copy.ts';
-import { LOOP_BLOCK_BYTES } from './long-loops.ts';
+import { LOOP_BLOCK_BYTES, skipEqualBlocks } from './copy.ts';
 
 const TWO_32 = 0x1_0000_0000;
 

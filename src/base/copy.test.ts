@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { compareBytes } from './bytes.ts';
-import { equalRanges, skipEqualBlocks } from './copy.ts';
-import { LOOP_BLOCK_BYTES as BLOCK } from './long-loops.ts';
+import { LOOP_BLOCK_BYTES as BLOCK, equalRanges, skipEqualBlocks } from './copy.ts';
 
 const PLACES = [0, BLOCK - 1, BLOCK, 2 * BLOCK + 1, 3 * BLOCK - 1];
 const newValue = (): Uint8Array => Uint8Array.from({ length: 3 * BLOCK }, (_, at) => at % 251);

@@ -4,7 +4,15 @@
  * `set(subarray)` allocates a view per call. Below about 60 bytes a loop is faster and creates no
  * garbage. Above that, the engine's memmove is much faster.
  */
-import { LOOP_BLOCK_BYTES } from './long-loops.ts';
+
+/**
+ * A loop over a whole value calls a function for each block of this size. The size is a multiple of
+ * 16, because some loops take that many bytes in a round.
+ *
+ * V8 does not always optimize a loop that is already running. Such a loop can take a second for 8 MiB,
+ * long enough to cause an election. A new call starts in the best code that is ready.
+ */
+export const LOOP_BLOCK_BYTES = 4096;
 
 const BY_HAND_BYTES_MAX = 64;
 

@@ -12,7 +12,7 @@
  * CRC detects accidental damage, not tampering.
  */
 import { assert } from './assert.ts';
-import { LOOP_BLOCK_BYTES } from './long-loops.ts';
+import { LOOP_BLOCK_BYTES } from './copy.ts';
 
 const POLYNOMIAL = 0x82f6_3b78;
 const SLICES = 16;

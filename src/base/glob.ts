@@ -17,7 +17,7 @@ const ESCAPE = 0x5c;
 const CLOSE = 0x5d;
 const CARET = 0x5e;
 const NO_MATCH = -1;
-/** A search works in blocks (long-loops.ts). They are short, because a byte can take many steps. */
+/** A search has shorter blocks than LOOP_BLOCK_BYTES in copy.ts, because a byte can take many steps. */
 const SEARCH_BLOCK_BYTES = 256;
 
 /** The rows of the table that follow those of the 256 bytes. */

@@ -2,9 +2,8 @@
  * Copies of members with scores, for results that are in no stored order. They lie outside the
  * JavaScript heap, count towards the request's limit, and are sorted in slices.
  */
-import { copyBytes, equalRanges, skipEqualBlocks } from '../../../base/copy.ts';
+import { copyBytes, equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
 import { WORK } from '../../budget.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { Job, Span } from './collection.ts';

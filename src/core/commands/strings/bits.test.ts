@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { newPrng, nextBelow } from '../../../base/prng.ts';
 import { bitAt, combine, countOnes, findBit, keepLoneBits } from './bits.ts';
 

@@ -1,5 +1,5 @@
 /** Loops over the bits of a value. Bit 0 is the most significant bit of the first byte. */
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 
 export type BitOperation = 'AND' | 'OR' | 'XOR';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { Murmur } from './murmur.ts';
 
 const SEED = 0xadc8_3b19;

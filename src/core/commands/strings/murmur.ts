@@ -3,7 +3,7 @@
  * It has no secret, so it must not place keys in a table.
  */
 import { getU32 } from '../../../base/bytes.ts';
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
+import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 
 const FACTOR_HIGH = 0xc6a4_a793 | 0;
 const FACTOR_LOW = 0x5bd1_e995;

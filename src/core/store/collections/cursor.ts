@@ -5,8 +5,7 @@
  * If it equals that of the key which is sought, the first key of its child decides.
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
-import { equalRanges, skipEqualBlocks } from '../../../base/copy.ts';
-import { LOOP_BLOCK_BYTES } from '../../../base/long-loops.ts';
+import { equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { EMPTY, ORDER, type Span } from '../../commands/collections/collection.ts';
 import type { KeyHash } from '../table/table.ts';

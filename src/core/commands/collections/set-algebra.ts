@@ -32,20 +32,24 @@ function* filter(
   }
 }
 
+/** Reading an empty set counts no work, so a loop over many missing keys would never end its slice. */
+const distinctNonEmpty = (sets: readonly Cells[]): Set<Cells> =>
+  new Set(sets.filter(({ count }) => count > 0));
+
 const intersect: Combine = (sets, keys, take) => {
   const smallest = sets.reduce((least, set) => (set.count < least.count ? set : least));
-  const others = new Set(sets);
+  const others = distinctNonEmpty(sets);
   others.delete(smallest);
   return filter([smallest, others], true, keys, take);
 };
 
 const subtract: Combine = function* ([first, ...rest], keys, take) {
-  const others = new Set(rest.filter(({ count }) => count > 0));
+  const others = distinctNonEmpty(rest);
   if (!others.has(first!)) yield* filter([first!, others], false, keys, take);
 };
 
 const unite: Combine = function* (sets, keys, take) {
-  for (const set of new Set(sets)) yield* filter([set, []], true, keys, take);
+  for (const set of distinctNonEmpty(sets)) yield* filter([set, []], true, keys, take);
 };
 
 function* setsIn(args: Arguments, keys: KeySpace, from: number, to: number) {

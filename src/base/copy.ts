@@ -10,7 +10,7 @@
  * 16, because some loops take that many bytes in a round.
  *
  * V8 does not always optimize a loop that is already running. Such a loop can take a second for 8 MiB,
- * long enough to cause an election. A new call starts in the best code that is ready.
+ * long enough to cause an election. Each new call uses the optimized code once V8 has it.
  */
 export const LOOP_BLOCK_BYTES = 4096;
 
@@ -89,7 +89,7 @@ function equalWords(left: DataView, right: DataView, from: number, to: number): 
 }
 
 /**
- * Returns how many bytes the equal blocks at the start of two ranges have. The caller compares the
+ * Returns the length of the common prefix of two ranges, in bytes of whole blocks. The caller compares the
  * rest, which always includes the last block. Both ranges must lie within their arrays.
  */
 export function skipEqualBlocks(

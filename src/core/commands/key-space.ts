@@ -36,6 +36,8 @@ export interface KeySpace {
   named(name: Uint8Array): StringKey;
   /** The key that a word names. Null: it has another type. */
   collection(args: Arguments, word: number, type: CollectionType): Collection | null;
+  /** Like `collection`, but missing keys share one empty collection, which the command must not change. */
+  sourceCollection(args: Arguments, word: number, type: CollectionType): Collection | null;
   /** The TYPE of the key that a word names. Null: it is missing. */
   typeOf(args: Arguments, word: number): number | null;
   /** An empty collection without a key, for `assign`. Only a command that writes may ask for one. */

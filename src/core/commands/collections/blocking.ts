@@ -47,7 +47,7 @@ const popFromFirst = (
     if (fault !== null) return out.error(fault);
     for (let word = 1; word < args.count - 1; word++) {
       if (keys.isDue) yield;
-      const collection = keys.collection(args, word, type);
+      const collection = keys.sourceCollection(args, word, type);
       if (collection === null) return out.error(WRONG_TYPE_TEXT);
       if (collection.cells.count === 0) continue;
       out.array(1 + items);

@@ -129,7 +129,7 @@ export const popFirstOf = (numkeys: number): Run =>
     if (typeof options === 'string') return out.error(options);
     for (let word = options.from; word < options.to; word++) {
       if (keys.isDue) yield;
-      const cells = keys.collection(args, word, LIST)?.cells;
+      const cells = keys.sourceCollection(args, word, LIST)?.cells;
       if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
       if (cells.count === 0) continue;
       out.array(2);

@@ -32,7 +32,7 @@ function* filter(
   }
 }
 
-/** Reading an empty set counts no work, so a loop over many missing keys would never end its slice. */
+/** Reading an empty set counts no work, so a loop over many missing keys would run without a pause. */
 const distinctNonEmpty = (sets: readonly Cells[]): Set<Cells> =>
   new Set(sets.filter(({ count }) => count > 0));
 

@@ -25,7 +25,7 @@ export const onKey =
       : run(collection.cells, args, keys, out);
   };
 
-/** The collections in the words [from, to). Null: one has another type. */
+/** The collections in the words [from, to), for reading. Null: one has another type. */
 export function* collectionsIn(
   { args, keys }: { readonly args: Arguments; readonly keys: KeySpace },
   type: CollectionType,
@@ -34,7 +34,7 @@ export function* collectionsIn(
 ): Generator<void, Collection[] | null, void> {
   const found: Collection[] = [];
   for (let word = from; word < to; word++) {
-    const collection = keys.collection(args, word, type);
+    const collection = keys.sourceCollection(args, word, type);
     if (collection === null) return null;
     found.push(collection);
     if (keys.isDue) yield;

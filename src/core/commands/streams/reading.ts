@@ -140,7 +140,7 @@ function readSource(
   request: ReadRequest,
   word: number,
 ): Source | string {
-  const stream = keys.collection(args, word, STREAM);
+  const stream = keys.sourceCollection(args, word, STREAM);
   if (stream === null) return WRONG_TYPE_TEXT;
   const isGroup = request.group > 0;
   if (isGroup && Group.find(stream, args.span(request.group)) === null) {

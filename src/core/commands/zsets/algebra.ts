@@ -48,7 +48,11 @@ function* readRequest(
   if (count > args.count - word) return SYNTAX_ERROR_TEXT;
   const request: Request = { inputs: [], aggregate: 'SUM', hasScores: false, limit: 0 };
   for (; request.inputs.length < count; word++) {
-    const input = keys.collection(args, word, keys.typeOf(args, word) === TYPE.SET ? SET : ZSET);
+    const input = keys.sourceCollection(
+      args,
+      word,
+      keys.typeOf(args, word) === TYPE.SET ? SET : ZSET,
+    );
     if (input === null) return WRONG_TYPE_TEXT;
     request.inputs.push({ cells: input.cells, weight: 1 });
     if (keys.isDue) yield;

@@ -64,7 +64,7 @@ export const popFirstOf = (numkeys: number): Run =>
     if (typeof options === 'string') return out.error(options);
     for (let word = options.from; word < options.to; word++) {
       if (keys.isDue) yield;
-      const zset = keys.collection(args, word, ZSET);
+      const zset = keys.sourceCollection(args, word, ZSET);
       if (zset === null) return out.error(WRONG_TYPE_TEXT);
       if (zset.cells.count === 0) continue;
       out.array(2);

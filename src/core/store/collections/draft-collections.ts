@@ -26,6 +26,8 @@ export class DraftCollections implements Workspace {
   readonly #draft: Draft;
   /** By type. */
   readonly #spare: OpenCollection[][] = COLLECTION_TYPES.map(() => []);
+  /** By type: the empty collection that all missing sources share. No command adds to it. */
+  readonly #shared: (OpenCollection | null)[] = COLLECTION_TYPES.map(() => null);
   readonly #open: OpenCollection[] = [];
   readonly #touched: OpenCollection[] = [];
   /** An earlier request has left it open, and the running one has not used it yet. */
@@ -77,6 +79,7 @@ export class DraftCollections implements Workspace {
       return held;
     }
     const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
+    this.countSequences(collection.type.orders.length);
     collection.open(key.value, key.valueAt);
     collection.key = key;
     key.collection = collection;
@@ -87,15 +90,34 @@ export class DraftCollections implements Workspace {
   ofType(key: DraftKey, type: CollectionType): OpenCollection | null {
     this.visit(1);
     if (key.exists) return key.type === type.code ? this.of(key) : null;
+    // If the key has the shared collection, `sourceOfType` has counted the work of opening one.
+    if (key.collection?.type !== type) this.countSequences(type.orders.length);
+    else if (key.collection !== this.#shared[type.code]) return key.collection;
+    key.collection = this.#take(type, key.database);
+    key.collection.openEmpty();
+    key.collection.key = key;
+    return key.collection;
+  }
+
+  /**
+   * Like `ofType`, for a command that leaves a missing key missing. Both count the same work.
+   * A command can name 250,000 missing keys, and with a collection for each of them the garbage
+   * collector would pause for long enough to cause an election.
+   */
+  sourceOfType(key: DraftKey, type: CollectionType): OpenCollection | null {
+    this.visit(1);
+    if (key.exists) return key.type === type.code ? this.of(key) : null;
     if (key.collection?.type !== type) {
-      key.collection = this.fresh(type, key.database);
-      key.collection.key = key;
+      this.countSequences(type.orders.length);
+      this.#shared[type.code] ??= new OpenCollection(this, type);
+      key.collection = this.#shared[type.code]!;
     }
     return key.collection;
   }
 
   fresh(type: CollectionType, database: number): OpenCollection {
     const collection = this.#take(type, database);
+    this.countSequences(type.orders.length);
     collection.openEmpty();
     return collection;
   }
@@ -167,7 +189,6 @@ export class DraftCollections implements Workspace {
     const collection = this.#spare[type.code]!.pop() ?? new OpenCollection(this, type);
     collection.database = database;
     this.#open.push(collection);
-    this.countSequences(type.orders.length);
     return collection;
   }
 

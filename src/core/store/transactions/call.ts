@@ -213,6 +213,10 @@ export class StoreCall implements ScriptCall, KeySpace {
     return this.#draft.collections.ofType(this.anyKey(args, word), type);
   }
 
+  sourceCollection(args: Arguments, word: number, type: CollectionType): Collection | null {
+    return this.#draft.collections.sourceOfType(this.anyKey(args, word), type);
+  }
+
   collectionAt(word: number): Collection | null {
     const key = this.#find(this.args, word);
     return key.type === TYPE.STRING ? null : this.#draft.collections.of(key);

@@ -66,7 +66,7 @@ export class DraftKey {
   deadline = NO_DEADLINE;
   /** A TYPE. A missing key counts as a string. */
   type: number = TYPE.STRING;
-  /** Once it is open, it stands for `value`. A missing key may have an empty one. */
+  /** Once it is open, it stands for `value`. A missing key may have an empty one, or share one with others. */
   collection: OpenCollection | null = null;
   /** `value` is a region of the slab, which the commit may overwrite. */
   isInSlab = false;

@@ -29,6 +29,8 @@ const NOT_NUMBERS = "ERR One or more scores can't be converted into double";
 const NORMAL_MIN = 2.2250738585072014e-308;
 /** So many would not fit into any reply. */
 const ELEMENTS_MAX = 2 ** 24;
+/** Options are read in blocks, for the reason that LOOP_BLOCK_BYTES gives in base/copy.ts. */
+const BLOCK_WORDS = 256;
 
 interface Options {
   isSorting: boolean;
@@ -65,9 +67,32 @@ function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Optio
     firstPattern: null,
     fault: null,
   };
-  for (let word = 2; word < args.count && options.fault === null; word++) {
+  for (let word = 2; word < args.count && options.fault === null; ) {
+    word = readBlock(args, word, options, mayStore, gets);
+  }
+  return options;
+}
+
+/** Reads the options that start within BLOCK_WORDS words of `from`. Returns the word after them. */
+function readBlock(
+  args: Arguments,
+  from: number,
+  options: Options,
+  mayStore: boolean,
+  gets?: number[],
+): number {
+  const end = Math.min(args.count, from + BLOCK_WORDS);
+  let word = from;
+  for (; word < end && options.fault === null; word++) {
     const left = args.count - word - 1;
-    if (args.is(word, 'ASC') || args.is(word, 'DESC')) options.isDown = args.is(word, 'DESC');
+    if (left > 0 && args.is(word, 'GET')) {
+      word++;
+      gets?.push(word);
+      if (options.firstPattern !== null || args.is(word, '#')) continue;
+      options.firstNew ??= 'GET';
+      if (hasStar(args, word)) options.firstPattern = 'GET';
+    } else if (args.is(word, 'ASC') || args.is(word, 'DESC'))
+      options.isDown = args.is(word, 'DESC');
     else if (args.is(word, 'ALPHA')) options.isAlpha = true;
     else if (left >= 2 && args.is(word, 'LIMIT')) {
       const offset = args.integer(++word);
@@ -82,15 +107,9 @@ function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Optio
         options.firstNew ??= 'BY';
         options.firstPattern ??= 'BY';
       } else options.isSorting = false;
-    } else if (left > 0 && args.is(word, 'GET')) {
-      word++;
-      gets?.push(word);
-      if (args.is(word, '#')) continue;
-      options.firstNew ??= 'GET';
-      if (hasStar(args, word)) options.firstPattern ??= 'GET';
     } else options.fault = SYNTAX_ERROR_TEXT;
   }
-  return options;
+  return word;
 }
 
 const hasLongTarget = (args: Arguments, { target }: Options): boolean =>

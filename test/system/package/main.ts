@@ -65,7 +65,6 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
   };
   const nodes = isShort ? [oldest] : [oldest, process.execPath];
   const installs = await step('installs', Promise.all(nodes.map(install)));
-  const checks: Promise<void>[] = [];
   for (const { node, ...installation } of installs) {
     const version = run(node, ['--version']).trim();
     await step(`a cluster on Node ${version}`, exerciseCluster(installation));
@@ -73,12 +72,14 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
     const refusal = spawnSync(installation.command[0], { env, encoding: 'utf8' });
     assert.match(refusal.stderr, /^kv: needs Node 24 or newer, found v20\./);
   }
+  // `kv status` waits only two seconds, so this step must not share the cores with the simulators.
+  if (isPacked) await step('without Linux tools', exercisePortable(oldest, installs[0]!.cwd));
+  const checks: Promise<void>[] = [];
   for (const { node, ...installation } of installs) {
     checks.push(exerciseSelfTest(installation, isShort ? 1 : undefined));
     checks.push(exerciseSimulator(installation, reference));
     checks.push(exerciseTestServer(installation));
     if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
-    if (isPacked && node === oldest) checks.push(exercisePortable(node, installation.cwd));
   }
   await step('the self-test, the simulator and the library', Promise.all(checks));
 }

@@ -30,6 +30,18 @@ const bySha = (source: string, key: string, ...rest: string[]): string[] => [
   ...rest,
 ];
 
+/** Returns a list that gets the work of the node's stores in each further turn. */
+function recordWork(scenario: Scenario, id: number): number[] {
+  const turns: number[] = [];
+  const process = scenario.world.process(nodeId(id));
+  const check = process.afterTurn!;
+  process.afterTurn = () => {
+    turns.push(scenario.state(id).storeBudget.spent);
+    check();
+  };
+  return turns;
+}
+
 describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
   test('cheap scripts share their entries', () => {
     const scenario = start();
@@ -54,6 +66,19 @@ describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
     const passed = heavy!.texts().length;
     expect(passed).toBeLessThan(8);
     expect(heavy!.texts(40 - passed)).toEqual(Array(40 - passed).fill(STOPPED));
+  });
+
+  test('each node has a turn for its peers between two runaway scripts', () => {
+    const scenario = start({}, { turnWorkMax: 25_000 });
+    const client = new ScriptedRedisClient(scenario, scenario[place]()!);
+    const turnsOfNodes = [1, 2, 3].map((id) => recordWork(scenario, id));
+    const replies = client.ask(...times(10, ['EVAL', FAMILY.loop.source, '1', 'k']));
+    expect(replies).toEqual(Array(10).fill(STOPPED));
+    scenario.pass(scenario.timeouts(1));
+    for (const turns of turnsOfNodes) {
+      const afterScripts = turns.filter((_, at) => at > 0 && turns[at - 1]! >= 100_000);
+      expect(afterScripts).toEqual(Array(10).fill(0));
+    }
   });
 
   test('SCRIPT LOAD and FLUSH reach every group before the next command', () => {

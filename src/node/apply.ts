@@ -10,6 +10,8 @@
  * 4. After a turn that has spent its budget, the next group goes first.
  * 5. An entry that throws is never skipped. It stays in `node.running`, where the driver finds it.
  * 6. While its next entry is being read from disk, a group runs only the reads that precede it.
+ * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
+ *    turn sends its messages when it ends, so each heartbeat or vote would otherwise wait for a second slice.
  */
 
 import { assert } from '../base/assert.ts';
@@ -40,6 +42,9 @@ import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { failNode, type NodeState } from './state.ts';
 import { addWork, readWork } from './storage/replay-work.ts';
 
+/** Rule 7 applies once the stores have spent this many times the turn's budget. */
+const LONG_TURN_BUDGETS = 4;
+
 export function applyCommitted(node: NodeState): void {
   const { awake: groups, pausedJob, storeBudget } = node;
   let isApplying = false;
@@ -49,7 +54,9 @@ export function applyCommitted(node: NodeState): void {
     if (confirmed.length + refused.length > 0) resolveReadRounds(node, group);
     isApplying ||= group.store.appliedIndex < group.applyThrough;
   }
-  if (node.failure !== null || !hasStoreWork(node)) return;
+  const isResting = node.mustStoresRest;
+  node.mustStoresRest = false;
+  if (isResting || node.failure !== null || !hasStoreWork(node)) return;
   const since = isApplying ? readStopwatch(node) : 0;
   if (pausedJob !== null) resumeJob(node, pausedJob);
   else {
@@ -57,6 +64,7 @@ export function applyCommitted(node: NodeState): void {
     for (let n = 0; n < groups.length; n++) runJobs(node, groups[(first + n) % groups.length]!);
     if (storeBudget.isSpent) node.firstGroup = (first + 1) % groups.length;
   }
+  node.mustStoresRest = storeBudget.spent >= LONG_TURN_BUDGETS * storeBudget.limit;
   if (isApplying) notePart(node, 'apply', since);
 }
 

@@ -182,6 +182,7 @@ export class Node implements NodeDriver {
       pausedJob: null,
       running: newRunningEntry(),
       firstGroup: 0,
+      mustStoresRest: false,
       snapshotsOut: newSnapshotsOut(),
       stopping: null,
       records: [],

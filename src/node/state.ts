@@ -197,6 +197,8 @@ export interface NodeState {
   pausedJob: PausedJob | null;
   readonly running: RunningEntry;
   firstGroup: number;
+  /** The stores have ended a long slice, so the next turn runs no job (apply.ts). */
+  mustStoresRest: boolean;
   readonly snapshotsOut: SnapshotsOut;
   /** Null until a stop is requested. */
   stopping: Stopping | null;

@@ -11,7 +11,7 @@
  * 5. An entry that throws is never skipped. It stays in `node.running`, where the driver finds it.
  * 6. While its next entry is being read from disk, a group runs only the reads that precede it.
  * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
- *    turn sends its messages when it ends, so each heartbeat or vote would otherwise wait for a second slice.
+ *    turn sends its messages when it ends, so a due heartbeat would otherwise wait for a second slice.
  */
 
 import { assert } from '../base/assert.ts';

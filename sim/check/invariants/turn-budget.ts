@@ -5,7 +5,7 @@
  * 2. It also holds for what can be counted from outside: each accepted request, each result and each
  *    new key costs at least WORK.KEY.
  * 3. A connection has at most one request beyond its limit on open work.
- * 4. Work that has stopped at the budget goes on in the next turn, at once.
+ * 4. A node does not sleep while it has work that has stopped at the budget.
  *
  * A store whose state is replaced in the turn first ends its paused job, and is not judged.
  */

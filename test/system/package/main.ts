@@ -49,7 +49,7 @@ async function step<Result>(name: string, work: Promise<Result>): Promise<Result
 const nodeOf = async (major: number): Promise<string> =>
   join(await download(`node-linux-${process.arch}@${major}`, work.path), 'bin/node');
 
-/** Everything runs side by side, except for the clusters. */
+/** Everything runs side by side, except for the portable step and the clusters. */
 async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promise<void> {
   const downloads = [download('npm@12', work.path), nodeOf(20), nodeOf(24)] as const;
   const [spec, npm, tooOld, oldest, reference] = await step(

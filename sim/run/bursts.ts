@@ -124,6 +124,8 @@ export class Burst implements ClientSink {
   served = 0;
   /** The first refusal that is not in LIMITS, or null. */
   refusal: string | null = null;
+  /** Each such refusal was UNAVAILABLE, for a stale read or for a client that takes redirects. */
+  isOnlySentElsewhere = true;
 
   /** `size` is the number of requests. Null: random. */
   constructor(stream: Stream, name: string, node: NodeId, size: number | null = null) {
@@ -278,7 +280,12 @@ export class Burst implements ClientSink {
     const code = refusal?.code ?? null;
     checkRefusal(code, refusal?.outcome);
     if (isRedirect) this.#redirected(decodeUtf8(this.#reader.value(row)));
-    else if (!LIMITS.has(code!)) this.refusal ??= code;
+    else if (!LIMITS.has(code!)) {
+      this.refusal ??= code;
+      const isStale = asked.kind === 'read' && asked.read.isStale;
+      const mayGoElsewhere = isStale || this.#hasFeature(FEATURE.REDIRECT);
+      this.isOnlySentElsewhere &&= code === 'UNAVAILABLE' && mayGoElsewhere;
+    }
     if (asked.kind === 'write' && isWithoutEffect(code)) asked.write.outcome = 'refused';
   }
 }

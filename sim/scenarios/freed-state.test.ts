@@ -8,6 +8,7 @@ import { isCatchingUp } from '../../src/node/group.ts';
 import { logLimitBytes } from '../../src/node/storage/log-limits.ts';
 import { ScriptedEtcdClient, under } from './etcd-client.ts';
 import { FarBehind, FREEING, KEYS, NEW, OLD, slowFiles } from './far-behind.ts';
+import { sendBurst } from './final/forwarding.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 import { SpreadCluster } from './spread-cluster.ts';
 
@@ -55,6 +56,22 @@ test('the new state reuses the memory of the old one', () => {
     return true;
   });
   expect(newRegions(it)).toBe(0);
+  finish(it);
+});
+
+test('with users, a loading node refuses stale reads and holds other requests', () => {
+  const it = new FarBehind();
+  const { scenario, late } = it;
+  expect(new ScriptedRedisClient(scenario, it.leader).ask('ACL SETUSER app on')).toEqual([OK]);
+  scenario.converge();
+  const client = new ScriptedRedisClient(scenario, late);
+  client.ask('PING');
+  loadSlowly(it);
+  expect(readStale(it).code).toBe('UNAVAILABLE');
+  const stream = scenario.world.streams.stream('test');
+  const bursts = [...'abcdef'].map((name) => sendBurst(scenario, stream, nodeId(late), name));
+  expect(client.ask('GET k1')).toEqual([`$${NEW.length}\r\n${NEW}\r\n`]);
+  for (const awaitReplies of bursts) awaitReplies();
   finish(it);
 });
 

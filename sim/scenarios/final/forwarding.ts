@@ -1,6 +1,7 @@
 /** Every node serves every request. A follower forwards it to the leader. */
 
 import type { NodeId } from '../../../src/base/units.ts';
+import { isCatchingUp } from '../../../src/node/group.ts';
 import { Burst } from '../../run/bursts.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
@@ -53,6 +54,7 @@ export function sendBurst(
   const evictions = (): number => scenario.cluster.node(node)?.state.connections.evicted ?? 0;
   const evictionsBefore = evictions();
   const before = progress(scenario);
+  const installedBefore = scenario.replica(node)?.install.lastIndex;
   const burst = new Burst(stream, name, node);
   burst.connection = scenario.world.net.connect(node, 'calm', burst);
   return () => {
@@ -73,8 +75,16 @@ export function sendBurst(
         (timedOut > before[id]!.timedOut || backlogged.has(id)),
     );
     if (wasBusy && TIMEOUT_CODES.includes(burst.refusal ?? '')) return;
+    if (burst.isOnlySentElsewhere && hasDoubtedUsers(scenario, node, installedBefore)) return;
     scenario.check(burst.refusal === null, `healthy node ${node} answers ${burst.refusal}`);
   };
+}
+
+/** Whether a node with users has loaded a snapshot of their group, which may have changed them. */
+function hasDoubtedUsers(scenario: Scenario, node: NodeId, installedBefore?: number): boolean {
+  const group = scenario.replica(node);
+  if (group === null || !scenario.state(node).userWatch.exist) return false;
+  return isCatchingUp(group) || group.install.lastIndex !== installedBefore;
 }
 
 /** The groups in which a proposed entry has used half of the request timeout. */

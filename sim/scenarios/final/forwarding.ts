@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import { isCatchingUp } from '../../../src/node/group.ts';
+import { mayKeepState } from '../../../src/node/snapshots/install.ts';
 import { Burst } from '../../run/bursts.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
@@ -75,15 +76,21 @@ export function sendBurst(
         (timedOut > before[id]!.timedOut || backlogged.has(id)),
     );
     if (wasBusy && TIMEOUT_CODES.includes(burst.refusal ?? '')) return;
-    if (burst.isOnlySentElsewhere && hasDoubtedUsers(scenario, node, installedBefore)) return;
+    const isSentElsewhere = burst.refusal !== null && burst.isOnlySentElsewhere;
+    if (isSentElsewhere && hasDoubtedUsers(scenario, node, installedBefore)) {
+      const { users } = scenario.state(node).connections.logins;
+      scenario.until(() => users.isKnown, {}, `node ${node} does not learn its users again`);
+      return;
+    }
     scenario.check(burst.refusal === null, `healthy node ${node} answers ${burst.refusal}`);
   };
 }
 
-/** Whether a node with users has loaded a snapshot of their group, which may have changed them. */
+/** Whether a node with users has freed their group's state for a snapshot, which may change them. */
 function hasDoubtedUsers(scenario: Scenario, node: NodeId, installedBefore?: number): boolean {
   const group = scenario.replica(node);
-  if (group === null || !scenario.state(node).userWatch.exist) return false;
+  const state = scenario.state(node);
+  if (group === null || !state.userWatch.exist || mayKeepState(state, group)) return false;
   return isCatchingUp(group) || group.install.lastIndex !== installedBefore;
 }
 

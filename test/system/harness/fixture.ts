@@ -1,0 +1,155 @@
+/**
+ * The one way to write a system test: `systemTest` gives a test of node:test a fixture, which has a
+ * folder, boots clusters, and cleans up.
+ *
+ * 1. A check is a file `NAME.system.ts`. `npm run check -- NAME --only PATTERN` runs some of its
+ *    tests, so a test never depends on an earlier one. Tests share costly set-up through `shared`.
+ * 2. Cleanups run in reverse order, also after a failure or a signal.
+ * 3. A failed test keeps its folder with the nodes' logs, and names it.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { Cluster, type ClusterPlan } from './cluster.ts';
+import type { Program } from './node-process.ts';
+import { SIZE, SIZES, type Size } from './size.ts';
+import { demand, Skipped } from './verdict.ts';
+
+/** A shell reports a process that a signal has ended as this number plus the signal's. */
+const SIGNAL_BASE = 128;
+
+export interface ClusterOptions extends Partial<Omit<ClusterPlan, 'taken'>> {
+  /** Further flags of `kv serve`, for every node. */
+  readonly flags?: readonly string[];
+  /** What each node runs, in the order of the ids. The default is this version. */
+  readonly programs?: readonly Program[];
+  /** Peer traffic goes through proxies, so that `isolate` can cut it. */
+  readonly isProxied?: boolean;
+}
+
+/** The fixtures that have not cleaned up yet, oldest first. */
+const open = new Set<Fixture>();
+/** No cluster of this process takes the ports of a node that is down. */
+const takenPorts = new Set<number>();
+let hasAnyTestFailed = false;
+
+export class Fixture {
+  readonly folder = mkdtempSync(join(tmpdir(), 'apex-kv-system-'));
+  readonly #cleanups: (() => unknown)[] = [];
+  readonly #clusters: Cluster[] = [];
+
+  constructor() {
+    open.add(this);
+  }
+
+  /** Runs `cleanup` when the test has ended. */
+  readonly defer = (cleanup: () => unknown): void => {
+    this.#cleanups.push(cleanup);
+  };
+
+  /** Boots a cluster, by default of three nodes, and waits until it is ready. */
+  async cluster(options: ClusterOptions = {}): Promise<Cluster> {
+    const { flags = [], programs, isProxied = false, ...plan } = options;
+    const name = plan.name ?? `cluster-${this.#cleanups.length + 1}`;
+    const folder = plan.folder ?? join(this.folder, name);
+    const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
+    const whole = { argsOf, ...plan, name, folder, taken: takenPorts };
+    const booting = Cluster.boot(whole, isProxied, programs);
+    // A cluster that fails to boot has closed itself.
+    this.defer(() => booting.then((cluster) => cluster.close()).catch(() => {}));
+    const cluster = await booting;
+    this.#clusters.push(cluster);
+    return cluster;
+  }
+
+  /** Runs one part of a long test, and prints its time and the text that it returns. */
+  async step(name: string, work: () => Promise<unknown>): Promise<void> {
+    const began = performance.now();
+    const result = await work();
+    const seconds = ((performance.now() - began) / 1000).toFixed(1);
+    console.log(`  ${name}${typeof result === 'string' ? `: ${result}` : ''} (${seconds} s)`);
+  }
+
+  /** Every cleanup runs, even if an earlier one throws. */
+  async close(keepsFolder: boolean): Promise<void> {
+    if (!open.delete(this)) return;
+    const errors: unknown[] = [];
+    for (const cleanup of this.#cleanups.reverse()) {
+      try {
+        await cleanup();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    for (const { port } of this.#clusters.flatMap(({ members }) => members)) {
+      for (const offset of [0, 1000, 2000]) takenPorts.delete(port + offset);
+    }
+    if (keepsFolder || errors.length > 0) console.log(`The logs are in ${this.folder}.`);
+    else rmSync(this.folder, { recursive: true, force: true });
+    if (errors.length > 0) throw new AggregateError(errors, 'A cleanup failed.');
+  }
+}
+
+export interface TestOptions {
+  /** The smallest size that has the test. The default is `short`. */
+  readonly from?: Size;
+  /** Programs that must be on the PATH, and `root` for that user. The test fails without them. */
+  readonly needs?: readonly string[];
+}
+
+/** A text that the test returns is printed beside its result. Throwing `Skipped` skips the test. */
+export type TestBody = (fixture: Fixture) => Promise<unknown>;
+
+export function systemTest(name: string, body: TestBody, options: TestOptions = {}): void {
+  if (SIZES.indexOf(SIZE) < SIZES.indexOf(options.from ?? 'short')) return;
+  void test(name, async (context: TestContext) => {
+    for (const need of options.needs ?? []) demandPresent(need);
+    const fixture = new Fixture();
+    // The hook also runs when an uncaught error has ended the test.
+    context.after(() => {
+      hasAnyTestFailed ||= !context.passed;
+      return fixture.close(!context.passed);
+    });
+    try {
+      const result = await body(fixture);
+      if (typeof result === 'string' && result !== '') context.diagnostic(result);
+    } catch (error) {
+      if (!(error instanceof Skipped)) throw error;
+      context.skip(error.message);
+    }
+  });
+}
+
+/** Sets something up for the first test that asks for it, and keeps it until the file's end. */
+export function shared<Value>(setUp: (fixture: Fixture) => Promise<Value>): () => Promise<Value> {
+  let value: Promise<Value> | null = null;
+  return () => {
+    value ??= setUp(new Fixture());
+    return value;
+  };
+}
+
+function demandPresent(need: string): void {
+  if (need === 'root') demand(process.getuid?.() === 0, 'This test must run as root.');
+  else {
+    const { status } = spawnSync('sh', ['-c', 'command -v "$0"', need]);
+    demand(status === 0, `This test needs ${need}, which is not on the PATH.`);
+  }
+}
+
+async function closeAll(keepsFolders: boolean): Promise<void> {
+  const errors: unknown[] = [];
+  for (const fixture of [...open].reverse()) {
+    await fixture.close(keepsFolders).catch((error) => errors.push(error));
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+after(() => closeAll(hasAnyTestFailed));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.once(signal, () => {
+    void closeAll(false).finally(() => process.exit(SIGNAL_BASE + constants.signals[signal]));
+  });
+}

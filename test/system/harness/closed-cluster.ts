@@ -4,16 +4,22 @@ import { join } from 'node:path';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { Cluster, type ClusterPlan, until } from './cluster.ts';
+import type { Program } from './node-process.ts';
 import { PATIENCE_MS } from './redis-server.ts';
 
 export const ADMIN_PASSWORD = 'the password of admin';
+export const ADMIN = { user: 'admin', password: ADMIN_PASSWORD };
 
-export function bootClosed(plan: ClusterPlan): Promise<Cluster> {
+export function bootClosed(
+  plan: ClusterPlan,
+  isProxied = false,
+  programs: readonly Program[] = [],
+): Promise<Cluster> {
   const file = join(plan.folder, 'admin.password');
   mkdirSync(plan.folder, { recursive: true });
   writeFileSync(file, ADMIN_PASSWORD);
   const env = { ...process.env, ...plan.env, APEX_ADMIN_PASSWORD_FILE: file };
-  return Cluster.boot({ ...plan, env, tls: 'require' }, false);
+  return Cluster.boot({ ...plan, env, tls: 'require' }, isProxied, programs);
 }
 
 /** Repeats a command at node `id` until its reply matches. Returns the reply's text. */

@@ -168,6 +168,11 @@ export class Cluster {
     return { host: HOST, port: this.member(id).port };
   }
 
+  /** The addresses as `--nodes` takes them. */
+  nodes(ids: readonly number[] = this.ids): string {
+    return ids.map((id) => `${HOST}:${this.member(id).port}`).join(',');
+  }
+
   httpAddress(id: number): string {
     return `${HOST}:${this.member(id).port + 2000}`;
   }

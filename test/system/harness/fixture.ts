@@ -8,12 +8,16 @@
  * 3. A failed test keeps its folder with the nodes' logs, and names it.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
+import { bootClosed } from './closed-cluster.ts';
 import { Cluster, type ClusterPlan } from './cluster.ts';
 import type { Program } from './node-process.ts';
+import { type CommandLine, type RunOptions, Started } from './programs.ts';
+import { repeat } from './repeat.ts';
+import { Site } from './site.ts';
 import { SIZE, SIZES, type Size } from './size.ts';
 import { demand, Skipped } from './verdict.ts';
 
@@ -21,8 +25,10 @@ import { demand, Skipped } from './verdict.ts';
 const SIGNAL_BASE = 128;
 
 export interface ClusterOptions extends Partial<Omit<ClusterPlan, 'taken'>> {
-  /** Further flags of `kv serve`, for every node. */
-  readonly flags?: readonly string[];
+  /** Further flags of `kv serve`, for every node or by its id. They are read at each start. */
+  readonly flags?: readonly string[] | ((id: number) => readonly string[]);
+  /** The cluster requires TLS and a login from its start. */
+  readonly isClosed?: boolean;
   /** What each node runs, in the order of the ids. The default is this version. */
   readonly programs?: readonly Program[];
   /** Peer traffic goes through proxies, so that `isolate` can cut it. */
@@ -51,17 +57,54 @@ export class Fixture {
 
   /** Boots a cluster, by default of three nodes, and waits until it is ready. */
   async cluster(options: ClusterOptions = {}): Promise<Cluster> {
-    const { flags = [], programs, isProxied = false, ...plan } = options;
+    const { flags = [], programs, isProxied = false, isClosed = false, ...plan } = options;
     const name = plan.name ?? `cluster-${this.#cleanups.length + 1}`;
     const folder = plan.folder ?? join(this.folder, name);
-    const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
+    const flagsOf = typeof flags === 'function' ? flags : () => flags;
+    const argsOf = (own: readonly string[], id: number) => [
+      'serve',
+      ...own,
+      '--wal-dir',
+      folder,
+      ...flagsOf(id),
+    ];
     const whole = { argsOf, ...plan, name, folder, taken: takenPorts };
-    const booting = Cluster.boot(whole, isProxied, programs);
+    const booting = (isClosed ? bootClosed : Cluster.boot)(whole, isProxied, programs);
     // A cluster that fails to boot has closed itself.
     this.defer(() => booting.then((cluster) => cluster.close()).catch(() => {}));
     const cluster = await booting;
     this.#clusters.push(cluster);
     return cluster;
+  }
+
+  /** Boots a cluster, with `kv` and a client for it. */
+  async site(options: ClusterOptions = {}): Promise<Site> {
+    return new Site(this, await this.cluster(options), options.isClosed ?? false);
+  }
+
+  /** Starts a program. When the test ends, it is killed and its output is written to the folder. */
+  start(command: CommandLine, options: RunOptions = {}): Started {
+    const started = new Started(command, options);
+    const name = `program-${this.#cleanups.length + 1}.log`;
+    this.defer(async () => {
+      await started.kill();
+      this.write(name, `${command.join(' ')}\n${started.output}`);
+    });
+    return started;
+  }
+
+  /** Calls `step` again and again, until the returned function is called or the test ends. */
+  repeat(step: (turn: number) => Promise<unknown>, pauseMs = 0): () => Promise<number> {
+    const stop = repeat(step, pauseMs);
+    this.defer(() => void stop());
+    return stop;
+  }
+
+  /** Writes a file into the folder, and returns its path. */
+  write(name: string, content: string | Uint8Array): string {
+    const path = join(this.folder, name);
+    writeFileSync(path, content);
+    return path;
   }
 
   /** Runs one part of a long test, and prints its time and the text that it returns. */

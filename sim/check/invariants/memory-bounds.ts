@@ -33,68 +33,81 @@ const CONTENT: ReadonlySet<string> = new Set([
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);
-/** Request columns, sized by the busiest turn. Only the objects that they still hold count. */
-const OBJECT_COLUMN = /^\.connections\.out\.requests\.(reply|trace)$/;
-
-interface Collection {
-  readonly path: string;
-  readonly size: number;
-}
 
 /** Runs periodically, after a turn. */
 export function checkCollectionSizes(node: NodeState): void {
   // Until a node serves, `recovery` holds its log.
-  const { path, size } = largestCollection(
-    node.phase === 'serving' ? node : { ...node, recovery: null },
-    parkedCounts(node),
-  );
-  if (size <= ITEMS_MAX + ITEMS_PER_CLIENT_MAX * node.connections.count) return;
-  violate('memory-bound', `node ${node.config.id} has accumulated ${size} items in ${path}`);
+  const holders = holdersIn(node.phase === 'serving' ? node : { ...node, recovery: null });
+  const counted = countedSizes(node);
+  const sizeMax = ITEMS_MAX + ITEMS_PER_CLIENT_MAX * node.connections.count;
+  for (const value of holders.keys()) {
+    if (sizeOf(value) <= sizeMax) continue;
+    const size = counted.get(value) ?? sizeOf(value);
+    if (size <= sizeMax) continue;
+    const path = pathOf(value, holders);
+    violate('memory-bound', `node ${node.config.id} has accumulated ${size} items in ${path}`);
+  }
 }
 
 /**
+ * The sizes of the collections in which only some items count.
+ *
  * No client waits for an errand, so the number of clients does not bound the parked ones. Their
  * deadline does, and queue-bounds.ts checks their limit. They count as leaked once they are overdue.
+ * Request columns are sized by the busiest turn, so only the objects that they still hold count.
  */
-function parkedCounts({ routes, now, requestTimeout }: NodeState): Map<object, number> {
+function countedSizes(node: NodeState): Map<object, number> {
+  const { routes, now, requestTimeout } = node;
   const counts = ({ requester, since }: Parked): boolean =>
     !(requester instanceof Errand) || now - since > requestTimeout.patienceMs();
-  return new Map(routes.map(({ routing: { parked } }) => [parked, parked.filter(counts).length]));
+  const sizes = new Map<object, number>();
+  for (const { routing } of routes) sizes.set(routing.parked, routing.parked.filter(counts).length);
+  const { reply, trace } = node.connections.out.requests;
+  for (const column of [reply, trace]) sizes.set(column, column.filter(Boolean).length);
+  return sizes;
 }
 
-function largestCollection(node: object, counted: ReadonlyMap<object, number>): Collection {
-  const seen = new Set<object>();
-  let largest: Collection = { path: '', size: 0 };
-  const open: { readonly value: object; readonly path: string }[] = [{ value: node, path: '' }];
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    const { value, path } = next;
-    if (seen.has(value) || ArrayBuffer.isView(value)) continue;
-    seen.add(value);
-    const size =
-      counted.get(value) ??
-      sizeOf(OBJECT_COLUMN.test(path) ? (value as unknown[]).filter(Boolean) : value);
-    if (size > largest.size) largest = { path, size };
-    for (const [name, inner] of partsOf(value)) {
-      if (typeof inner !== 'object' || inner === null || CONTENT.has(name)) continue;
-      // Its columns keep the size of the busiest turn.
-      if (inner instanceof ChangeLane && inner.count <= ITEMS_MAX) continue;
-      if (NUMBER_COLUMNS.has(name) && Array.isArray(inner) && typeof inner[0] === 'number')
-        continue;
-      open.push({ value: inner, path: `${path}.${name}` });
+/** Every object that the check reaches, with the object through which it was reached first. */
+type Holders = ReadonlyMap<object, object | null>;
+
+function holdersIn(root: object): Holders {
+  const holders = new Map<object, object | null>([[root, null]]);
+  const reach = (inner: unknown, holder: object): void => {
+    if (typeof inner !== 'object' || inner === null || ArrayBuffer.isView(inner)) return;
+    // Its columns keep the size of the busiest turn.
+    if (inner instanceof ChangeLane && inner.count <= ITEMS_MAX) return;
+    if (!holders.has(inner)) holders.set(inner, holder);
+  };
+  // The iterator of a map also visits the keys that are added meanwhile.
+  for (const value of holders.keys()) {
+    if (Array.isArray(value)) for (let at = 0; at < value.length; at++) reach(value[at], value);
+    else if (value instanceof Map || value instanceof Set) {
+      for (const inner of value.values()) reach(inner, value);
+    } else {
+      for (const name in value) {
+        const inner = (value as Record<string, unknown>)[name];
+        if (typeof inner === 'object' && !isExempt(name, inner)) reach(inner, value);
+      }
     }
   }
-  return largest;
+  return holders;
+}
+
+const isExempt = (name: string, value: unknown): boolean =>
+  CONTENT.has(name) ||
+  (NUMBER_COLUMNS.has(name) && Array.isArray(value) && typeof value[0] === 'number');
+
+/** An item of a map or a set has the name `*`. */
+function pathOf(value: object, holders: Holders): string {
+  const holder = holders.get(value) ?? null;
+  if (holder === null) return '';
+  const name = Object.entries(holder).find(([, inner]) => inner === value)?.[0] ?? '*';
+  return `${pathOf(holder, holders)}.${name}`;
 }
 
 function sizeOf(value: object): number {
   if (Array.isArray(value)) return value.length;
   return value instanceof Map || value instanceof Set ? value.size : 0;
-}
-
-function partsOf(value: object): Iterable<[string, unknown]> {
-  if (value instanceof Map) return [...value.values()].map((inner) => ['*', inner]);
-  if (value instanceof Set) return [...value].map((inner) => ['*', inner]);
-  return Object.entries(value);
 }
 
 /** Entries share a buffer, and up to half of it may be other data. */

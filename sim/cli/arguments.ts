@@ -39,8 +39,11 @@ export type Task =
       readonly isTwice: boolean;
     }
   | {
-      readonly kind: 'minutes';
-      readonly minutes: number;
+      readonly kind: 'timed';
+      /** No seed starts after this time. */
+      readonly seconds: number;
+      /** Null: the first seed comes from the clock. */
+      readonly firstSeed: string | null;
       readonly isKeptGoing: boolean;
       readonly isTwice: boolean;
     }
@@ -72,6 +75,8 @@ interface Options {
   readonly seed?: string;
   readonly seeds?: SeedRange;
   readonly minutes?: number;
+  readonly seconds?: number;
+  readonly from?: string;
   readonly jobs?: number;
   readonly keepGoing?: boolean;
   readonly twice?: boolean;
@@ -134,7 +139,9 @@ function newProgram(write: (text: string) => void): Command {
     .description('Runs whole clusters in virtual time from seeds, and checks their invariants.')
     .option('--seed <seed>', 'one run; 0…2^64-1, decimal or 0x…', asSeed)
     .option('--seeds <A..B>', 'many runs; stops at the first failure', asRange)
-    .option('--minutes <M>', 'as many runs as fit, with seeds from the clock', asPositive)
+    .option('--minutes <M>', 'run consecutive seeds, and start none after this time', asPositive)
+    .option('--seconds <S>', 'like --minutes, in seconds', asPositive)
+    .option('--from <seed>', 'the first seed of a timed search (default: from the clock)', asSeed)
     .option('--jobs <J>', 'threads for many seeds (default: one per core)', asCount)
     .option('--keep-going', 'do not stop at the first failure')
     .option('--twice', 'run each seed twice and report the first event that differs')
@@ -168,21 +175,22 @@ function newProgram(write: (text: string) => void): Command {
 }
 
 function taskOf(options: Options): Task {
-  const { seed, seeds, minutes, mutant, mutants } = options;
+  const { seed, seeds, mutant, mutants } = options;
+  const seconds = secondsOf(options);
   const isKeptGoing = options.keepGoing === true;
-  const modes = [seed, minutes, mutants].filter((mode) => mode !== undefined).length;
+  const modes = [seed, seconds, mutants].filter((mode) => mode !== undefined).length;
   const isHunt = mutants !== undefined || (mutant !== undefined && seed === undefined);
-  if (modes > 1 || (seeds !== undefined && (seed ?? minutes) !== undefined)) {
-    throw new UsageError('one of --seed, --seeds, --minutes and --mutants, not several');
+  if (modes > 1 || (seeds !== undefined && (seed ?? seconds) !== undefined)) {
+    throw new UsageError('one of --seed, --seeds, --minutes, --seconds and --mutants, not several');
   }
   const isTwice = options.twice === true;
   if (seed === undefined && viewsOf(options).length > Number(isTwice && !isHunt)) {
     throw new UsageError(`${VIEWS} are for one --seed; --twice for many, too, without a mutant`);
   }
   if (isKeptGoing && (isHunt || seed !== undefined)) {
-    throw new UsageError('--keep-going is for --seeds and --minutes');
+    throw new UsageError('--keep-going is for --seeds, --minutes and --seconds');
   }
-  if (mutant !== undefined && (minutes ?? mutants) !== undefined) {
+  if (mutant !== undefined && (seconds ?? mutants) !== undefined) {
     throw new UsageError('--mutant goes with --seed or --seeds');
   }
   if (isHunt) {
@@ -195,14 +203,27 @@ function taskOf(options: Options): Task {
   }
   if (seed !== undefined) return seedTask(seed, options);
   if (seeds !== undefined) return { kind: 'seeds', range: seeds, isKeptGoing, isTwice };
-  if (minutes !== undefined) return { kind: 'minutes', minutes, isKeptGoing, isTwice };
+  if (seconds !== undefined) {
+    return { kind: 'timed', seconds, firstSeed: options.from ?? null, isKeptGoing, isTwice };
+  }
   throw new UsageError('nothing to do: pass --seed, --seeds or --minutes (see --help)');
+}
+
+/** The time of a timed search, if the options ask for one. */
+function secondsOf({ minutes, seconds, from }: Options): number | undefined {
+  if (minutes !== undefined && seconds !== undefined) {
+    throw new UsageError('one of --minutes and --seconds, not both');
+  }
+  if (from !== undefined && (minutes ?? seconds) === undefined) {
+    throw new UsageError('--from goes with --minutes or --seconds');
+  }
+  return minutes === undefined ? seconds : 60 * minutes;
 }
 
 /** A schedule file defines everything except the view and the mutant. */
 function scheduleRequest(file: ScheduleFile, options: Options): Request {
-  const { seed, seeds, minutes, mutants, nodes, groups, faults } = options;
-  const others = [seed, seeds, minutes, mutants, nodes, groups, faults];
+  const { seed, seeds, mutants, nodes, groups, faults } = options;
+  const others = [seed, seeds, secondsOf(options), mutants, nodes, groups, faults];
   if (others.some((other) => other !== undefined)) {
     throw new UsageError('--schedule cannot be combined with seeds, nodes, groups or faults');
   }
@@ -240,8 +261,8 @@ function viewsOf({ twice, trace, raftTrace, story, shrink }: Options): readonly 
 
 /** Its seeds and sizes are fixed, so that tables can be compared. */
 function sweepTask(sweep: SweepName, options: Options): Task {
-  const { seed, seeds, minutes, mutant, mutants, groups, faults, world } = options;
-  const others = [seed, seeds, minutes, mutant, mutants, groups, faults];
+  const { seed, seeds, mutant, mutants, groups, faults, world } = options;
+  const others = [seed, seeds, secondsOf(options), mutant, mutants, groups, faults];
   if (world !== 'swim') throw new UsageError('--sweep is for --world swim');
   if (others.some((other) => other !== undefined)) {
     throw new UsageError('--sweep goes with --nodes and --json only');
@@ -295,7 +316,7 @@ function asCount(text: string): number {
 function asPositive(text: string): number {
   const value = Number(text);
   if (!(value > 0) || !Number.isFinite(value))
-    throw new InvalidArgumentError('Expected a positive number of minutes.');
+    throw new InvalidArgumentError('Expected a positive number.');
   return value;
 }
 

@@ -31,8 +31,8 @@ export async function runCommand(
       return oneSeed(task, request, print);
     case 'seeds':
       return manySeeds(seedsOf(task.range), task, request, print);
-    case 'minutes':
-      return manySeeds(seedsFor(task.minutes), task, request, print);
+    case 'timed':
+      return timedSearch(task, request, print);
     case 'mutants':
       return hunt(task, request, { print, killsFile });
     case 'sweep':
@@ -46,12 +46,25 @@ function* seedsBetween({ first, last }: SeedRange): Generator<string> {
   for (let seed = first; seed <= last; seed++) yield seed.toString();
 }
 
-/** New seeds until the time is over; at least one. */
-function* seedsFor(minutes: number): Generator<string> {
-  const endMs = Date.now() + minutes * 60_000;
-  let seed = BigInt(Date.now()) * 100_000n;
-  do yield (seed++).toString();
-  while (Date.now() < endMs);
+const SEED_MAX = 2n ** 64n - 1n;
+
+/** Runs consecutive seeds until the time is over, and at least one. */
+async function timedSearch(task: TaskOf<'timed'>, request: Request, print: Print): Promise<Answer> {
+  const first = task.firstSeed === null ? BigInt(Date.now()) * 100_000n : BigInt(task.firstSeed);
+  print(`seeds from ${first}, for ${task.seconds} s`);
+  const seeds = until(Date.now() + 1_000 * task.seconds, seedsBetween({ first, last: SEED_MAX }));
+  const { exitCode, json, runs } = await manySeeds(seeds, task, request, print);
+  const last = first + BigInt(runs - 1);
+  print(`ran --seeds ${first}..${last}`);
+  const range = { firstSeed: seedAsJson(`${first}`), lastSeed: seedAsJson(`${last}`) };
+  return { exitCode, json: { ...json, ...range } };
+}
+
+function* until(endMs: number, seeds: Iterable<string>): Generator<string> {
+  for (const seed of seeds) {
+    yield seed;
+    if (Date.now() >= endMs) return;
+  }
 }
 
 async function oneSeed(task: TaskOf<'seed'>, request: Request, print: Print): Promise<Answer> {
@@ -113,12 +126,17 @@ async function runTraced(seed: string, spec: RunSpec, path: string): Promise<See
   }
 }
 
+interface SeedsAnswer extends Answer {
+  /** The number of seeds that were reported. */
+  readonly runs: number;
+}
+
 async function manySeeds(
   seeds: Iterator<string>,
-  task: TaskOf<'seeds' | 'minutes'>,
+  task: TaskOf<'seeds' | 'timed'>,
   { spec, jobs }: Request,
   print: Print,
-): Promise<Answer> {
+): Promise<SeedsAnswer> {
   const startedMs = Date.now();
   const progress = new Progress();
   const coverage = new Coverage(...worldsOf(spec));
@@ -141,7 +159,7 @@ async function manySeeds(
     }
     progress.clear();
     if (!isPassed) print(failureLine(report, spec));
-    else if (task.kind === 'minutes') print(passLine(report));
+    else if (task.kind === 'timed') print(passLine(report));
     progress.show(`${passed} passed, ${failed.length} failed, last seed ${report.seed}`);
     if (!isPassed && !task.isKeptGoing) break;
   }
@@ -157,6 +175,7 @@ async function manySeeds(
   };
   return {
     exitCode,
+    runs: passed + failed.length,
     json: { passed, failed: failed.map(seedAsJson), ...sums, wallMs, ...covered },
   };
 }

@@ -6,8 +6,25 @@ import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..');
 const INDEX = 'docs/README.md';
-/** Released messages and alert rules name these paths. Each page only says where its text is now. */
-const POINTERS = ['api', 'backup', 'etcd', 'moving', 'production'].map((name) => `docs/${name}.md`);
+/** Released messages and deployment files name these paths. Each only says where its text is now. */
+const POINTERS = [
+  ...['api', 'backup', 'etcd', 'moving', 'production'],
+  ...['operate/backup-service', 'operate/helm'],
+].map((name) => `docs/${name}.md`);
+/** Released messages name these too, so they must stay even if no current file names them. */
+const RELEASED_PATHS = [
+  'docs/develop/redis-failover.md',
+  'docs/operate/backup.md#an-entry-stops-every-node',
+  'docs/operate/redis-operations.md',
+  'docs/operate/sizing.md#memory',
+  'docs/operate/systemd.md',
+  'docs/operate/upgrades.md#elements-above-the-limit',
+  'docs/operate/upgrades.md#keys-above-the-limit',
+  'docs/reference/api.md',
+  'docs/reference/commands.md',
+  'docs/reference/differences.md',
+  'docs/reference/limits.md',
+];
 
 const FOLDERS = '.ci bench bin clients deploy docs native scripts sim src test ui'.split(' ');
 const GENERATED_FOLDER =
@@ -111,4 +128,9 @@ test('the index lists every page, itself or through the index of a folder', () =
 test.each(POINTERS)('%s points to its new place, and no page links to it', (pointer) => {
   expect(linksIn(pointer)).not.toEqual([]);
   expect(links.filter(({ target }) => target === pointer)).toEqual([]);
+});
+
+test.each(RELEASED_PATHS)('%s, which a released message names, still exists', (path) => {
+  const [target, anchor] = path.split('#');
+  expect(isBroken({ source: INDEX, target: target!, anchor })).toBe(false);
 });

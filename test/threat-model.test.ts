@@ -1,8 +1,8 @@
-/** docs/internals/security-tests.md names a test for each threat in docs/operate/security.md. */
+/** docs/internals/security-tests.md names a test for each threat in docs/reference/security.md. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const MODEL = new URL('../docs/operate/security.md', import.meta.url);
+const MODEL = new URL('../docs/reference/security.md', import.meta.url);
 const PAGE = new URL('../docs/internals/security-tests.md', import.meta.url);
 const NAMED = /\[[\w-]+\]\((\S+)\) ("[^"]+"(?:, "[^"]+")*)/g;
 

@@ -1,6 +1,6 @@
 /**
  * Reads the audit trail from all groups, and joins the parts of each action. See
- * docs/operate/audit.md.
+ * docs/reference/security.md#the-audit-trail.
  */
 
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';

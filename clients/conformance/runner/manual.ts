@@ -5,7 +5,7 @@ import { ROOT } from './shell.ts';
 
 const PAGES = {
   features: join(ROOT, 'docs/internals/client-tests.md'),
-  speed: join(ROOT, 'docs/develop/clients.md'),
+  speed: join(ROOT, 'docs/reference/performance.md'),
 };
 type TableName = keyof typeof PAGES;
 

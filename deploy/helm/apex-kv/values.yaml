@@ -1,4 +1,4 @@
-# docs/operate/helm.md explains how to install, upgrade and scale this chart.
+# docs/operate/kubernetes.md explains how to install, upgrade and scale this chart.
 
 # The name of the StatefulSet and of the clients' Service. By default it is RELEASE-apex-kv, or the
 # release's name if that contains apex-kv.

@@ -126,7 +126,7 @@ export const NODES = {
   APPLY_FAILED: notApplied(
     EXIT.ERROR,
     'A bug in APEX-KV made an entry of the log fail. Every replica runs that entry, and none skips it by itself.',
-    'Keep the data directories, report the bug, and follow docs/operate/backup.md#an-entry-stops-every-node.',
+    'Keep the data directories, report the bug, and follow docs/operate/runbooks.md#an-entry-stops-every-node.',
   ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
@@ -185,7 +185,7 @@ export const BACKUPS = {
   BAD_PLACE: notApplied(
     EXIT.USAGE,
     'The file, folder or bucket cannot be used for this command.',
-    'Correct what the message names; docs/operate/backup.md describes where backups can be stored.',
+    'Correct what the message names; docs/reference/backups.md#places describes where backups can be stored.',
   ),
   PLACE_FAILED: notApplied(
     EXIT.UNAVAILABLE,
@@ -220,7 +220,7 @@ export const BACKUPS = {
   REPLAY_FAILED: notApplied(
     EXIT.ERROR,
     'A tool could not apply an entry of the log. The files are intact: the entry triggers a bug, or needs more memory.',
-    'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See "An entry stops every node" in docs/operate/backup.md.',
+    'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See docs/operate/runbooks.md#an-entry-stops-every-node.',
   ),
   BACKUP_AMBIGUOUS: notApplied(
     EXIT.USAGE,

@@ -1,6 +1,6 @@
 /**
  * The steps of `kv import apex://…`: follow, compare, cut over, reopen and promote
- * (docs/migrate/between-clusters.md).
+ * (docs/operate/standby.md#move-to-another-cluster).
  */
 
 import { ClusterImporter } from '../../backup/standby/importer.ts';

@@ -1,6 +1,6 @@
 /**
  * A user as Redis' ACL rules. The same words change a user, describe it and store it.
- * docs/operate/security.md lists them. Apply runs this code, so its results and errors are
+ * docs/reference/security.md lists them. Apply runs this code, so its results and errors are
  * replicated.
  */
 import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6 } from '../settings.ts';

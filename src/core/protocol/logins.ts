@@ -1,5 +1,5 @@
 /**
- * Logins and rights of a connection, for both protocols. See docs/operate/security.md.
+ * Logins and rights of a connection, for both protocols. See docs/reference/security.md.
  *
  * 1. A request is checked when it is parsed, against the users that this node has applied.
  * 2. The host checks and hashes passwords. Meanwhile the connection's input waits, and the request

@@ -12,7 +12,7 @@ import { describeEntry } from '../../core/entry-summary.ts';
 import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
-const RUNBOOK = 'docs/operate/backup.md#an-entry-stops-every-node';
+const RUNBOOK = 'docs/operate/runbooks.md#an-entry-stops-every-node';
 
 export interface NamedEntry {
   readonly group: number;

@@ -1,6 +1,7 @@
 /**
  * From 8.2 on, Redis may trim a stream without telling its replicas exactly what it has removed
- * (docs/develop/redis-8.md). No count of keys shows that, so a cut-over compares the streams.
+ * (docs/reference/data-types.md#what-a-copy-keeps). No count of keys shows that, so a cut-over
+ * compares the streams.
  */
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';

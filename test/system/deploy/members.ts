@@ -1,4 +1,4 @@
-/** Follows the sections of docs/operate/changing-nodes.md that change the members. */
+/** Follows the sections of docs/operate/members.md that change the members. */
 import assert from 'node:assert/strict';
 import { eventually } from './processes.ts';
 import { copy, execute, follow, instructions, monitor, NODES, on, write } from './reader.ts';

@@ -14,11 +14,10 @@ const GUIDE = [
   'docs/operate/monitoring.md',
   'docs/operate/sizing.md',
   'docs/operate/upgrades.md',
-  'docs/operate/changing-nodes.md',
-  'docs/operate/backup-service.md',
-  'docs/operate/credentials.md',
+  'docs/operate/members.md',
+  'docs/operate/backup.md',
+  'docs/operate/security.md',
   'docs/operate/runbooks.md',
-  'docs/operate/docker.md',
   'docs/operate/kubernetes.md',
 ];
 

@@ -48,7 +48,7 @@ function without(value: object, ...keys: string[]): object {
 /** All examples of the manual together. */
 const EXAMPLES = Object.assign(
   {},
-  ...[...read('docs/operate/helm.md').matchAll(/^```yaml\n(.*?)^```/gms)].map(([, text]) =>
+  ...[...read('docs/operate/kubernetes.md').matchAll(/^```yaml\n(.*?)^```/gms)].map(([, text]) =>
     parse(text!.replaceAll('…', 'x')),
   ),
 );

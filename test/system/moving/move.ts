@@ -11,7 +11,7 @@ import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { type CommandLine, type Ran, run } from '../redis/run.ts';
 
-const PAGES = ['docs/migrate/from-redis.md', 'docs/migrate/between-clusters.md'];
+const PAGES = ['docs/migrate/from-redis.md', 'docs/operate/standby.md'];
 const MANUAL = PAGES.map((path) =>
   readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8'),
 ).join('');

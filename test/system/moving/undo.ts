@@ -14,7 +14,7 @@ import { ask } from './following.ts';
 import { nodesOf, withCluster } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
-const MANUAL = readFileSync(new URL('../../../docs/operate/audit.md', import.meta.url), 'utf8');
+const MANUAL = readFileSync(new URL('../../../docs/operate/undo.md', import.meta.url), 'utf8');
 const JOBS = { old: 112, new: 20, later: 200 };
 
 export const undoFlush = (folder: string): Promise<string> =>

@@ -1,4 +1,4 @@
-/** Where Redis 8.8 answers an older command otherwise than Redis 7.2 and we do (docs/develop/redis-8.md). */
+/** Where Redis 8.8 answers an older command otherwise than Redis 7.2 and we do (docs/reference/data-types.md). */
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Words } from './random-commands.ts';

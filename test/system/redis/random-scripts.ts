@@ -1,6 +1,6 @@
 /**
  * Draws scripts for every library function, conversion and kind of error. They avoid the
- * differences in docs/develop/lua.md.
+ * differences in docs/reference/lua.md.
  */
 import { quote, RandomLuaValues } from './random-lua-values.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Random rules and commands get the same verdict from ACL DRYRUN here and in Redis 7.2, apart from
- * the differences in docs/operate/security.md. Each of those is a function below.
+ * the differences in docs/reference/security.md. Each of those is a function below.
  */
 import assert from 'node:assert/strict';
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';

@@ -17,7 +17,7 @@ function byScores(min: string, max: string): Select {
   return (members) => members.filter(([, score]) => isAbove(score) && isBelow(score));
 }
 
-/** docs/develop/redis.md defines the result for members with several scores by this search. */
+/** docs/reference/data-types.md defines the result for members with several scores by this search. */
 function bisect(members: readonly Scored[], isBefore: (member: string) => boolean): number {
   let [low, high] = [0, members.length];
   while (low < high) {

@@ -1,5 +1,6 @@
 /**
- * What the audit trail records, and which words of a command it shows. See docs/operate/audit.md.
+ * What the audit trail records, and which words of a command it shows. See
+ * docs/reference/security.md#the-audit-trail.
  */
 import { type Arguments, latin1 } from '../arguments.ts';
 

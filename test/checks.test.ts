@@ -3,9 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LIST_NAMES } from '../scripts/checks/check.ts';
+import { BUDGET_MINUTES, type Check, LIST_NAMES, SHARES } from '../scripts/checks/check.ts';
+import { checkNamed, checksOf, shareOf, withBuilds } from '../scripts/checks/lists.ts';
 import { CHECKS } from '../scripts/checks/registry.ts';
-import { stagesNamed, stagesOf, wordsOf } from '../scripts/checks/stages.ts';
+import { stageOf, wordsOf } from '../scripts/checks/stages.ts';
 
 /** These programs build, generate or start something, and check nothing. */
 const TOOLS = [
@@ -40,23 +41,18 @@ test('every entry point has a row in scripts/checks/registry.ts, or is a known t
   expect(entryPoints().filter((file) => !REGISTERED.includes(file))).toEqual(TOOLS);
 });
 
-test.each([
-  ['bench/main.ts', /\.command\('([\w-]+)'/g],
-  ['test/system/heavy/main.ts', /^ {2}\['([\w-]+)', run/gm],
-  ['test/system/etcd/main.ts', /(?<=main\.ts .*)\[([\w-]+)\]/g],
-  ['test/system/scripts/main.ts', /(?<=main\.ts .*)\[([\w-]+)\]/g],
-  ['test/system/clients/main.ts', /(?<=const STAGES = \{[^}]*)^ {2}'?([\w-]+)/gm],
-])('every part of %s has a row', (file, pattern) => {
-  const parts = [...readFileSync(file, 'utf8').matchAll(pattern)].map(([, part]) => part);
-  const words = LINES.filter((line) => line.includes(file)).flatMap((line) => line.split(' '));
+test('every command of bench/main.ts has a row', () => {
+  const source = readFileSync('bench/main.ts', 'utf8');
+  const parts = [...source.matchAll(/\.command\('([\w-]+)'/g)].map(([, part]) => part);
+  const words = LINES.filter((it) => it.includes('bench/main.ts')).flatMap((it) => it.split(' '));
   expect(parts.length).toBeGreaterThan(1);
   expect(words).toEqual(expect.arrayContaining(parts));
 });
 
-test("CI runs every project of Vitest's configuration", () => {
+test.each(SHARES)("CI runs every project of Vitest's configuration with share %i", (share) => {
   const projects = readFileSync('vitest.config.ts', 'utf8').match(/(?<=\bname: ')\w+/g)!;
-  const run = stagesOf('ci').flatMap(({ command }) =>
-    command.filter((_, at) => command[at - 1] === '--project'),
+  const run = checksOf('ci', share).flatMap((check) =>
+    wordsOf(check, 'short').filter((_, at, words) => words[at - 1] === '--project'),
   );
   expect(run.sort()).toEqual(projects.sort());
 });
@@ -67,27 +63,72 @@ test('each row has a name of its own, and names only files that exist', () => {
   expect(REGISTERED.filter((file) => !existsSync(file))).toEqual([]);
 });
 
-test.each(LIST_NAMES)('in the list %s, a check waits only for an earlier one', (list) => {
-  const stages = stagesOf(list);
-  const stuck = stages.filter(
-    ({ after }, at) =>
-      after !== undefined && !stages.slice(0, at).some(({ name }) => name === after),
+const namesOf = (checks: readonly Check[]): string[] => checks.map(({ name }) => name);
+const RUNS = [
+  ...LIST_NAMES.filter((list) => list !== 'ci').map((list) => [list, checksOf(list)] as const),
+  ...SHARES.map((share) => ['ci', checksOf('ci', share)] as const),
+];
+
+test.each(RUNS)('in the list %s, a check waits only for an earlier one', (_list, checks) => {
+  const stuck = checks.filter(
+    ({ after }, at) => after !== undefined && !namesOf(checks.slice(0, at)).includes(after),
   );
   expect(stuck).toEqual([]);
 });
 
-test('a named check runs in the chosen form, after the build that it uses', () => {
-  const names = stagesNamed(['members', 'clients'], 'short').map(({ name }) => name);
-  expect(names).toEqual(['clients-build', 'members', 'clients']);
-  expect(stagesNamed(['dashboard'], 'full')[0]!.command[1]).toBe('APEX_UI_KEYS=1000000');
-  expect(stagesNamed(['executable'], 'short')[1]!.command.at(-1)).toMatch(/^ip link .* dist\/kv$/);
+test.each(RUNS.filter(([list]) => list in BUDGET_MINUTES))(
+  'the budgets of its checks fit into the budget of the list %s',
+  (list, checks) => {
+    const secondsOf = (turn: string): number =>
+      checks
+        .filter((check) => (check.turn ?? 'alone') === turn)
+        .reduce((sum, check) => sum + check.seconds![list === 'full' ? 1 : 0], 0);
+    // The background has one core at best, and the stages of the first turn have one each.
+    const middle = Math.max(secondsOf('alone'), secondsOf('background'));
+    const minutes = (secondsOf('shared') / 2 + middle + secondsOf('last')) / 60;
+    expect(minutes).toBeLessThanOrEqual(BUDGET_MINUTES[list]!);
+  },
+);
+
+test('every share of CI has the unit tests, the seeds, the mutants, the faults and Redis', () => {
+  const always = [...namesOf(checksOf('test')), 'mutants', 'integration', 'redis'];
+  for (const share of SHARES) {
+    expect(namesOf(checksOf('ci', share))).toEqual(expect.arrayContaining(always));
+  }
+});
+
+test('the hashes of commits reach every share', () => {
+  const shares = ['2a6426e5', '2a6426e6', '2a6426e7'].map((start) =>
+    shareOf(start.padEnd(40, 'f')),
+  );
+  expect(shares.sort()).toEqual([...SHARES]);
+});
+
+test('a search has its budget of time in the full size, unless another is chosen', () => {
+  const line = (name: string, seconds?: number): string =>
+    wordsOf(checkNamed(name)!, 'full', seconds === undefined ? {} : { seconds }).join(' ');
+  expect(line('new-seeds')).toMatch(/ --seconds \d+$/);
+  expect(line('new-seeds', 7)).toMatch(/ --seconds 7$/);
+  expect(line('limits', 7)).toMatch(/^APEX_TEST_SIZE=full APEX_TEST_SECONDS=7 node /);
+});
+
+test('a named check runs in the chosen size, after the build that it uses', () => {
+  const checks = withBuilds([checkNamed('members')!, checkNamed('clients')!]);
+  expect(namesOf(checks)).toEqual(['clients-build', 'members', 'clients']);
+  const { command } = stageOf(checkNamed('dashboard')!, 'full', { only: 'two words' });
+  expect(command[1]).toBe('APEX_UI_KEYS=1000000');
+  expect(command).toContain('--test-name-pattern=two words');
 });
 
 test.each([
-  ['file-sizes', 0, /file-sizes +\d+\.\d s\n[\s\S]*1 passed, 0 failed\n$/],
-  ['--list --full', 0, /^storms +ci full +node \S+ --scale 1$/m],
+  ['file-sizes', 0, /file-sizes +\d+\.\d s +\d+ s of CPU\n[\s\S]*1 passed, 0 failed\n$/],
+  ['--list --full', 0, /^storms +ci\/\d full endless +APEX_TEST_SIZE=full node /m],
+  ['poison --only nosuch', 1, /No test has run[\s\S]*0 passed, 1 failed\n$/],
   ['file-sizes nosuch', 2, /^error: there is no check "nosuch"/],
   ['ci file-sizes', 2, /^error: "ci" is a list/],
+  ['ci --share 0', 2, /The shares are 1, /],
+  ['test --share 1', 2, /^error: --share has no effect on the list test/],
+  ['lint --only x', 2, /^error: --only has no effect on lint/],
   ['', 2, /Usage: /],
 ])('npm run check -- %s exits with %i', (line, status, output) => {
   const args = ['scripts/checks/main.ts', ...(line.match(/\S+/g) ?? [])];

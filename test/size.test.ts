@@ -4,8 +4,9 @@ import { join } from 'node:path';
 
 import { expect, onTestFinished, test } from 'vitest';
 
+import { checkNamed } from '../scripts/checks/lists.ts';
 import { runStage, statusOf } from '../scripts/checks/stage.ts';
-import { stagesOf } from '../scripts/checks/stages.ts';
+import { stageOf } from '../scripts/checks/stages.ts';
 
 test.each([
   [400, 'ok', /^$/],
@@ -16,7 +17,7 @@ test.each([
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-size-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'long.ts'), '\n'.repeat(lines));
-  const stage = stagesOf('test').find(({ name }) => name === 'file-sizes')!;
+  const stage = stageOf(checkNamed('file-sizes')!, 'test');
 
   const outcome = await runStage({ ...stage, command: [...stage.command, folder] });
 

@@ -5,6 +5,7 @@ import { type Report, runStage, type Stage } from '../scripts/checks/stage.ts';
 import {
   ctestTally,
   mutantsTally,
+  nodeTestTally,
   simulatorTally,
   vitestTally,
 } from '../scripts/checks/tallies.ts';
@@ -68,4 +69,10 @@ test('the summaries of several builds of the native helper are summed', () => {
     `\n${100}% tests passed, ${failed} tests failed out of ${all}\n\nTotal Test time (real) = 1 sec\n`;
   expect(ctestTally(`${summary(0, 7)}${summary(2, 7)}`)).toEqual({ passed: 12, failed: 2 });
   expect(ctestTally('nothing was built')).toEqual({ passed: 0, failed: 0 });
+});
+
+test('a test of node:test that was cancelled has failed', () => {
+  const summary = 'ℹ tests 7\nℹ pass 3\nℹ fail 1\nℹ cancelled 2\nℹ skipped 1\n';
+  expect(nodeTestTally(summary)).toEqual({ passed: 3, failed: 3 });
+  expect(() => nodeTestTally('✔ the first test\n')).toThrow('without a summary');
 });

@@ -1,129 +1,130 @@
 /**
- * Runs checks of registry.ts and sums their tallies. The last line is `N passed, N failed`.
+ * The command line of the runner of checks. registry.ts has the checks, and runs.ts runs them.
  *
- * Usage: node scripts/checks/main.ts [LIST | NAME…] [--full] [--list]
+ * Usage: node scripts/checks/main.ts [LIST | NAME…] [OPTION…]
  */
-
-import { program } from 'commander';
+import { InvalidArgumentError, Option, program } from 'commander';
 import { exitOnClosedStdout } from '../../src/terminal/output.ts';
-import { type Form, LIST_NAMES } from './check.ts';
+import { SIZES, type Size } from '../../test/system/harness/size.ts';
+import { type Check, type Form, LIST_NAMES, type ListName, SHARES, type Share } from './check.ts';
+import { checkNamed, checksOf, formOf, listsOf, withBuilds } from './lists.ts';
 import { CHECKS } from './registry.ts';
-import { type Outcome, runStage, type Stage, statusOf, type Turn } from './stage.ts';
-import { IS_PRESENT, listsOf, stagesNamed, stagesOf, wordsOf } from './stages.ts';
+import { runCi, runEndless, runFull, runList, runNamed } from './runs.ts';
+import { type Choices, IS_PRESENT, uselessChoice, wordsOf } from './stages.ts';
 
-/** The time budget assumes two cores. */
-const STAGES_AT_ONCE = 2;
-
-const FAILURE_LINE = /\bFAIL|✖|Error\b|❯ .*:\d+/;
-const CONTEXT_LINES = 6;
-const RECALLED_LINES = 24;
-const RECALLED_WIDTH = 200;
 const EXIT_USAGE = 2;
 
-interface Flags {
-  readonly full: boolean;
-  readonly list: boolean;
+interface Flags extends Choices {
+  readonly size?: Size;
+  readonly share?: Share;
+  readonly again?: true;
+  readonly keepPassed?: true;
+  readonly list?: true;
 }
 
+/** The flags that have an effect on each list. Checks that are named take the others. */
+const LIST_FLAGS: Readonly<Record<ListName, readonly (keyof Flags)[]>> = {
+  test: [],
+  ci: ['share'],
+  full: ['again', 'keepPassed'],
+  endless: ['seconds'],
+  core: [],
+  bench: ['size'],
+};
+const NAMED_FLAGS: readonly (keyof Flags)[] = ['size', 'only', 'seed', 'seconds'];
+
 async function main(names: readonly string[], flags: Flags): Promise<void> {
-  const form = flags.full ? 'full' : 'short';
   const list = LIST_NAMES.find((name) => names.length === 1 && name === names[0]);
-  const unknown = names.find((name) => name !== list && !CHECKS.some((it) => it.name === name));
-  if (LIST_NAMES.some((name) => name === unknown)) {
-    program.error(`error: "${unknown}" is a list, so it must be the only name.`);
+  const named = list === undefined ? names.map(namedCheck) : [];
+  const usualSize = flags.seconds === undefined ? 'short' : 'full';
+  const form = flags.size ?? (list === undefined ? usualSize : formOf(list));
+  if (flags.list) {
+    const checks = list === undefined ? named : checksOf(list, flags.share);
+    return printRows(names.length === 0 ? CHECKS : checks, form, flags);
   }
-  if (unknown !== undefined) {
-    program.error(`error: there is no check "${unknown}". --list shows the names.`);
-  }
-  if (flags.list) return printRows(names, list === 'test' || list === 'full' ? list : form);
   if (names.length === 0) program.help({ error: true });
+  refuseUselessFlags(list, named, flags);
   if (list !== 'core' && !IS_PRESENT['native helper']()) {
     process.stdout.write('There is no native helper, so only the plain ports are tested.\n');
   }
-  if (list === undefined) await runAll(stagesNamed(names, form), true);
-  else await runAll(stagesOf(list, flags.full), list === 'bench');
+  process.exitCode = await run(list, named, form, flags);
 }
 
-function printRows(names: readonly string[], form: Form): void {
-  exitOnClosedStdout();
-  for (const check of CHECKS) {
-    const lists = listsOf(check);
-    if (names.length > 0 && ![check.name, ...lists].some((it) => names.includes(it))) continue;
-    const line = wordsOf(check, form).join(' ');
-    process.stdout.write(`${check.name.padEnd(24)} ${lists.join(' ').padEnd(18)} ${line}\n`);
+function run(list: ListName | undefined, named: readonly Check[], form: Form, flags: Flags) {
+  switch (list) {
+    case undefined:
+      return runNamed(withBuilds(named), form, (check) => (named.includes(check) ? flags : {}));
+    case 'ci':
+      return runCi(flags.share);
+    case 'full':
+      return runFull(flags);
+    case 'endless':
+      return runEndless(flags.seconds);
+    default:
+      return runList(list, form);
   }
 }
 
-async function runAll(stages: readonly Stage[], showsOutput: boolean): Promise<void> {
-  const outcomes: Outcome[] = [];
-  const ends = new Map(stages.map(({ name }) => [name, Promise.withResolvers<void>()]));
-  const run = async (turn: Turn, atOnce = 1): Promise<void> => {
-    const waiting = stages.filter((stage) => stage.turn === turn);
-    const worker = async () => {
-      for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
-        if (stage.after !== undefined) await ends.get(stage.after)!.promise;
-        outcomes.push(await runAndReport(stage, showsOutput && stage.report === null));
-        ends.get(stage.name)!.resolve();
-      }
-    };
-    await Promise.all(Array.from({ length: atOnce }, worker));
-  };
-  await run('shared', STAGES_AT_ONCE);
-  await Promise.all([run('alone'), run('background')]);
-  await run('last');
-
-  for (const outcome of outcomes) if (outcome.failed > 0) recall(outcome);
-  const passed = sum(outcomes.map((outcome) => outcome.passed));
-  const failed = sum(outcomes.map((outcome) => outcome.failed));
-  process.stdout.write(`\n${(process.uptime() / 60).toFixed(1)} minutes in all\n`);
-  process.stdout.write(`${passed} passed, ${failed} failed\n`);
-  process.exitCode = failed === 0 ? 0 : 1;
+function namedCheck(name: string): Check {
+  if (LIST_NAMES.some((list) => list === name)) {
+    program.error(`error: "${name}" is a list, so it must be the only name.`);
+  }
+  return (
+    checkNamed(name) ?? program.error(`error: there is no check "${name}". --list shows the names.`)
+  );
 }
 
-async function runAndReport(stage: Stage, isShown: boolean): Promise<Outcome> {
-  const outcome = await runStage(stage, isShown);
-  const status = statusOf(outcome);
-  const mark = status.padEnd(4);
-  const figures = stage.report === null ? '' : `${outcome.passed} passed, ${outcome.failed} failed`;
-  const seconds = `${outcome.seconds.toFixed(1)} s`.padStart(7);
-  const where = stage.turn === 'background' ? ' (in the background)' : '';
-  process.stdout.write(`${mark} ${stage.name.padEnd(26)} ${seconds}  ${figures}${where}`.trimEnd());
-  process.stdout.write('\n');
-  if (status !== 'ok' && !isShown) process.stdout.write(`${indented(outcome.output)}\n`);
-  return outcome;
+function refuseUselessFlags(list: ListName | undefined, named: readonly Check[], flags: Flags) {
+  const useful = list === undefined ? NAMED_FLAGS : LIST_FLAGS[list];
+  for (const option of program.options) {
+    const key = option.attributeName();
+    if (key === 'full' || !(key in flags) || useful.some((it) => it === key)) continue;
+    const subject = list === undefined ? 'a check that is named' : `the list ${list}`;
+    program.error(`error: ${option.long} has no effect on ${subject}.`);
+  }
+  for (const check of named) {
+    const choice = uselessChoice(check, flags);
+    if (choice === null) continue;
+    program.error(`error: --${choice} has no effect on ${check.name}. --list shows its command.`);
+  }
 }
 
-/** Repeats what failed, and the lines that say why, at the end of the log. A cut log keeps its end. */
-function recall({ stage, output }: Outcome): void {
-  let failedAt = -Infinity;
-  const lines = output.split('\n').filter((line, at) => {
-    if (FAILURE_LINE.test(line)) failedAt = at;
-    return at - failedAt <= CONTEXT_LINES;
-  });
-  // A tool that marks no line says why at its end.
-  if (lines.length === 0) lines.push(...output.trimEnd().split('\n').slice(-RECALLED_LINES));
-  const shown = [...new Set(lines.map((line) => line.trim().slice(0, RECALLED_WIDTH)))];
-  process.stdout.write(`\nFAIL ${stage.name}\n`);
-  for (const line of shown.slice(0, RECALLED_LINES)) process.stdout.write(`${indented(line)}\n`);
+function printRows(checks: readonly Check[], form: Form, choices: Choices): void {
+  exitOnClosedStdout();
+  for (const check of checks) {
+    const lists = listsOf(check).map((it) =>
+      it === 'ci' && check.share !== undefined ? `ci/${check.share}` : it,
+    );
+    const line = wordsOf(check, form, uselessChoice(check, choices) === null ? choices : {});
+    process.stdout.write(
+      `${check.name.padEnd(24)} ${lists.join(' ').padEnd(20)} ${line.join(' ')}\n`,
+    );
+  }
 }
 
-function indented(text: string): string {
-  return text.trimEnd().replaceAll(/^/gm, '     | ');
+function wholeNumber(text: string): number {
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
+  return Number(text);
 }
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
+function share(text: string): Share {
+  const found = SHARES.find((it) => `${it}` === text);
+  if (found === undefined) throw new InvalidArgumentError(`The shares are ${SHARES.join(', ')}.`);
+  return found;
 }
 
 await program
   .name('npm run check --')
   .argument('[names...]', `checks and benchmarks, or one of the lists ${LIST_NAMES.join(', ')}`)
-  .option('--full', 'run the full form instead of the short one', false)
-  .option(
-    '--list',
-    'print the name, the lists and the command line of each, and run nothing',
-    false,
-  )
+  .addOption(new Option('--size <size>', 'how much a check does (default: short)').choices(SIZES))
+  .addOption(new Option('--full', 'the same as --size full').implies({ size: 'full' }))
+  .option('--only <pattern>', 'run only the tests whose names match')
+  .option('--seed <number>', 'repeat the run that printed this seed', wholeNumber)
+  .option('--seconds <number>', 'run a search in its full size for this long', wholeNumber)
+  .option('--share <number>', "ci: run this share of the system tests, not the commit's", share)
+  .addOption(new Option('--again', 'full: also run what has passed').conflicts('keepPassed'))
+  .option('--keep-passed', 'full: do not repeat what has passed, although the sources have changed')
+  .option('--list', 'print the name, the lists and the command line of each, and run nothing')
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))
   .action(main)
   .parseAsync();

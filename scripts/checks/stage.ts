@@ -1,11 +1,12 @@
 /**
- * One stage of `npm test`: a command of its own, and how to read its result.
+ * One check as it runs: a command of its own, and how to read its result.
  *
  * A test runner counts its tests; every other tool counts as one check. A stage that exits with an
- * error has at least one failure, whatever its report says.
+ * error has at least one failure, whatever its report says. A stage has a process group of its
+ * own, and what it leaves running there is killed, so that it cannot load the next stage.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface Tally {
@@ -36,36 +37,53 @@ export interface Stage {
   readonly hasDeadlines?: true;
   /** The name of an earlier stage that must have ended first. */
   readonly after?: string;
+  /** The stage's part of its list's budget. In the background, that is CPU time. */
+  readonly budgetSeconds?: number;
+  /** Why this machine cannot run the check. */
+  readonly skipped?: string;
 }
 
 export interface Report {
   /** The file that the runner writes it to; null for its standard output. */
   readonly file: string | null;
   readonly tally: (text: string) => Tally;
+  /** The runner's output is meant for people too. */
+  readonly isShown?: true;
 }
 
 export interface Outcome extends Tally {
   readonly stage: Stage;
   readonly seconds: number;
+  /** The CPU time of the stage, and of the processes that it has waited for. */
+  readonly cpuSeconds: number;
   /** Everything that the stage printed, both streams in the order of arrival. */
   readonly output: string;
 }
 
-/** Linux may share the CPU among sessions first. So the stage gets its own, and lowers that too. */
+/** Linux may share the CPU among sessions first. Each stage has its own, and this lowers that too. */
 const LOW_PRIORITY = 'echo "$0" 2>/dev/null >/proc/self/autogroup; exec nice -n "$0" "$@"';
 
 /** bin/kv uses the same folder. Without it, each process that runs the sources compiles them. */
 const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/kv');
 
-/** With `isShown`, the stage's output also appears while it runs. */
-export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
+/** A stage that still runs this long after it was told to stop is killed. */
+const CLEAN_UP_WITHIN_MS = 30_000;
+
+export interface RunOptions {
+  /** The stage's output also appears while it runs. */
+  readonly isShown?: boolean;
+  /** Its reason is a signal, which the stage gets. Ctrl-C does not reach another session. */
+  readonly stop?: AbortSignal;
+}
+
+export function runStage(stage: Stage, { isShown, stop }: RunOptions = {}): Promise<Outcome> {
   const began = performance.now();
-  const detached = stage.turn === 'background';
-  const [program, ...args] = detached
-    ? ['sh', '-c', LOW_PRIORITY, stage.hasDeadlines ? '10' : '19', ...stage.command]
-    : stage.command;
+  const [program, ...args] =
+    stage.turn === 'background'
+      ? ['sh', '-c', LOW_PRIORITY, stage.hasDeadlines ? '10' : '19', ...stage.command]
+      : stage.command;
   const child = spawn(program, args, {
-    detached,
+    detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
     // Output is indented and saved in logs, so turn off escape codes.
     env: {
@@ -75,7 +93,17 @@ export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
       FORCE_COLOR: undefined,
     },
   });
-  if (detached) endWithThisProcess(child);
+  const passOn = (): void => {
+    signalGroup(child.pid, stop!.reason);
+    setTimeout(() => child.kill('SIGKILL'), CLEAN_UP_WITHIN_MS).unref();
+  };
+  stop?.addEventListener('abort', passOn);
+  let cpuSeconds = 0;
+  child.on('exit', () => {
+    cpuSeconds = newCpuSecondsOfChildren();
+    stop?.removeEventListener('abort', passOn);
+    signalGroup(child.pid, 'SIGKILL');
+  });
   const stdout: Buffer[] = [];
   const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => {
@@ -87,30 +115,43 @@ export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
 
   return new Promise((resolve) => {
     const finish = (succeeded: boolean, complaint: string) => {
-      const result = evaluate(stage.report, succeeded, textOf(stdout));
+      const result = evaluate(stage, succeeded, textOf(stdout));
       const seconds = (performance.now() - began) / 1000;
       const text = [textOf(output), complaint, result.complaint].filter((part) => part !== '');
-      resolve({ ...result.tally, stage, seconds, output: text.join('\n') });
+      resolve({ ...result.tally, stage, seconds, cpuSeconds, output: text.join('\n') });
     };
     child.on('error', (error) => finish(false, `${program}: ${error.message}`));
     child.on('close', (code, signal) => finish(code === 0, signal === null ? '' : `${signal}`));
   });
 }
 
-/** Ctrl-C does not reach another session. */
-function endWithThisProcess(child: ChildProcess): void {
-  const passOn = (signal: NodeJS.Signals): void => {
-    process.kill(-child.pid!, signal);
-    process.kill(process.pid, signal);
-  };
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.once(signal, passOn);
-    child.once('exit', () => process.off(signal, passOn));
+function signalGroup(pid: number | undefined, signal: NodeJS.Signals): void {
+  if (pid === undefined) return;
+  try {
+    process.kill(-pid, signal);
+  } catch (error) {
+    // The group is usually empty when its first process has ended.
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }
 
-export function statusOf({ stage, failed, output }: Outcome): 'ok' | 'warn' | 'FAIL' {
+const STATISTICS = '/proc/self/stat';
+const TICKS_PER_SECOND = 100;
+let countedTicks = 0;
+
+/** Linux adds a child's CPU time to its parent's statistics when the parent learns of its exit. */
+function newCpuSecondsOfChildren(): number {
+  if (!existsSync(STATISTICS)) return 0;
+  const fields = readFileSync(STATISTICS, 'utf8').split(') ').at(-1)!.split(' ');
+  const before = countedTicks;
+  // These are the fields cutime and cstime of proc_pid_stat(5).
+  countedTicks = Number(fields[13]) + Number(fields[14]);
+  return (countedTicks - before) / TICKS_PER_SECOND;
+}
+
+export function statusOf({ stage, failed, output }: Outcome): 'ok' | 'skip' | 'warn' | 'FAIL' {
   if (failed > 0) return 'FAIL';
+  if (stage.skipped !== undefined) return 'skip';
   return stage.warns === true && output !== '' ? 'warn' : 'ok';
 }
 
@@ -123,14 +164,16 @@ interface Evaluation {
   readonly complaint: string;
 }
 
-function evaluate(report: Report | null, succeeded: boolean, stdout: string): Evaluation {
+function evaluate({ report, skipped }: Stage, succeeded: boolean, stdout: string): Evaluation {
+  if (skipped !== undefined) return { tally: { passed: 0, failed: 0 }, complaint: '' };
   if (report === null) return { tally: one(succeeded), complaint: '' };
   try {
     const tally = report.tally(report.file === null ? stdout : take(report.file));
     // A runner that succeeds without running a test counts as failed.
     const proved = succeeded && tally.passed + tally.failed > 0;
     const failed = proved ? tally.failed : Math.max(1, tally.failed);
-    return { tally: { ...tally, failed }, complaint: '' };
+    const complaint = succeeded && !proved ? 'No test has run.' : '';
+    return { tally: { ...tally, failed }, complaint };
   } catch (error) {
     return { tally: one(false), complaint: `the report cannot be read: ${error}` };
   }

@@ -1,15 +1,15 @@
-/** Turns the rows of registry.ts into the stages of one run. */
+/** Turns a row of registry.ts into the stage that runs it. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 
-import type { Check, Form, ListName } from './check.ts';
-import { CHECKS } from './registry.ts';
-import type { Stage } from './stage.ts';
-import { vitestTally } from './tallies.ts';
+import { type Check, type Form, SECONDS_WORD } from './check.ts';
+import type { Report, Stage } from './stage.ts';
+import { nodeTestTally, vitestTally } from './tallies.ts';
 
-const NESTED_LISTS: readonly ListName[] = ['test', 'ci', 'full'];
+/** A search in the list `endless` runs for this long, and then the next check has its turn. */
+const ENDLESS_SEARCH_SECONDS = 600;
 
 export const IS_PRESENT = {
   cmake: () => spawnSync('cmake', ['--version']).status === 0,
@@ -17,51 +17,85 @@ export const IS_PRESENT = {
   'native helper': () => existsSync('native/build/apex.node'),
 } as const;
 
-export function listsOf({ list = 'ci', isCore }: Check): ListName[] {
-  const at = NESTED_LISTS.indexOf(list);
-  const lists = at < 0 ? [list] : NESTED_LISTS.slice(at);
-  return isCore ? ['core', ...lists] : lists;
+/** What the runner's flags change about a check. */
+export interface Choices {
+  /** A pattern for the names of the tests that run. */
+  readonly only?: string;
+  readonly seed?: number;
+  readonly seconds?: number;
 }
 
-export function stagesOf(list: ListName, isFull = false): Stage[] {
-  const usual = list === 'test' || list === 'full' ? list : 'short';
-  const checks = CHECKS.filter((check) => listsOf(check).includes(list));
-  return checks.map((check) => stageOf(check, isFull ? 'full' : usual));
-}
-
-/** The checks run one at a time in this order, each after the build that it uses. */
-export function stagesNamed(names: readonly string[], form: Form): Stage[] {
-  const withBuild = (name: string): Check[] => {
-    const check = CHECKS.find((it) => it.name === name)!;
-    return check.after === undefined ? [check] : [...withBuild(check.after), check];
-  };
-  const checks = [...new Set(names.flatMap(withBuild))];
-  return checks.map((check) => ({ ...stageOf(check, form), turn: 'alone' }));
-}
-
+const isVitest = ({ run }: Check): boolean => run.startsWith('vitest ');
+const isNodeTest = ({ run }: Check): boolean => run.includes(' --test-reporter=');
 const isVariable = (word: string): boolean => /^[A-Z_]+=/.test(word);
 
-/** The words of the command line as one would type them, with the variables first. */
-export function wordsOf(check: Check, form: Form): string[] {
-  const added = form === 'test' ? (check.test ?? check.short) : check[form];
-  const words = `${check.run} ${added ?? ''}`.match(/"[^"]*"|\S+/g)!;
-  return [...words.filter(isVariable), ...words.filter((word) => !isVariable(word))];
+/** Names the choice that would have no effect on the check, if there is one. */
+export function uselessChoice(check: Check, choices: Choices): keyof Choices | null {
+  const isSearch = check.searchSeconds !== undefined;
+  const readsVariables = isNodeTest(check) || (isVitest(check) && isSearch);
+  if (choices.only !== undefined && !isVitest(check) && !isNodeTest(check)) return 'only';
+  if (choices.seconds !== undefined && !isSearch) return 'seconds';
+  return choices.seed !== undefined && !readsVariables ? 'seed' : null;
 }
 
-function stageOf(check: Check, form: Form): Stage {
-  const { name, needs, programs, tally, turn = 'alone' } = check;
-  if (needs !== undefined && !IS_PRESENT[needs]()) {
-    return { name: `${name}: skipped, no ${needs}`, command: ['true'], turn, report: null };
+function argumentsOf(check: Check, form: Form): string | undefined {
+  if (form === 'test') return check.test ?? check.short;
+  return form === 'large' ? check.large || check.full : check[form];
+}
+
+function searchSecondsOf(check: Check, form: Form, { seconds }: Choices): number | undefined {
+  if (seconds !== undefined || check.searchSeconds === undefined) return seconds;
+  if (form === 'large') return ENDLESS_SEARCH_SECONDS;
+  return form === 'full' ? check.searchSeconds : undefined;
+}
+
+/** The words of the command line as one would type them, with the variables first. */
+export function wordsOf(check: Check, form: Form, choices: Choices = {}): string[] {
+  const seconds = searchSecondsOf(check, form, choices);
+  const words = `${check.run} ${argumentsOf(check, form) ?? ''}`.match(/"[^"]*"|\S+/g)!;
+  if (isNodeTest(check) && form !== 'test') words.push(`APEX_TEST_SIZE=${form}`);
+  if (choices.seed !== undefined) words.push(`APEX_TEST_SEED=${choices.seed}`);
+  if (seconds !== undefined && !words.includes(SECONDS_WORD)) {
+    words.push(`APEX_TEST_SECONDS=${seconds}`);
   }
-  const words = wordsOf(check, form).map((word) => word.replaceAll('"', ''));
+  const command = words.filter((word) => !isVariable(word));
+  const budget = `${seconds ?? check.seconds?.[0]}`;
+  return [...words.filter(isVariable), ...command.map((it) => (it === SECONDS_WORD ? budget : it))];
+}
+
+export function stageOf(check: Check, form: Form, choices: Choices = {}): Stage {
+  const { name, needs, programs, turn = 'alone' } = check;
+  if (needs !== undefined && !IS_PRESENT[needs]()) {
+    return { name, command: ['true'], turn, report: null, skipped: `no ${needs}` };
+  }
+  const words = wordsOf(check, form, choices).map((word) => word.replaceAll('"', ''));
   const { PATH } = process.env;
   if (programs !== undefined) words.unshift(`PATH=${resolve(programs)}${delimiter}${PATH}`);
-  if (!check.run.startsWith('vitest ')) {
-    const report = tally === undefined ? null : { file: null, tally };
-    return { ...check, command: ['env', ...words], turn, report };
+  const report = addReport(check, words, choices);
+  const isResized = form === 'large' || choices.seconds !== undefined;
+  const budget = isResized ? undefined : check.seconds?.[form === 'full' ? 1 : 0];
+  return {
+    ...check,
+    command: ['env', ...words],
+    turn,
+    report,
+    ...(budget === undefined ? {} : { budgetSeconds: budget }),
+  };
+}
+
+/** Adds the flags that choose the tests and make the runner count them. */
+function addReport(check: Check, words: string[], { only }: Choices): Report | null {
+  if (isVitest(check)) {
+    const file = join(tmpdir(), `apex-kv-${check.name}-${process.pid}.json`);
+    if (only !== undefined) words.push('--testNamePattern', only);
+    // The minimal reporter prints only failures, so they stand first in a log that is cut.
+    words.push('--reporter=minimal', '--reporter=json', `--outputFile.json=${file}`);
+    return { file, tally: vitestTally };
   }
-  const file = join(tmpdir(), `apex-kv-${name}-${process.pid}.json`);
-  // The minimal reporter prints only failures, so they stand first in a log that is cut.
-  words.push('--reporter=minimal', '--reporter=json', `--outputFile.json=${file}`);
-  return { ...check, command: ['env', ...words], turn, report: { file, tally: vitestTally } };
+  if (isNodeTest(check)) {
+    const at = words.findIndex((word) => word.startsWith('--test-reporter='));
+    if (only !== undefined) words.splice(at, 0, `--test-name-pattern=${only}`);
+    return { file: null, tally: nodeTestTally, isShown: true };
+  }
+  return check.tally === undefined ? null : { file: null, tally: check.tally };
 }

@@ -43,3 +43,13 @@ export function ctestTally(stdout: string): Tally {
   const all = summaries.reduce((sum, found) => sum + Number(found[2]), 0);
   return { passed: all - failed, failed };
 }
+
+/** The last summary of node:test's reporter `spec`. A test that was cancelled has failed. */
+export function nodeTestTally(stdout: string): Tally {
+  const count = (word: string): number => {
+    const found = [...stdout.matchAll(new RegExp(`^ℹ ${word} (\\d+)$`, 'gm'))].at(-1);
+    if (found === undefined) throw new Error('the tests have ended without a summary');
+    return Number(found[1]);
+  };
+  return { passed: count('pass'), failed: count('fail') + count('cancelled') };
+}

@@ -1,4 +1,4 @@
-/** The entry point: `kv COMMAND …`. cli/commands.ts lists the commands. */
+/** The entry point: `kv COMMAND …`. cli/command-table.ts lists the commands. */
 
 import { ALIASED_COMMANDS, DEFAULT_COMMAND, withCommand } from './cli/options/command-aliases.ts';
 import { keepDebuggerClosed } from './cli/serve/signals.ts';

@@ -1,54 +1,34 @@
 /**
- * All commands of `kv`. Each is a file in this folder, or `command.ts` in a folder of its own.
+ * Runs a command of the table (command-table.ts).
  *
  * Only the requested command is loaded, so that a health check does not pay for loading a whole
- * node. Help and usage errors load all commands.
+ * node. The help and the error for an unknown command need only the table.
  */
 
+import { COMMANDS, type CommandRow, DESCRIBING_COMMANDS } from './command-table.ts';
 import { type CommandFile, newProgram, runProgram } from './program.ts';
 
-type Row = readonly [name: string, load: () => Promise<CommandFile>];
-
-const COMMANDS: readonly Row[] = [
-  ['serve', () => import('./serve.ts')],
-  ['client', () => import('./client.ts')],
-  ['watch', () => import('./watch.ts')],
-  ['bench', () => import('./bench.ts')],
-  ['range', () => import('./range.ts')],
-  ['index', () => import('./indexes.ts')],
-  ['config', () => import('./config.ts')],
-  ['import', () => import('./import.ts')],
-  ['standby', () => import('./standby/command.ts')],
-  ['backup', () => import('./backup.ts')],
-  ['restore', () => import('./restore.ts')],
-  ['recover', () => import('./recover.ts')],
-  ['inspect', () => import('./inspect/command.ts')],
-  ['export', () => import('./export.ts')],
-  ['tls', () => import('./tls.ts')],
-  ['user', () => import('./user.ts')],
-  ['audit', () => import('./audit.ts')],
-  ['member', () => import('./member.ts')],
-  ['group', () => import('./group.ts')],
-  ['status', () => import('./status.ts')],
-  ['memory', () => import('./memory.ts')],
-  ['doctor', () => import('./doctor.ts')],
-  ['lock', () => import('./lock.ts')],
-  ['healthcheck', () => import('./healthcheck.ts')],
-  ['kubernetes', () => import('./kubernetes/command.ts')],
-  ['sim', () => import('./sim.ts')],
-  ['test', () => import('./test.ts')],
-];
-/** These describe the other commands. */
-const NEED_ALL: readonly Row[] = [
-  ['completion', () => import('./completion.ts')],
-  ['man', () => import('./man.ts')],
-];
+const nameOf = ({ usage }: CommandRow): string => usage.split(' ')[0]!;
 
 /** `further` has the commands of folders that build on this one. */
-export async function runCommand(args: readonly string[], further: readonly Row[]) {
-  const rows = [...COMMANDS, ...further];
-  const asked = rows.filter(([name]) => name === args[0]);
-  const needed = asked.length > 0 ? asked : [...rows, ...NEED_ALL];
-  const files = await Promise.all(needed.map(([, load]) => load()));
-  return runProgram(newProgram(files), args);
+export async function runCommand(args: readonly string[], further: readonly CommandRow[]) {
+  const rows = [...COMMANDS, ...further, ...DESCRIBING_COMMANDS];
+  const asked = rows.find((row) => nameOf(row) === args[0]);
+  if (asked !== undefined) {
+    const needed = DESCRIBING_COMMANDS.includes(asked) ? rows : [asked];
+    return runProgram(newProgram(await Promise.all(needed.map((row) => row.load()))), args);
+  }
+  // A later word may name a command, as in `kv help client`.
+  const files = rows.map((row) => (args.includes(nameOf(row)) ? row.load() : summaryOnly(row)));
+  return runProgram(newProgram(await Promise.all(files)), args);
+}
+
+/** Stands in for a command that the command line does not name, and which so cannot run. */
+function summaryOnly({ usage, summary }: CommandRow): CommandFile {
+  return {
+    register(program) {
+      // Commander takes each word after the name for an argument, and prints `[options]` as it is.
+      program.command(usage).description(summary);
+    },
+  };
 }

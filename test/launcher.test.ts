@@ -1,11 +1,13 @@
 /** Tests bin/kv with a fake Node that prints its arguments. */
 
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -13,7 +15,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { promisify } from 'node:util';
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, HOST } from '../src/runtime/testing/ports.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'apex-kv-launcher-'));
@@ -57,6 +60,7 @@ test.each([
   [['--test']],
   [['client', 'HOST:1', 'PUT a "b c"']],
   [['healthcheck']],
+  [['--help']],
 ])('other commands get no heap flags: %j', (args) => {
   expect(given(kv, args)).toEqual([main, ...args]);
 });
@@ -81,29 +85,96 @@ test('a package runs its bundle, and a clone ignores a bundle that `npm pack` le
   expect(given(kv, ['status'])).toEqual([main, 'status']);
 });
 
-test('a node of a clone runs a bundle, which is built once for each change of the sources', () => {
+describe("a clone's bundle", () => {
   const calls = join(root, 'calls');
   const bundler = join(root, 'scripts/package/bundle.ts');
   const bundle = join(root, 'build/lib/kv.js');
-  write('src', 'main.ts', '');
-  write('scripts/package', 'bundle.ts', `mkdir -p '${root}/build/lib' && touch '${bundle}'`);
-  const node = `#!/bin/sh\necho "$*" >> '${calls}'\n[ "$1" != '${bundler}' ] || sh "$1"\n`;
-  write('node_modules/.bin', 'node', node);
-  const runs = (...args: string[]): string[] => {
+  const LONG_AGO = 1000;
+
+  /** The files that Node was started with since the last call. */
+  function takeCalls(): string[] {
+    const lines = readFileSync(calls, 'utf8').trimEnd().split('\n');
     writeFileSync(calls, '');
+    return lines.flatMap((line) => line.split(' ').find((word) => !word.startsWith('--')) ?? []);
+  }
+
+  function runs(...args: string[]): string[] {
     execFileSync(kv, args);
-    const lines = readFileSync(calls, 'utf8').trimEnd().split('\n').slice(1);
-    return lines.map((line) => line.split(' ').find((word) => !word.startsWith('--'))!);
-  };
-  expect(runs('status')).toEqual([main]);
-  expect(runs('serve')).toEqual([bundler, bundle]);
-  expect(runs('serve')).toEqual([bundle]);
-  utimesSync(bundle, 1, 1);
-  expect(runs('serve')).toEqual([bundler, bundle]);
-  // It never runs an outdated bundle.
-  write('scripts/package', 'bundle.ts', 'exit 1');
-  utimesSync(bundle, 1, 1);
-  expect(runs('serve')).toEqual([bundler, main]);
+    return takeCalls();
+  }
+
+  /** Leaves a bundle that is newer than its sources, and older than any later change. */
+  function settle(): void {
+    write('build/lib', 'kv.js', '');
+    for (const path of globSync(['{src,sim,scripts}/**', 'package.json'], { cwd: root })) {
+      utimesSync(join(root, path), LONG_AGO, LONG_AGO);
+    }
+    utimesSync(bundle, LONG_AGO + 1, LONG_AGO + 1);
+  }
+
+  beforeEach(() => {
+    for (const name of ['main.ts', 'other.ts', 'other.test.ts']) write('src', name, '');
+    write('sim', 'world.ts', '');
+    write('.', 'package.json', '');
+    write('.', 'calls', '');
+    write('node_modules/rolldown', 'package.json', '');
+    write('scripts/package', 'bundle.sh', readFileSync('scripts/package/bundle.sh', 'utf8'));
+    write('scripts/package', 'bundle.ts', `touch '${bundle}'`);
+    const node = `#!/bin/sh\necho "$*" >> '${calls}'\n[ "$1" != '${bundler}' ] || . "$1"\n`;
+    write('node_modules/.bin', 'node', node);
+    settle();
+  });
+
+  test('is built by the first command, and runs nodes and other commands', () => {
+    rmSync(join(root, 'build'), { recursive: true });
+    expect(runs('status')).toEqual([bundler, bundle]);
+    expect(runs('status')).toEqual([bundle]);
+    expect(runs('serve')).toEqual([bundle]);
+  });
+
+  test.each([
+    ['an edited source', () => write('src', 'other.ts', 'changed')],
+    ['an edit of the simulator', () => write('sim', 'world.ts', 'changed')],
+    ['an edited package.json', () => write('.', 'package.json', 'changed')],
+    ['a deleted source', () => rmSync(join(root, 'src/other.ts'))],
+    ['a renamed source', () => renameSync(join(root, 'src/other.ts'), main)],
+  ])('is built again after %s', (_, change) => {
+    change();
+    expect(runs('status')).toEqual([bundler, bundle]);
+    expect(runs('status')).toEqual([bundle]);
+  });
+
+  test('is kept after an edit of a test', () => {
+    write('src', 'other.test.ts', 'changed');
+    expect(runs('status')).toEqual([bundle]);
+  });
+
+  test('does not run if it is outdated and the build fails', () => {
+    write('scripts/package', 'bundle.ts', 'exit 1');
+    expect(runs('serve')).toEqual([bundler, main]);
+  });
+
+  test('is not attempted in a production install', () => {
+    rmSync(join(root, 'node_modules/rolldown'), { recursive: true });
+    write('src', 'other.ts', 'changed');
+    expect(runs('serve')).toEqual([main]);
+  });
+
+  const hasFlock = spawnSync('flock', ['--version']).error === undefined;
+
+  test.runIf(hasFlock)('is built once for three nodes that start together', async () => {
+    // The build lasts until all three launchers have asked Node for its version.
+    const wait = `until [ "$(grep -c -e --version '${calls}')" = 3 ]; do sleep 0.05; done`;
+    write('scripts/package', 'bundle.ts', `${wait}; sleep 0.2; touch '${bundle}'`);
+    await Promise.all([1, 2, 3].map(() => promisify(execFile)(kv, ['serve'])));
+    expect(takeCalls()).toEqual([bundler, bundle, bundle, bundle]);
+  });
+
+  test.runIf(hasFlock)('is not locked after its build was killed', () => {
+    write('scripts/package', 'bundle.ts', 'kill -9 $PPID $$');
+    expect(runs('serve')).toEqual([bundler, main]);
+    expect(spawnSync('flock', ['-n', join(root, 'build/lib'), 'true']).status).toBe(0);
+  });
 });
 
 test("the bundled node's stack traces name the sources", async () => {

@@ -6,18 +6,27 @@
  *    it, but not an import or a `var`.
  * 2. Each module keeps the `import.meta.url` of its source file. So it finds the dashboard, the
  *    native helper and its worker threads' sources at the same relative paths as in a clone.
- * 3. A package has everything in lib/. A clone bundles only the node, into build/lib/: bin/kv runs
- *    this file for that.
+ * 3. A package has everything in lib/. A clone bundles only the command, into build/lib/: bundle.sh
+ *    runs this file for that.
  * 4. The test server shares no file with the other commands. Their many small ones would slow its start.
  */
-import { mkdirSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import {
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'rolldown';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const NODE = 'src/cli/serve/main.ts';
 const TEST_SERVER = 'src/test-server/server.ts';
-const COMMANDS = 'src/commands.ts';
+/** A command that is running may still load a chunk of the bundle that it started from. */
+const CHUNKS_KEPT_MS = 3_600_000;
 
 const sourceUrls = (folder: string): Plugin => ({
   name: 'source-urls',
@@ -42,14 +51,22 @@ const constantClasses: Plugin = {
 
 type Redirects = Readonly<Record<string, string>>;
 
+const endingIn = (name: string): RegExp => new RegExp(`/${name.replaceAll('.', '\\.')}$`);
+
 /** Leaves out the JavaScript client, and the sources that `redirects` replaces with other files. */
 const outside = (folder: string, redirects: Redirects): Plugin => ({
   name: 'outside',
-  resolveId(source, importer) {
-    if (importer === undefined) return null;
-    const file = relative('.', join(dirname(importer), source));
-    const id = file.startsWith('clients/js/') ? relative(folder, file) : redirects[file];
-    return id === undefined ? null : { id, external: true };
+  resolveId: {
+    // Without a filter, the bundler would call into JavaScript for each of many thousand imports.
+    filter: {
+      id: [/clients\/js\//, ...Object.keys(redirects).map((file) => endingIn(basename(file)))],
+    },
+    handler(source, importer) {
+      if (importer === undefined) return null;
+      const file = relative('.', join(dirname(importer), source));
+      const id = file.startsWith('clients/js/') ? relative(folder, file) : redirects[file];
+      return id === undefined ? null : { id, external: true };
+    },
   },
 });
 
@@ -80,21 +97,41 @@ export async function bundle(): Promise<void> {
   await build(optionsFor('lib', { testing: 'src/testing.ts', 'test-server': TEST_SERVER }, {}));
 }
 
-/** Several nodes may start at once, so each file appears whole. kv.js comes last, and has the time. */
+/** Bundles the command of any version, from the current folder into `folder`/kv.js. */
+export async function bundleRelease(folder: string): Promise<void> {
+  await build(optionsFor(folder, { kv: 'src/main.ts' }, {}));
+}
+
+/**
+ * Other processes may be starting from `folder`, so each file appears whole, and a chunk's name has
+ * the hash of its content. kv.js comes last, and has the time at which the build began.
+ */
 async function bundleClone(folder: string): Promise<void> {
   const startedAt = new Date();
-  const redirects = { [NODE]: './node.js', [COMMANDS]: relative(folder, COMMANDS) };
+  const commandOptions = optionsFor(folder, { kv: 'src/main.ts' }, { [NODE]: './node.js' });
+  const [node, commands] = await Promise.all([
+    build({ ...nodeOptions(folder), write: false }),
+    build({ ...commandOptions, write: false }),
+  ]);
+  if (node.output.length > 1) throw new Error('node.js must be one file: it has a dynamic import');
   mkdirSync(folder, { recursive: true });
-  for (const options of [
-    nodeOptions(folder),
-    optionsFor(folder, { kv: 'src/main.ts' }, redirects),
-  ]) {
-    const [{ fileName, code }, ...others] = (await build({ ...options, write: false })).output;
-    if (others.length > 0) throw new Error(`${fileName} must be one file: it has a dynamic import`);
+  removeOldChunks(folder);
+  const [entry, ...chunks] = commands.output;
+  for (const file of [...node.output, ...chunks, entry]) {
     const temporary = join(folder, `${process.pid}.tmp`);
-    writeFileSync(temporary, code);
+    writeFileSync(temporary, file.type === 'chunk' ? file.code : file.source);
     utimesSync(temporary, startedAt, startedAt);
-    renameSync(temporary, join(folder, fileName));
+    renameSync(temporary, join(folder, file.fileName));
+  }
+}
+
+/** Keeps the files of the last build, and those of the builds shortly before it. */
+function removeOldChunks(folder: string): void {
+  const writtenAt = (name: string): number =>
+    statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const keptFrom = Math.min(writtenAt('kv.js'), Date.now()) - CHUNKS_KEPT_MS;
+  for (const name of readdirSync(folder)) {
+    if (writtenAt(name) < keptFrom) rmSync(join(folder, name), { force: true });
   }
 }
 

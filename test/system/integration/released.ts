@@ -1,6 +1,16 @@
 /** The releases: their sources from the repository's history, and data that they wrote. */
-import { mkdirSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { createHash } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Program } from '../harness/node-process.ts';
 import { run } from '../harness/run.ts';
@@ -31,7 +41,13 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** The keys and values in the data of every release, in base64. */
 const KEYS = fileURLToPath(new URL('testdata/released-keys.json.xz', import.meta.url));
 
-/** The release runs with today's packages, and without its native helper. */
+const BUNDLER = join(ROOT, 'scripts/package/bundle.ts');
+const BUNDLES = join(ROOT, 'build/releases');
+
+/**
+ * Puts the release's sources into `folder`/release, and returns their bundle, which starts faster.
+ * The release runs with today's packages, and without its native helper.
+ */
 export async function unpackRelease({ commit }: Release, folder: string): Promise<Program> {
   const found = await run('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]);
   if (found.status !== 0) {
@@ -43,7 +59,30 @@ export async function unpackRelease({ commit }: Release, folder: string): Promis
   await succeed('git', ['-C', ROOT, 'archive', '-o', archive, commit]);
   await succeed('tar', ['-xf', archive, '-C', sources]);
   symlinkSync(join(ROOT, 'node_modules'), join(sources, 'node_modules'));
-  return [process.execPath, join(sources, 'src', 'main.ts')];
+  const bundle = join(sources, 'bundle');
+  await addBundle(commit, bundle);
+  return [process.execPath, join(bundle, 'kv.js')];
+}
+
+/** A bundle finds its sources by relative paths, so one build serves each copy of a release. */
+async function addBundle(commit: string, bundle: string): Promise<void> {
+  const bundlerHash = createHash('sha256').update(readFileSync(BUNDLER)).digest('hex');
+  const cached = join(BUNDLES, `${commit}-${bundlerHash.slice(0, 8)}`);
+  if (existsSync(cached)) return cpSync(cached, bundle, { recursive: true });
+
+  const code = `process.chdir(process.argv[1]);
+    await (await import(process.argv[2])).bundleRelease('${basename(bundle)}')`;
+  await succeed(process.execPath, ['-e', code, dirname(bundle), BUNDLER]);
+  // The cached folder appears whole. Of two processes that build at once, the first one fills it.
+  mkdirSync(BUNDLES, { recursive: true });
+  const draft = mkdtempSync(`${cached}.`);
+  cpSync(bundle, draft, { recursive: true });
+  try {
+    renameSync(draft, cached);
+  } catch (error) {
+    rmSync(draft, { recursive: true });
+    if (!existsSync(cached)) throw error;
+  }
 }
 
 export async function unpackReleasedData(

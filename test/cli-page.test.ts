@@ -7,11 +7,10 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { SETTING_TABLE } from '../src/core/setting-table.ts';
+import { MAIN } from '../src/runtime/testing/main-file.ts';
 
-const MAIN = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 const PAGE = readFileSync(new URL('../docs/reference/cli.md', import.meta.url), 'utf8');
 
 const kv = (...args: string[]): string =>

@@ -1,8 +1,8 @@
 /** Files in Glacier, with the real commands. */
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { until } from '../runtime/testing/cluster.ts';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { stageOfTest } from '../runtime/testing/stage.ts';
 import { archiveIn, LoneNode, Transcript } from './testing/backup-stage.ts';
@@ -10,7 +10,6 @@ import { S3Mock } from './testing/s3-mock.ts';
 import { planAt, planLatest } from './timeline.ts';
 import { verifyArchive } from './verify.ts';
 
-const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 const stage = stageOfTest();
 
 const kv = (...words: string[]) =>

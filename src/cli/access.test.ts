@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { addressText } from '../client/address.ts';
 import { tlsFileFlags } from '../runtime/testing/certificates.ts';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import * as bench from './bench.ts';
 import { TEXT_ONLY } from './client/arguments.ts';
 import { ClusterLink } from './client/connect.ts';
@@ -218,8 +218,7 @@ describe('AUTH', () => {
 });
 
 test('a terminal asks for the password, and does not show it', async () => {
-  const main = fileURLToPath(new URL('../main.ts', import.meta.url));
-  const words = [process.execPath, main, 'client', node(), ...trusting(), '--user', 'app'];
+  const words = [process.execPath, MAIN, 'client', node(), ...trusting(), '--user', 'app'];
   const line = `echo ACL WHOAMI | ${words.map((word) => `'${word}'`).join(' ')}`;
   const child = spawn('script', ['-qec', line, '/dev/null'], {
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -2,15 +2,16 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { MAIN } from '../runtime/testing/main-file.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'apex-kv-completion-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 const output = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd, encoding: 'utf8', env: { ...process.env, HOME: cwd } });
-const kv = (...args: string[]): string => output(process.execPath, resolve('src/main.ts'), ...args);
+const kv = (...args: string[]): string => output(process.execPath, MAIN, ...args);
 const isMissing = (program: string): boolean => spawnSync(program, ['--version']).status !== 0;
 
 /** zsh completes only at a terminal. This types the line and a tab, and prints the edited line. */

@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
-import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import type { NodeId } from '../base/units.ts';
 import { newRequestView, writeRequest } from '../core/protocol/client.ts';
@@ -10,9 +9,9 @@ import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { peerGreeting } from '../runtime/peers/greeting.ts';
 import { removeDirectory, temporaryDirectory, until } from '../runtime/testing/cluster.ts';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
 
-const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 const FEW = ['-c', 'ulimit -n 300; exec "$@"', 'sh'];
 const CLIENTS = 200;
 

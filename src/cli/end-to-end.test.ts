@@ -4,13 +4,11 @@
  * Starting a process costs more than what it does here, so they run side by side.
  */
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { bestImplementation } from '../runtime/native/choice.ts';
 import { type Member, until } from '../runtime/testing/cluster.ts';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
-
-const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 
 interface Ended {
   readonly out: string;

@@ -6,14 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
 import { addServeFlags, readServeFlags } from './serve/flags.ts';
 
-const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 const PATIENCE = { timeout: 60_000 };
 
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'apex-kv-')));

@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
@@ -24,6 +23,7 @@ import {
   temporaryDirectory,
   until,
 } from '../runtime/testing/cluster.ts';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort } from '../runtime/testing/ports.ts';
 import { newProgram, runProgram } from './program.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
@@ -182,11 +182,10 @@ describe('the process', () => {
 
   const started: { child: ChildProcess; ended: Promise<unknown> }[] = [];
   const taken = new Set<number>();
-  const main = fileURLToPath(new URL('../main.ts', import.meta.url));
 
   function start(port: number, flags: string[] = []) {
     const args = ['--id', '1', '--port', String(port), '--wal-dir', walDirectory, ...flags];
-    const child = spawn(process.execPath, [main, ...args]);
+    const child = spawn(process.execPath, [MAIN, ...args]);
     let output = '';
     child.stdout.on('data', (chunk) => {
       output += chunk;

@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { MAIN } from '../runtime/testing/main-file.ts';
 import { testCluster, withCluster } from './library.ts';
 import { Redis } from './testing/redis.ts';
 
 const FLAGS = '--host 0.0.0.0 --port 0 --advertise kv.test:6379 --until-eof'.split(' ');
-const child = spawn(process.execPath, ['src/main.ts', 'test-server', ...FLAGS]);
+const child = spawn(process.execPath, [MAIN, 'test-server', ...FLAGS]);
 afterAll(() => void child.stdin.end());
 const [[line], [warning]] = await Promise.all([
   once(child.stdout, 'data'),

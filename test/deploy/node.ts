@@ -6,10 +6,11 @@ import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { addressText } from '../../src/client/address.ts';
 import { removeDirectory, temporaryDirectory } from '../../src/runtime/testing/cluster.ts';
+import { MAIN } from '../../src/runtime/testing/main-file.ts';
 import { Cluster } from '../system/harness/cluster.ts';
-import { MAIN, SOURCES } from '../system/harness/node-process.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');
+export const KV = [process.execPath, MAIN] as const;
 
 export function kv(...args: string[]) {
   const child = spawn(process.execPath, [MAIN, ...args]);
@@ -30,7 +31,7 @@ export async function startNode(flags: readonly string[] = [], env = process.env
   onTestFinished(() => removeDirectory(folder));
   const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
   const plan = { name: 'deploy', folder, size: 1, env, argsOf };
-  const cluster = await Cluster.boot(plan, false, [SOURCES]);
+  const cluster = await Cluster.boot(plan, false, [KV]);
   onTestFinished(() => cluster.close());
   return { cluster, address: addressText(cluster.address(1)) };
 }

@@ -3,17 +3,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { NodeStatus } from '../../src/cli/status.ts';
 import { removeDirectory, temporaryDirectory } from '../../src/runtime/testing/cluster.ts';
 import { Cluster, until } from '../system/harness/cluster.ts';
-import { SOURCES } from '../system/harness/node-process.ts';
-import { kv } from './node.ts';
+import { KV, kv } from './node.ts';
 
 test('every member is shown once, and only the given ones decide the exit status', async () => {
   const folder = await temporaryDirectory();
   onTestFinished(() => removeDirectory(folder));
-  const cluster = await Cluster.boot({ name: 'status', folder }, false, [
-    SOURCES,
-    SOURCES,
-    SOURCES,
-  ]);
+  const cluster = await Cluster.boot({ name: 'status', folder }, false, [KV, KV, KV]);
   onTestFinished(() => cluster.close());
   /** The members know each other by IP address. Asks until the result `isFinal`. */
   const status = async (ids: number[], isFinal: (rows: NodeStatus[]) => boolean) => {

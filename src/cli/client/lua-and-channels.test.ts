@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { splitCommands } from '../../client/command-text.ts';
 import { until } from '../../runtime/testing/cluster.ts';
+import { MAIN } from '../../runtime/testing/main-file.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { ClusterLink } from './connect.ts';
 import { parseLine } from './grammar.ts';
@@ -153,7 +153,6 @@ describe('a subscription', () => {
   });
 
   test('as a single command, SIGINT closes the JSON array', async () => {
-    const main = fileURLToPath(new URL('../../main.ts', import.meta.url));
     const words = [
       'client',
       `127.0.0.1:${port()}`,
@@ -164,7 +163,7 @@ describe('a subscription', () => {
       'SUBSCRIBE',
       'ch',
     ];
-    const child = spawn(process.execPath, [main, ...words]);
+    const child = spawn(process.execPath, [MAIN, ...words]);
     onTestFinished(() => void child.kill('SIGKILL'));
     let printed = '';
     child.stdout.on('data', (chunk) => {

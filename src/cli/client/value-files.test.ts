@@ -3,14 +3,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
+import { MAIN } from '../../runtime/testing/main-file.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { openClient } from './connect.ts';
 import { parseLine } from './grammar.ts';
 import { valueSource } from './value-files.ts';
 
-const MAIN = fileURLToPath(new URL('../../main.ts', import.meta.url));
 const BYTES = '\x00\xff\r\n';
 const stage = stageOfAll(1);
 

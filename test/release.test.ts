@@ -1,4 +1,4 @@
-/** The parts of a release that need no build. scripts/package/check.ts tests the packages. */
+/** The parts of a release that need no build. test/system/package tests the packages. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

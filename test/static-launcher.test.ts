@@ -1,5 +1,5 @@
 /**
- * The launcher, around a bare Node. `check.ts static` tests the real executable
+ * The launcher, around a bare Node. The check `executable` tests the real one
  * (docs/internals/releasing.md).
  */
 import { spawnSync } from 'node:child_process';

@@ -195,7 +195,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-test-server', run: 'node bench/test-server.ts', short: '' },
   { name: 'bench-usage', run: 'node bench/usage.ts' },
   { name: 'bench-watch', run: 'node bench/watch.ts', programs: KUBERNETES },
-  { name: 'bench-clients', run: 'node test/system/clients/main.ts bench', short: '--seconds 1' },
+  { name: 'bench-clients', short: '' },
 ]);
 
 export const CHECKS: readonly Check[] = [

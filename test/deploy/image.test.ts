@@ -1,4 +1,4 @@
-/** The Dockerfile's settings, without building it. scripts/deploy/image.ts builds and runs it. */
+/** The Dockerfile's settings, without building it. The check `image` builds and runs it. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';

@@ -5,10 +5,11 @@
  * counters and ages rise as they did in the last minute.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually, REPOSITORY, step } from '../deploy/processes.ts';
-import { run } from '../harness/run.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { REPOSITORY, run } from '../harness/programs.ts';
+import { eventually } from '../harness/repeat.ts';
 
 const RULE_FILE = join(REPOSITORY, 'deploy/prometheus/alerts.yml');
 const RULES = readFileSync(RULE_FILE, 'utf8');
@@ -29,15 +30,15 @@ const numberOf = (value: string): number =>
 export class Monitor {
   /** By instance. Each returns its page of metrics, or null if it is down. */
   readonly targets = new Map<string, () => Promise<string | null>>();
-  readonly #file: string;
+  readonly #fixture: Fixture;
 
-  constructor(folder: string) {
-    this.#file = join(folder, 'scrapes.yml');
+  constructor(fixture: Fixture) {
+    this.#fixture = fixture;
   }
 
   /** Checks that these alerts are silent before the trouble, and fire after it. */
   expect(alerts: string[], cause: (scrape: () => Promise<void>) => unknown): Promise<void> {
-    return step(alerts.join(', '), async () => {
+    return this.#fixture.step(alerts.join(', '), async () => {
       const scrapes = [await this.#scrape()];
       assert.deepEqual(await this.#firing(alerts, scrapes), [], `${alerts} fired early`);
       await cause(async () => void scrapes.push(await this.#scrape()));
@@ -67,11 +68,14 @@ export class Monitor {
     const expr = 'max_over_time(ALERTS{alertstate="firing"}[1d])';
     const query = { expr, eval_time: `${LATER_MINUTES}m`, exp_samples: [] };
     const tests = [{ interval: '1m', input_series: inputs, promql_expr_test: [query] }];
-    writeFileSync(this.#file, JSON.stringify({ rule_files: [RULE_FILE], tests }));
+    const file = this.#fixture.write(
+      'scrapes.yml',
+      JSON.stringify({ rule_files: [RULE_FILE], tests }),
+    );
     // The query expects nothing, so promtool lists what has fired.
-    const { status, out, complaints } = await run('promtool', ['test', 'rules', this.#file]);
-    const fired = new Set((out + complaints).match(/(?<=alertname=\W+)\w+/g));
-    assert(status === 0 || fired.size > 0, out + complaints);
+    const { status, output } = await run(['promtool', 'test', 'rules', file]);
+    const fired = new Set(output.match(/(?<=alertname=\W+)\w+/g));
+    assert(status === 0 || fired.size > 0, output);
     return alerts.filter((alert) => fired.has(alert));
   }
 }

@@ -8,42 +8,35 @@ import {
 } from '../../../clients/conformance/runner/corpus.ts';
 import { LANGUAGES } from '../../../clients/conformance/runner/languages.ts';
 import { readTable, tableOf, writeTable } from '../../../clients/conformance/runner/manual.ts';
-import type { Run } from './run.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import {
+  askedScripts,
+  demandPassed,
+  KILL_SECONDS,
+  languages,
+  startDrivers,
+  verdictsOf,
+  WRITES_DOCS,
+} from './drivers.ts';
 
-export async function corpus(run: Run): Promise<void> {
-  const { script: wanted, languages, writesDocs } = run.options;
-  const scripts = SCRIPTS.filter(({ name }) => name.includes(wanted));
-  assert(scripts.length > 0, `no script has "${wanted}" in its name`);
-  const drivers = await run.drivers();
-  const verdicts: Verdict[] = [];
-  const note = async (all: AsyncIterable<Verdict>) => {
-    for await (const verdict of all) {
-      const { driver, script, on, state, detail } = verdict;
-      verdicts.push(verdict);
-      if (state === 'failed') run.fail(`${driver}: ${script} (${on})`, detail);
-    }
-  };
+export async function corpus(fixture: Fixture): Promise<string> {
+  const scripts = askedScripts();
+  const onFake = async () => verdictsOf(runOnFake(scripts, await startDrivers(fixture)));
   const onReal = async () => {
-    if (scripts.every(({ on }) => on === 'fake')) return;
-    const [own, cluster] = [await run.drivers(), await run.cluster()];
-    await note(runOnReal(scripts, own, cluster, run.options.seconds ?? undefined));
+    if (scripts.every(({ on }) => on === 'fake')) return [];
+    const [drivers, cluster] = [await startDrivers(fixture), await fixture.cluster()];
+    return await verdictsOf(runOnReal(scripts, drivers, cluster, KILL_SECONDS));
   };
-  await Promise.all([note(runOnFake(scripts, drivers)), onReal()]);
-  for (const { name } of drivers) {
-    const passed = verdicts.filter((one) => one.driver === name && one.state === 'passed');
-    run.passed += passed.length;
-    console.log(`ok    ${name}: ${passed.length} runs of scripts`);
-  }
-  if (wanted !== '' || languages.length < LANGUAGES.length) return;
-  if (verdicts.some(({ state }) => state === 'failed')) return;
+  const verdicts = (await Promise.all([onFake(), onReal()])).flat();
+  const summary = demandPassed(verdicts);
+  if (scripts.length < SCRIPTS.length || languages.length < LANGUAGES.length) return summary;
   const table = featureTable(verdicts);
-  if (writesDocs) writeTable('features', table);
-  await run.check('the table of features', async () => {
-    assert(
-      readTable('features') === table,
-      'docs/internals/client-tests.md is outdated: run with --write-docs',
-    );
-  });
+  if (WRITES_DOCS) writeTable('features', table);
+  assert(
+    readTable('features') === table,
+    "The manual's table of features is outdated. APEX_TEST_WRITE_DOCS=1 rewrites it.",
+  );
+  return summary;
 }
 
 function featureTable(verdicts: readonly Verdict[]): string {

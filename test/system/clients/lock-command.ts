@@ -1,15 +1,12 @@
 /** `kv lock` with real programs and signals. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
+import { execFileSync } from 'node:child_process';
 import { until } from '../../../clients/conformance/runner/script.ts';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../../src/base/exit.ts';
-import { addressText } from '../../../src/client/address.ts';
+import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { lockExamples } from './lock-examples.ts';
-import type { Run } from './run.ts';
+import type { Site } from '../harness/site.ts';
 
 const LONG = ['--ttl', '10m'];
 /** It ignores SIGTERM, and so does its child. Both keep the output open for as long as they run. */
@@ -20,77 +17,54 @@ const STUBBORN = ['--', 'sh', '-c', 'trap "" TERM; sleep 300 & echo started; wai
  */
 const ENDS_ON_HUP = ['--', 'sh', '-c', 'trap "exit 3" HUP; (echo started; exec sleep 300) & wait'];
 
-function kvLock(addresses: readonly string[], args: readonly string[]) {
-  const env = { ...process.env, APEX_NODES: addresses.join() };
-  const child = spawn(LAUNCHER, ['lock', '--timeout', '90s', ...args], { env });
-  const seen = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const) {
-    child[name].on('data', (text) => {
-      seen[name] += text;
-    });
-  }
-  // `close` also waits for every process that shares the output.
-  let end: (typeof seen & { status: number | null }) | null = null;
-  const closed = once(child, 'close').then(([status]) => {
-    end = { status, ...seen };
-    return end;
-  });
+function kvLock(fixture: Fixture, site: Site, args: readonly string[]) {
+  const command = [LAUNCHER, 'lock', '--timeout', '90s', ...args];
+  const it = fixture.start(command, { env: site.environment(), input: null });
+  const { child } = it;
   return {
     child,
-    seen,
+    stdout: () => it.stdout,
     started: (text = '\n') =>
-      until('it has started', () => seen.stdout.includes(text) || end !== null),
+      until('it has started', () => it.stdout.includes(text) || !it.isRunning),
     async ended() {
       const name = `kv lock ${args.join(' ')}`;
       await until(`${name} has exited`, () => (child.exitCode ?? child.signalCode) !== null);
-      await until(`the program of ${name} and its children have ended`, () => end !== null);
-      return await closed;
+      // It counts as running for as long as any process shares its output.
+      await until(`the program of ${name} and its children have ended`, () => !it.isRunning);
+      return { status: await it.ended, stdout: it.stdout, stderr: it.stderr };
     },
   };
 }
 
-async function outage(run: Run): Promise<void> {
-  const cluster = await run.boot({ name: 'outage', size: 1 });
-  try {
-    const flags = [
-      '--ttl',
-      '3s',
-      '--pause-for',
-      '90s',
-      '--',
-      'sh',
-      '-c',
-      'echo $$; read x; exit $x',
-    ];
-    const it = kvLock([addressText(cluster.address(1))], ['e', ...flags]);
-    await it.started();
-    await cluster.member(1).process!.end('SIGKILL');
-    const state = () => `${execFileSync('ps', ['-o', 'stat=', '-p', it.seen.stdout.trim()])}`;
-    await until('the program is paused', () => state().startsWith('T'));
-    it.child.stdin.end('42\n');
-    await cluster.bringBack(1);
-    const { status, stderr } = await it.ended();
-    assert.equal(status, 42, stderr);
-  } finally {
-    await cluster.close();
-  }
+async function outage(fixture: Fixture): Promise<void> {
+  const site = await fixture.site({ size: 1 });
+  const program = ['sh', '-c', 'echo $$; read x; exit $x'];
+  const it = kvLock(fixture, site, ['e', '--ttl', '3s', '--pause-for', '90s', '--', ...program]);
+  await it.started();
+  await site.cluster.end(1, 'SIGKILL');
+  const state = () => `${execFileSync('ps', ['-o', 'stat=', '-p', it.stdout().trim()])}`;
+  await until('the program is paused', () => state().startsWith('T'));
+  it.child.stdin.end('42\n');
+  await site.cluster.bringBack(1);
+  const { status, stderr } = await it.ended();
+  assert.equal(status, 42, stderr);
 }
 
-export async function lockCommand(run: Run): Promise<void> {
-  const addresses = await run.addresses();
-  const client = new ApexClient(addresses, PATIENT);
-  const kv = (...args: string[]) => kvLock(addresses, args);
-  await run.check('kv lock passes on input, output and the status, and releases', async () => {
-    const it = kv(
-      'a',
-      ...LONG,
-      '--',
-      'sh',
-      '-c',
-      'echo "$APEX_LOCK_NAME $APEX_LOCK_TOKEN $1"; read x; exit $x',
-      '-',
-      '--ttl',
-    );
+const sharedSite = shared((fixture) => fixture.site());
+
+type KvLock = (...args: string[]) => ReturnType<typeof kvLock>;
+
+function lockTest(claim: string, body: (kv: KvLock, client: ApexClient) => Promise<void>): void {
+  systemTest(`kv-lock: ${claim}`, async (fixture) => {
+    const site = await sharedSite();
+    await body((...args) => kvLock(fixture, site, args), site.client);
+  });
+}
+
+export function lockCommandTests(): void {
+  lockTest('it passes on input, output and the status, and releases', async (kv, client) => {
+    const script = 'echo "$APEX_LOCK_NAME $APEX_LOCK_TOKEN $1"; read x; exit $x';
+    const it = kv('a', ...LONG, '--', 'sh', '-c', script, '-', '--ttl');
     await it.started();
     const holder = await client.holder('a');
     it.child.stdin.end('42\n');
@@ -102,7 +76,7 @@ export async function lockCommand(run: Run): Promise<void> {
     assert.equal((await kv('a', ...LONG, '--no-wait', '--', './missing').ended()).status, 127);
     assert.equal(await client.holder('a'), null);
   });
-  await run.check('kv lock waits or gives up, and passes on signals', async () => {
+  lockTest('it waits or gives up, and passes on signals', async (kv) => {
     const holder = kv('b', ...LONG, '--value', 'first');
     await holder.started();
     const waiter = kv('b', ...LONG, ...ENDS_ON_HUP);
@@ -117,7 +91,7 @@ export async function lockCommand(run: Run): Promise<void> {
     waiter.child.kill('SIGHUP');
     assert.equal((await waiter.ended()).status, 3);
   });
-  await run.check('kv lock stops all of the program when the lock is lost', async () => {
+  lockTest('it stops all of the program when the lock is lost', async (kv, client) => {
     const it = kv('c', '--ttl', '3s', ...STUBBORN);
     await it.started();
     await client.delete('c');
@@ -125,15 +99,9 @@ export async function lockCommand(run: Run): Promise<void> {
     assert.match(stderr, /^LOCK_LOST /);
     assert.equal(status, EXIT.OUTCOME_UNKNOWN);
   });
-  await run.check('the program does not outlive a kv lock that is killed', async () => {
-    const it = kv(
-      'd',
-      ...LONG,
-      '--',
-      'sh',
-      '-c',
-      'trap "" USR2; sleep 300 & trap "echo signalled" USR2; echo; wait; wait',
-    );
+  lockTest('the program does not outlive a kv lock that is killed', async (kv) => {
+    const script = 'trap "" USR2; sleep 300 & trap "echo signalled" USR2; echo; wait; wait';
+    const it = kv('d', ...LONG, '--', 'sh', '-c', script);
     await it.started();
     // Once it passes a signal on, it has also told its watchdog.
     it.child.kill('SIGUSR2');
@@ -141,7 +109,5 @@ export async function lockCommand(run: Run): Promise<void> {
     it.child.kill('SIGKILL');
     await it.ended();
   });
-  await client.close();
-  await run.check('kv lock --pause-for goes on after an outage', () => outage(run));
-  await lockExamples(run);
+  systemTest('kv-lock: --pause-for goes on after an outage', outage);
 }

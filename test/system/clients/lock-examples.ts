@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
 import { until } from '../../../clients/conformance/runner/script.ts';
 import { ROOT, sh } from '../../../clients/conformance/runner/shell.ts';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import { addressText } from '../../../src/client/address.ts';
+import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import { type Fixture, systemTest } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import type { Run } from './run.ts';
+import { languages } from './drivers.ts';
 
 interface Place {
   readonly client: ApexClient;
@@ -79,12 +78,12 @@ const guardedScript: Example = async (code, { client, address, run }) => {
 /** In the order of the page. */
 const EXAMPLES = { report, backup, registration, election, observer, guardedScript };
 
-function placeAt(run: Run, client: ApexClient, address: string): Place {
+function placeAt(fixture: Fixture, client: ApexClient, address: string): Place {
   return {
     client,
     address,
     run(script, files) {
-      const folder = run.emptyFolder();
+      const folder = fixture.emptyFolder();
       const all = { ...files, kv: `#!/bin/sh\nexec "${LAUNCHER}" "$@"` };
       for (const [name, text] of Object.entries(all)) {
         writeFileSync(join(folder, name), text, { mode: 0o755 });
@@ -94,25 +93,25 @@ function placeAt(run: Run, client: ApexClient, address: string): Place {
   };
 }
 
-export async function lockExamples(run: Run): Promise<void> {
+async function runExamples(fixture: Fixture, groups: number): Promise<void> {
   const page = readFileSync(join(ROOT, 'docs/develop/locks.md'), 'utf8');
   const blocks = [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)];
   assert.equal(blocks.length, Object.keys(EXAMPLES).length, 'an example has no test');
-  const languages = ['sh', ...run.options.languages.map(({ name }) => name)];
+  const runnable = ['sh', ...languages.map(({ name }) => name)];
+  const { client, nodes } = await fixture.site({ size: 1, flags: ['--groups', `${groups}`] });
+  const place = placeAt(fixture, client, nodes);
+  for (const [at, [name, example]] of Object.entries(EXAMPLES).entries()) {
+    const [, language, code] = blocks[at]!;
+    if (runnable.includes(language!)) await fixture.step(name, () => example(code!, place));
+  }
+  await fixture.step('lease list, for users of etcd', () => leaseList(place));
+}
+
+export function lockExampleTests(): void {
   for (const groups of [1, 12]) {
-    const own = ['--wal-dir', run.emptyFolder(), '--groups', `${groups}`];
-    const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
-    const cluster = await run.boot({ name: 'examples', size: 1, argsOf });
-    const address = addressText(cluster.address(1));
-    const place = placeAt(run, new ApexClient(address, PATIENT), address);
-    for (const [at, [name, example]] of Object.entries(EXAMPLES).entries()) {
-      const [, language, code] = blocks[at]!;
-      if (!languages.includes(language!)) continue;
-      await run.check(`locks.md, --groups ${groups}: ${name}`, () => example(code!, place));
-    }
-    await run.check(`for users of etcd, --groups ${groups}: lease list`, () => leaseList(place));
-    await place.client.close();
-    await cluster.close();
+    systemTest(`kv-lock: the manual's examples work with --groups ${groups}`, (fixture) =>
+      runExamples(fixture, groups),
+    );
   }
 }
 

@@ -8,21 +8,25 @@ import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
 import { brief, type Client, type Driver } from '../../../clients/conformance/runner/driver.ts';
 import { until } from '../../../clients/conformance/runner/script.ts';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import type { Fixture } from '../harness/fixture.ts';
+import { SIZE } from '../harness/size.ts';
 import { killLeaders } from './counters.ts';
-import type { Run } from './run.ts';
+import { startDrivers } from './drivers.ts';
+import { addressesOf } from './operator.ts';
 
-const SECONDS = 60;
 const TTL_MS = 1500;
 const WRITES = 5;
 const [LOCK, LIST] = ['contest', 'contest tokens'];
 const LOST = 'LEASE_LOST not-applied';
 
-export async function locks(run: Run): Promise<void> {
-  const [cluster, addresses] = [await run.cluster(), await run.addresses()];
+export async function locks(fixture: Fixture): Promise<string> {
+  const cluster = await fixture.cluster();
+  const addresses = addressesOf(cluster);
   const referee = new ApexClient(addresses, PATIENT);
+  fixture.defer(() => referee.close());
   const contest = new Contest(referee);
   const holders = await Promise.all(
-    (await run.drivers()).map(async (driver) => ({
+    (await startDrivers(fixture)).map(async (driver) => ({
       driver,
       client: await driver.open(addresses, { timeoutMs: PATIENT.timeoutMs }),
       turns: 0,
@@ -32,31 +36,27 @@ export async function locks(run: Run): Promise<void> {
   // One more, which is never paused, so that a single library has a rival too.
   const playing = Promise.all([contest.rival(), ...holders.map((it) => contest.play(it))]);
   const troubles = async () => {
-    const seconds = run.options.seconds ?? SECONDS;
-    const kills = await killLeaders(cluster, seconds);
+    const kills = await killLeaders(cluster);
     await until(
       'all have held the lock',
       () => contest.pauses > 0 && holders.every(({ turns }) => turns > 0),
     );
-    if (seconds >= SECONDS) await until('all were paused', () => holders.every((it) => it.pauses));
+    if (SIZE !== 'short') await until('all were paused', () => holders.every((it) => it.pauses));
     return kills;
   };
   const kills = await Promise.race([troubles(), playing]).finally(() => contest.end());
   await playing;
   for (const { driver, turns, pauses } of holders) {
-    console.log(`      ${driver.name} held the lock ${turns} times, and was paused in ${pauses}`);
+    console.log(`  ${driver.name} held the lock ${turns} times, and was paused in ${pauses}`);
   }
   const tokens = ((await referee.call(['LRANGE', LIST, 0, -1])) as string[]).map(Number);
-  await referee.close();
-  const story = `${tokens.length} guarded writes of ${contest.writes.size} holders, ${kills} leaders killed`;
-  await run.check(`${story}: tokens only rise, and no former holder wrote`, async () => {
-    assert.equal(
-      tokens.findIndex((token, at) => token < (tokens[at - 1] ?? 0)),
-      -1,
-    );
-    const found = Map.groupBy(tokens, (token) => token);
-    for (const [token, count] of contest.writes) assert.equal(found.get(token)?.length ?? 0, count);
-  });
+  assert.equal(
+    tokens.findIndex((token, at) => token < (tokens[at - 1] ?? 0)),
+    -1,
+  );
+  const found = Map.groupBy(tokens, (token) => token);
+  for (const [token, count] of contest.writes) assert.equal(found.get(token)?.length ?? 0, count);
+  return `${tokens.length} guarded writes of ${contest.writes.size} holders, ${kills} leaders killed`;
 }
 
 interface Holder {

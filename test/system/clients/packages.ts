@@ -1,37 +1,14 @@
 /** Each client in its ecosystem: its own tests, its installation, and the original snippet. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { folderOf } from '../../../clients/conformance/runner/languages.ts';
+import { describe } from 'node:test';
+import { folderOf, type Language } from '../../../clients/conformance/runner/languages.ts';
 import { ROOT, sh } from '../../../clients/conformance/runner/shell.ts';
-import { inPairs, type Run } from './run.ts';
+import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
+import { Skipped } from '../harness/verdict.ts';
+import { languages } from './drivers.ts';
 
-/** Only fills the caches of the toolchains, so that later stages need not wait for a compiler. */
-export function build(run: Run): Promise<void> {
-  return inPairs(run.options.languages, (language) =>
-    run.check(`${language.name}: build the drivers and the tests`, async () => {
-      await sh(language.buildDrivers, folderOf(language));
-      await sh(language.buildTests, folderOf(language));
-    }),
-  );
-}
-
-export function tests(run: Run): Promise<void> {
-  // Rust comes last, when the drivers' build has compiled its dependencies.
-  return inPairs(run.options.languages, (language) =>
-    run.check(`${language.name}: its own tests`, () => sh(language.test, folderOf(language))),
-  );
-}
-
-export async function install(run: Run): Promise<void> {
-  const ADDRESS = await run.steadyAddress();
-  await inPairs(run.options.languages, async ({ name, installs }) => {
-    for (const [way, script] of Object.entries(installs)) {
-      await run.check(`${name}: ${way}, and the quick start`, async () => {
-        assert.match(await sh(script, run.emptyFolder(), { ADDRESS }), /^hello\n/);
-      });
-    }
-  });
-}
+const loneNode = shared((fixture) => fixture.cluster({ size: 1 }));
 
 /** Serves port 7001 while it runs the file `run`. */
 const WITH_NODE = `
@@ -44,22 +21,38 @@ const WITH_NODE = `
  * The snippets name port 7001, and they write. So each runs in a network namespace of its own, where
  * it cannot meet a cluster of the developer's.
  */
-export async function snippets(run: Run): Promise<void> {
-  const isolated = (script: string, cwd?: string) =>
-    sh('unshare --map-root-user --net sh -ec "ip link set lo up; $SCRIPT"', cwd, {
-      SCRIPT: script,
+async function runSnippet({ folder }: Fixture, { name, snippet }: Language): Promise<void> {
+  const isolated = (SCRIPT: string) =>
+    sh('unshare --map-root-user --net sh -ec "ip link set lo up; $SCRIPT"', folder, { SCRIPT });
+  await isolated('true').catch(() => {
+    throw new Skipped('the snippets need network namespaces, `unshare` and `ip` (iproute2)');
+  });
+  await sh(snippet, folder, { SNIPPET: join(ROOT, `clients/conformance/snippets/${name}.txt`) });
+  assert.match(await isolated(WITH_NODE), /^(\d+ µs p99\nhello|value)\n$/);
+}
+
+/** Two languages work at a time, and each does one thing after the other. */
+export function packageTests(): void {
+  describe('ecosystems', { concurrency: 2 }, () => {
+    // Rust comes last, when the drivers' build has compiled its dependencies.
+    for (const language of languages) {
+      describe(language.name, { concurrency: 1 }, () => testsOf(language));
+    }
+  });
+}
+
+function testsOf(language: Language): void {
+  const { name, test, installs } = language;
+  systemTest(`tests: ${name} passes its own`, async () => {
+    await sh(test, folderOf(language));
+  });
+  for (const [way, script] of Object.entries(installs)) {
+    systemTest(`install: ${name} runs the quick start after ${way}`, async ({ folder }) => {
+      const ADDRESS = (await loneNode()).nodes();
+      assert.match(await sh(script, folder, { ADDRESS }), /^hello\n/);
     });
-  if ((await isolated('true').catch(() => null)) === null) {
-    console.log('skip  the snippets need network namespaces, `unshare` and `ip` (iproute2)');
-    return;
   }
-  await inPairs(run.options.languages, ({ name, snippet }) =>
-    run.check(`${name}: the snippet of the original design`, async () => {
-      const folder = run.emptyFolder();
-      await sh(snippet, folder, {
-        SNIPPET: join(ROOT, `clients/conformance/snippets/${name}.txt`),
-      });
-      assert.match(await isolated(WITH_NODE, folder), /^(\d+ µs p99\nhello|value)\n$/);
-    }),
+  systemTest(`snippets: ${name} runs that of the original design`, (fixture) =>
+    runSnippet(fixture, language),
   );
 }

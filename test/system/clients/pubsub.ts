@@ -12,62 +12,52 @@ import {
   subscribe,
   until,
 } from '../../../clients/conformance/runner/script.ts';
-
+import type { Fixture } from '../harness/fixture.ts';
+import { startDrivers, withEach } from './drivers.ts';
 import { addressesOf, restart, setUser } from './operator.ts';
-import type { Run } from './run.ts';
 
 const IN_A_ROW = 20;
 
-export async function pubsub(run: Run): Promise<void> {
-  const drivers = await run.drivers();
-  const cluster = await run.boot({ name: 'pubsub', tls: 'require' });
-  try {
-    const tls = { caFile: cluster.authority.ca };
-    await setUser(cluster, { tls }, 'app', 'on >secret &app:* ~app:* +@all -@admin');
-    const leader = await cluster.untilLeader();
-    const [first] = addressesOf(cluster).splice(leader - 1, 1);
-    const addresses = [...new Set([first!, ...addressesOf(cluster)])];
-    const options = { ...PATIENT, tls, user: 'app', password: 'secret' };
-    const clients = await Promise.all(drivers.map((driver) => driver.open(addresses, options)));
-    for (const [at, client] of clients.entries()) {
-      await run.check(`${drivers[at]!.name}: patterns, and the rights on channels`, async () => {
-        await client.expect(subscribe(['other']), 'FORBIDDEN not-applied');
-        await client.expect(publish('other', ''), 'FORBIDDEN not-applied');
-        await client.must(subscribe([], ['app:*']));
-        // An election may end the connection.
-        for (let item: unknown = 'gap'; item === 'gap'; ) {
-          assert.equal(typeof (await client.must(publish(`app:${at}`, 'é'))), 'number');
-          item = await client.must(RECEIVE);
-          if (item !== 'gap') assert.deepEqual(item, message(`app:${at}`, 'é', 'app:*'));
-        }
-        await client.must({ op: 'unsubscribe' });
-      });
-    }
-    const story = 'watches, mirrors and locks, and the rights on keys';
-    await Promise.all(
-      clients.map((client, at) =>
-        run.check(`${drivers[at]!.name}: ${story}`, () => coordinate(client, `app:${at}:`)),
-      ),
-    );
-    const streams = clients.map((client, at) => new Stream(client, `app:numbers ${at}`));
-    const untilFlowing = () => until('numbers arrive', () => streams.every((it) => it.isFlowing));
-    await untilFlowing();
-    for (const stream of streams) stream.expectGap();
-    // Every subscriber is at one of them.
-    for (const id of [leader, ...cluster.others(leader)]) {
-      await restart(cluster, id, 'SIGKILL');
-      if (streams.every((it) => it.gaps > 0)) break;
-    }
-    await untilFlowing();
-    for (const [at, stream] of streams.entries()) {
-      const story = `${drivers[at]!.name}: messages come once and in order, with ${stream.gaps} gaps announced`;
-      await run.check(story, () => stream.stop());
-    }
-  } finally {
-    await cluster.close();
+export async function pubsub(fixture: Fixture): Promise<string> {
+  const drivers = await startDrivers(fixture);
+  const cluster = await fixture.cluster({ tls: 'require' });
+  const tls = { caFile: cluster.authority.ca };
+  await setUser(cluster, { tls }, 'app', 'on >secret &app:* ~app:* +@all -@admin');
+  const leader = await cluster.untilLeader();
+  const [first] = addressesOf(cluster).splice(leader - 1, 1);
+  const addresses = [...new Set([first!, ...addressesOf(cluster)])];
+  const options = { ...PATIENT, tls, user: 'app', password: 'secret' };
+  const clients = await Promise.all(drivers.map((driver) => driver.open(addresses, options)));
+  for (const [at, client] of clients.entries()) {
+    await fixture.step(`${drivers[at]!.name}: patterns, and the rights on channels`, async () => {
+      await client.expect(subscribe(['other']), 'FORBIDDEN not-applied');
+      await client.expect(publish('other', ''), 'FORBIDDEN not-applied');
+      await client.must(subscribe([], ['app:*']));
+      // An election may end the connection.
+      for (let item: unknown = 'gap'; item === 'gap'; ) {
+        assert.equal(typeof (await client.must(publish(`app:${at}`, 'é'))), 'number');
+        item = await client.must(RECEIVE);
+        if (item !== 'gap') assert.deepEqual(item, message(`app:${at}`, 'é', 'app:*'));
+      }
+      await client.must({ op: 'unsubscribe' });
+    });
   }
+  await withEach(drivers, (_, at) => coordinate(clients[at]!, `app:${at}:`));
+  const streams = clients.map((client, at) => new Stream(client, `app:numbers ${at}`));
+  const untilFlowing = () => until('numbers arrive', () => streams.every((it) => it.isFlowing));
+  await untilFlowing();
+  for (const stream of streams) stream.expectGap();
+  // Every subscriber is at one of them.
+  for (const id of [leader, ...cluster.others(leader)]) {
+    await restart(cluster, id, 'SIGKILL');
+    if (streams.every((it) => it.gaps > 0)) break;
+  }
+  await untilFlowing();
+  await withEach(drivers, (_, at) => streams[at]!.stop());
+  return `gaps announced: ${streams.map(({ gaps }) => gaps).join(', ')}`;
 }
 
+/** Watches, mirrors and locks, and the rights on keys. */
 async function coordinate(client: Client, prefix: string): Promise<void> {
   for (const call of [
     { op: 'watch', prefix: '' },

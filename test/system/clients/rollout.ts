@@ -11,15 +11,15 @@ import { get } from '../../../clients/conformance/runner/script.ts';
 import { ApexClient, type ClientOptions } from '../../../clients/js/apex_kv.mjs';
 import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
 import { type Cluster, type ClusterNode, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { raiseLevel } from '../integration/feature-levels.ts';
 import { RELEASES, unpackRelease } from '../integration/released.ts';
 import { count } from './counters.ts';
+import { KILL_SECONDS, startDrivers } from './drivers.ts';
 import { addressesOf, metricOf, replaceFile, restart, setUser, WITHIN_MS } from './operator.ts';
-import { type Run, secondsSince } from './run.ts';
 
 const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
-const SECONDS = 60;
 const STEPS = 9;
 /** The load leaves the nodes time to start. */
 const REST_MS = 100;
@@ -74,39 +74,37 @@ class Program {
   }
 }
 
-export async function rollout(run: Run): Promise<void> {
+export async function rollout(fixture: Fixture): Promise<void> {
   const [drivers, released] = [
-    await run.drivers(),
-    await unpackRelease(RELEASE, run.emptyFolder()),
+    await startDrivers(fixture),
+    await unpackRelease(RELEASE, fixture.folder),
   ];
-  const cluster = await run.boot({ name: 'rollout', tls: 'off' }, [released, released, released]);
+  const cluster = await fixture.cluster({ tls: 'off', programs: [released, released, released] });
   const programs = drivers.map((driver) => new Program(driver, addressesOf(cluster)));
-  try {
-    const admin = await operate(run, cluster, programs);
-    await using client = new ApexClient(addressesOf(cluster), { ...admin, timeoutMs: WITHIN_MS });
-    for (const program of programs) {
-      await program.stop();
-      const { name, asked, errors } = program;
-      const sum = await client.get(program.key);
-      await run.check(`${name}: ${asked} increments, the counter is ${sum}`, async () => {
-        assert.deepEqual({ sum, errors }, { sum: `${asked}`, errors: [] });
-      });
-    }
-  } finally {
-    await Promise.allSettled(programs.map((program) => program.stop()));
-    await cluster.close();
+  fixture.defer(() => Promise.allSettled(programs.map((program) => program.stop())));
+  const admin = await operate(fixture, cluster, programs);
+  await using client = new ApexClient(addressesOf(cluster), { ...admin, timeoutMs: WITHIN_MS });
+  for (const program of programs) {
+    await program.stop();
+    const { name, asked, errors } = program;
+    const sum = await client.get(program.key);
+    console.log(`  ${name}: ${asked} increments, the counter is ${sum}`);
+    assert.deepEqual({ name, sum, errors }, { name, sum: `${asked}`, errors: [] });
   }
 }
 
 /** Returns the admin's options. */
-async function operate(run: Run, cluster: Cluster, programs: Program[]): Promise<ClientOptions> {
-  const step = async (name: string, work: () => Promise<unknown>) => {
-    const began = performance.now();
-    await Promise.all([work(), sleep(((run.options.seconds ?? SECONDS) * 1000) / STEPS)]);
-    await Promise.all(programs.map((program) => program.untilProgress()));
-    console.log(`      ${name} (${secondsSince(began)})`);
-  };
-  const folder = run.emptyFolder();
+async function operate(
+  fixture: Fixture,
+  cluster: Cluster,
+  programs: Program[],
+): Promise<ClientOptions> {
+  const step = (name: string, work: () => Promise<unknown>) =>
+    fixture.step(name, async () => {
+      await Promise.all([work(), sleep((KILL_SECONDS * 1000) / STEPS)]);
+      await Promise.all(programs.map((program) => program.untilProgress()));
+    });
+  const { folder } = fixture;
   const [caFile, passwordFile] = [join(folder, 'ca.crt'), join(folder, 'password')];
   const admin = { tls: { caFile }, user: 'admin', password: 'of-admin' };
   replaceFile(caFile, readFileSync(cluster.authority.ca));

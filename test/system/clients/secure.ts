@@ -19,8 +19,9 @@ import {
 import type { ClientOptions, TlsOptions } from '../../../clients/js/apex_kv.js';
 import { TestAuthority, type TestFiles } from '../../../src/runtime/testing/certificates.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import { shared, systemTest } from '../harness/fixture.ts';
+import { startDrivers, withEach } from './drivers.ts';
 import { addressesOf, replaceFile, setUser } from './operator.ts';
-import type { Run } from './run.ts';
 
 const PASSWORD = 'pässword-of-app';
 const WRONG = 'wrong-password';
@@ -182,54 +183,54 @@ const CHECKS: Record<string, (scene: Scene) => Promise<void>> = {
   },
 };
 
-export async function secure(run: Run): Promise<void> {
-  const [drivers, plain] = [await run.drivers(), [await run.steadyAddress()]];
-  const cluster = await run.boot({ name: 'secure', tls: 'require' });
-  try {
-    const shared = {
-      cluster,
-      plain,
-      user: await cluster.authority.user('app'),
-      foreign: await foreignFiles(run),
-    };
-    const admin = await closeCluster(cluster);
-    const login = {
-      ...PATIENT,
-      tls: { caFile: cluster.authority.ca },
-      user: 'app',
-      password: PASSWORD,
-    };
-    for (const [name, check] of Object.entries(CHECKS)) {
-      const checks = drivers.map((driver) => {
+const sharedScene = shared(async (fixture) => {
+  const drivers = await startDrivers(fixture);
+  const [plain, cluster] = [
+    await fixture.cluster({ size: 1 }),
+    await fixture.cluster({ tls: 'require' }),
+  ];
+  const stranger = await TestAuthority.create(fixture.emptyFolder());
+  const foreign = { node: await stranger.node(1), user: await stranger.user('app') };
+  const [user, admin] = [await cluster.authority.user('app'), await closeCluster(cluster)];
+  return { drivers, plain: addressesOf(plain), cluster, foreign, user, admin };
+});
+
+export function secureTests(): void {
+  for (const [name, check] of Object.entries(CHECKS)) {
+    systemTest(`secure: ${name}`, async (fixture) => {
+      const scene = await sharedScene();
+      const { cluster, drivers } = scene;
+      const login = {
+        ...PATIENT,
+        tls: { caFile: cluster.authority.ca },
+        user: 'app',
+        password: PASSWORD,
+      };
+      await withEach(drivers, (driver) => {
         const open: Scene['open'] = (options, addresses = addressesOf(cluster)) =>
           driver.open(addresses, { ...login, ...options });
-        const own = { driver, open, folder: run.emptyFolder(), key: `app:${driver.name}/${name}` };
-        return run.check(`${driver.name}: ${name}`, () => check({ ...shared, ...own }));
+        const own = {
+          driver,
+          open,
+          folder: fixture.emptyFolder(),
+          key: `app:${driver.name}/${name}`,
+        };
+        return check({ ...scene, ...own });
       });
-      await Promise.all(checks);
-    }
-    await run.check(
-      'a disabled user is refused on its open connections, until it is enabled',
-      async () => {
-        const options = { ...PATIENT, tls: filesOf(shared.user) };
-        const clients = await Promise.all(
-          drivers.map((it) => it.open(addressesOf(cluster), options)),
-        );
-        const all = () => Promise.all(clients.map((client) => client.start(put('app:all', 'v'))));
-        for (const [rule, code] of [['on'], ['off', /^AUTH_/], ['on']] as const) {
-          await setUser(cluster, admin, 'app', rule);
-          for (const { error } of await all()) assert.match(error?.code ?? '', code ?? /^$/);
-        }
-      },
-    );
-  } finally {
-    await cluster.close();
+    });
   }
+  systemTest('secure: a disabled user is refused on its open connections', disableUser);
 }
 
-async function foreignFiles(run: Run): Promise<Scene['foreign']> {
-  const authority = await TestAuthority.create(run.emptyFolder());
-  return { node: await authority.node(1), user: await authority.user('app') };
+async function disableUser(): Promise<void> {
+  const { drivers, cluster, user, admin } = await sharedScene();
+  const options = { ...PATIENT, tls: filesOf(user) };
+  const clients = await Promise.all(drivers.map((it) => it.open(addressesOf(cluster), options)));
+  const all = () => Promise.all(clients.map((client) => client.start(put('app:all', 'v'))));
+  for (const [rule, code] of [['on'], ['off', /^AUTH_/], ['on']] as const) {
+    await setUser(cluster, admin, 'app', rule);
+    for (const { error } of await all()) assert.match(error?.code ?? '', code ?? /^$/);
+  }
 }
 
 /** Returns the admin's options. */

@@ -1,17 +1,27 @@
 /** The test server with real clients: the corpus, each language's example, and two programs with bugs. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { runOnReal, SCRIPTS } from '../../../clients/conformance/runner/corpus.ts';
-import { folderOf } from '../../../clients/conformance/runner/languages.ts';
+import { runOnReal } from '../../../clients/conformance/runner/corpus.ts';
+import { folderOf, type Language } from '../../../clients/conformance/runner/languages.ts';
 import type { Cluster } from '../../../clients/conformance/runner/real-backend.ts';
 import { ROOT, sh } from '../../../clients/conformance/runner/shell.ts';
 import { checkOptions } from '../../../src/test-server/options.ts';
 import { type ServerOptions, TestServer } from '../../../src/test-server/server.ts';
 import { type TestCluster, testCluster, withCluster } from '../../../src/testing.ts';
+import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
-import type { Run } from './run.ts';
+import {
+  askedScripts,
+  demandPassed,
+  KILL_SECONDS,
+  languages,
+  startDrivers,
+  verdictsOf,
+} from './drivers.ts';
 
-const FORMS = { short: { repeats: 2, seeds: 10 }, long: { repeats: 200, seeds: 500 } };
+const REPEATS = sized(2, 10, 200);
+const SEEDS = sized(10, 50, 500);
 const SEEDS_TO_FIND = 50;
 const KV = join(ROOT, 'bin/kv');
 const TOKEN = /OWNER \S+/g;
@@ -27,22 +37,12 @@ const EXAMPLES: Readonly<Record<string, string>> = {
     for _ in $(seq "$REPEATS"); do "$program" example; done`,
 };
 
-const formOf = (run: Run) => FORMS[run.options.isLong ? 'long' : 'short'];
-
-/** With the clock running, because scripts wait for keys to expire. The short form has one client. */
-export async function testServerCorpus(run: Run): Promise<void> {
-  const { script: wanted, seconds, isLong } = run.options;
-  const scripts = SCRIPTS.filter(({ name }) => name.includes(wanted));
-  const drivers = (await run.drivers()).slice(0, isLong ? undefined : 1);
+/** With the clock running, because scripts wait for keys to expire. The short size has one client. */
+export async function testServerCorpus(fixture: Fixture): Promise<string> {
+  const drivers = (await startDrivers(fixture)).slice(0, sized(1, Infinity));
   await using cluster = await testCluster({ clock: 'running' });
-  const verdicts = runOnReal(scripts, drivers, asNodes(cluster), isLong ? (seconds ?? 6) : 1);
-  let passed = 0;
-  for await (const { driver, script, state, detail } of verdicts) {
-    if (state === 'failed') run.fail(`${driver}: ${script} (test server)`, detail);
-    else passed++;
-  }
-  run.passed += passed;
-  console.log(`ok    the test server: ${passed} runs of scripts`);
+  const verdicts = runOnReal(askedScripts(), drivers, asNodes(cluster), sized(1, KILL_SECONDS));
+  return demandPassed(await verdictsOf(verdicts));
 }
 
 /** The scripts dial each node at its own port. A redirect names the shared one, which is the leader's. */
@@ -73,26 +73,26 @@ function asNodes(cluster: TestCluster): Cluster {
 }
 
 /** The languages' own tests start a server each. Here they share one, which sees their stories. */
-export async function testServerExamples(run: Run): Promise<void> {
-  const { repeats } = formOf(run);
-  for (const language of run.options.languages) {
-    await run.check(`${language.name}: the example tells one story ${repeats} times`, async () => {
-      if (language.name === 'js') {
-        const vitest = `"${process.execPath}" node_modules/vitest/vitest.mjs run test-server/example`;
-        return await sh(vitest, ROOT, { APEX_REPEATS: `${repeats}` });
-      }
-      await sh(language.buildTests, folderOf(language));
-      const stories = await storiesOf((APEX_TEST_SERVER) =>
-        sh(EXAMPLES[language.name]!, folderOf(language), {
-          APEX_TEST_SERVER,
-          REPEATS: `${repeats}`,
-        }),
-      );
-      assert.equal(stories.length, repeats);
-      assert.match(stories[0]!, /moves on by 1h.*NOLEASE.*answer is lost.*crashes/s);
-      for (const story of stories) assert.equal(story, stories[0]);
-      return null;
-    });
+async function repeatExample(language: Language): Promise<void> {
+  if (language.name === 'js') {
+    const vitest = `"${process.execPath}" node_modules/vitest/vitest.mjs run test-server/example`;
+    await sh(vitest, ROOT, { APEX_REPEATS: `${REPEATS}` });
+    return;
+  }
+  await sh(language.buildTests, folderOf(language));
+  const stories = await storiesOf((APEX_TEST_SERVER) =>
+    sh(EXAMPLES[language.name]!, folderOf(language), { APEX_TEST_SERVER, REPEATS: `${REPEATS}` }),
+  );
+  assert.equal(stories.length, REPEATS);
+  assert.match(stories[0]!, /moves on by 1h.*NOLEASE.*answer is lost.*crashes/s);
+  for (const story of stories) assert.equal(story, stories[0]);
+}
+
+export function exampleTests(): void {
+  for (const language of languages) {
+    systemTest(`test-examples: ${language.name} tells one story ${REPEATS} times`, () =>
+      repeatExample(language),
+    );
   }
 }
 
@@ -113,36 +113,40 @@ async function storiesOf(work: (address: string) => Promise<unknown>): Promise<s
   return stories.filter((story) => story.includes('#1'));
 }
 
-export async function testServerBugs(run: Run): Promise<void> {
-  const { seeds } = formOf(run);
-  const found = (output: string, cause: RegExp): void => {
-    assert.match(output, cause);
-    console.log(run.options.isLong ? output : `      found with ${/^seed \d+/m.exec(output)}`);
-  };
-  await run.check('a lock without a fencing token is found', async () => {
-    await installPackages();
+/** Returns the seed that has found the bug. */
+function found(said: string, cause: RegExp): string {
+  assert.match(said, cause);
+  return `found with ${/^seed \d+/m.exec(said)}`;
+}
+
+export function bugTests(): void {
+  const nodePackages = shared(() => installPackages());
+  systemTest('test-bugs: a lock without a fencing token is found', async () => {
+    await nodePackages();
     const flags = `--clock stopped --faults all --seed 1..${SEEDS_TO_FIND}`;
     const line = `! "${KV}" test-server ${flags} -- "${process.execPath}" lock.mjs 2>&1`;
-    found(await sh(line, PROGRAMS), /the balance.*lock expires early.*set balance/s);
+    return found(await sh(line, PROGRAMS), /the balance.*lock expires early.*set balance/s);
   });
-  await run.check(`with a fencing token it passes ${seeds} seeds`, async () => {
+  systemTest(`test-bugs: with a fencing token it passes ${SEEDS} seeds`, async () => {
+    await nodePackages();
     const { checkDeposits, depositFenced } = await import(join(PROGRAMS, 'lock.mjs'));
-    await withCluster({ seeds }, ({ redisUrl }) => checkDeposits(redisUrl, depositFenced));
+    await withCluster({ seeds: SEEDS }, ({ redisUrl }) => checkDeposits(redisUrl, depositFenced));
   });
-  const python = run.options.languages.find(({ name }) => name === 'python');
+
+  const python = languages.find(({ name }) => name === 'python');
   if (python === undefined) return;
+  const install = `${python.buildTests}; pip install --quiet -r "${CLIENTS}/requirements.txt"`;
+  const pythonPackages = shared(() => sh(install, folderOf(python)));
   const pytest = '"$BUILT/venv/bin/pytest" --quiet --exitfirst -p no:cacheprovider';
-  await run.check('a retried INCR that counts twice is found', async () => {
-    await sh(
-      `${python.buildTests}; pip install --quiet -r "${CLIENTS}/requirements.txt"`,
-      folderOf(python),
-    );
+  systemTest('test-bugs: a retried INCR that counts twice is found', async () => {
+    await pythonPackages();
     const line = `! ${pytest} -k buggy --apex-seeds ${SEEDS_TO_FIND}`;
     const cause = /INCRBY visits 1 -> \d+\n.*answer is lost.*\n.*INCRBY visits 1|has the write/;
-    found(await sh(line, PROGRAMS, { APEX_KV: KV }), cause);
+    return found(await sh(line, PROGRAMS, { APEX_KV: KV }), cause);
   });
-  await run.check(`with an id for each visit it passes ${seeds} seeds`, async () => {
-    const output = await sh(`${pytest} -k fixed --apex-seeds ${seeds}`, PROGRAMS, { APEX_KV: KV });
-    assert.match(output, new RegExp(`\\b${seeds} passed`));
+  systemTest(`test-bugs: with an id for each visit it passes ${SEEDS} seeds`, async () => {
+    await pythonPackages();
+    const said = await sh(`${pytest} -k fixed --apex-seeds ${SEEDS}`, PROGRAMS, { APEX_KV: KV });
+    assert.match(said, new RegExp(`\\b${SEEDS} passed`));
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Uses the whole dashboard from a browser on the compose file's host. image.ts runs it:
+ * Uses the whole dashboard from a browser on the compose file's host. image.system.ts runs it:
  *
  *   compose-browser.ts PID BIND:PORT:CONTAINER:PORT…
  *
@@ -12,7 +12,7 @@ import net from 'node:net';
 import { pipeline } from 'node:stream';
 import { chromium } from 'playwright-core';
 import { findChromium } from '../../../scripts/engines/chromium-engine.ts';
-import { eventually } from './processes.ts';
+import { eventually } from '../harness/repeat.ts';
 
 const [pid, ...published] = process.argv.slice(2);
 for (const mapping of published) {

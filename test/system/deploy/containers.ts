@@ -4,17 +4,11 @@
  */
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Fixture } from '../harness/fixture.ts';
+import { output, type Started, succeed } from '../harness/programs.ts';
 import type { Image } from './dockerfile.ts';
+import { initOf, onlyVariables, SYSTEM_PATH, signalInit } from './namespaces.ts';
 import { Network } from './network.ts';
-import {
-  type Defer,
-  initOf,
-  run,
-  type Started,
-  SYSTEM_PATH,
-  signalInit,
-  start,
-} from './processes.ts';
 
 export interface Spec {
   /** The names under which the others reach it. */
@@ -37,29 +31,26 @@ export interface Container extends Started {
 export class Engine {
   /** What the next containers run. */
   image: Image;
-  readonly #folder: string;
-  readonly #defer: Defer;
+  readonly #fixture: Fixture;
   readonly #network: Network;
   readonly #host: string;
   #count = 0;
 
-  constructor(image: Image, folder: string, defer: Defer, network = new Network()) {
-    defer(() => network.remove());
-    this.#network = network;
+  constructor(fixture: Fixture, image: Image, network = new Network(fixture)) {
+    this.#fixture = fixture;
     this.image = image;
-    this.#folder = folder;
-    this.#defer = defer;
+    this.#network = network;
     this.#host = this.#network.add('10.0.1.1');
   }
 
   /** Runs a command of this machine on the containers' bridge. It knows none of their names. */
   onHost(...command: string[]): Promise<string> {
-    return run(['nsenter', `--net=/run/netns/${this.#host}`, 'env', 'no_proxy=*', ...command]);
+    return output(['nsenter', `--net=/run/netns/${this.#host}`, 'env', 'no_proxy=*', ...command]);
   }
 
   startAll(specs: readonly Spec[], prefix = '10.0.0.'): Container[] {
     const addresses = specs.map(() => `${prefix}${++this.#count}`);
-    const hosts = join(this.#folder, `hosts-${this.#count}`);
+    const hosts = join(this.#fixture.folder, `hosts-${this.#count}`);
     const lines = specs.map((spec, at) => `${addresses[at]} ${spec.hosts.join(' ')}\n`);
     writeFileSync(hosts, `127.0.0.1 localhost\n${lines.join('')}`);
     return specs.map((spec, at) => this.start(spec, addresses[at]!, hosts));
@@ -69,13 +60,13 @@ export class Engine {
   start(spec: Omit<Spec, 'hosts'>, address: string, hosts: string): Container {
     const { environment, args, mounts, program } = spec;
     const { root, user, entrypoint, command, borrowed } = this.image;
-    const env = { PATH: SYSTEM_PATH };
+    const options = onlyVariables({ PATH: SYSTEM_PATH });
     const settings = Object.entries({ ...this.image.environment, ...environment });
     // These are this machine's programs, because an image may have none. The last needs no PATH.
     const asUser = ['setpriv', '--bounding-set=-all,+sys_chroot,+setuid,+setgid', '--no-new-privs'];
     asUser.push('env', ...settings.map(([name, value]) => `${name}=${value}`));
     asUser.push('/usr/sbin/chroot', `--userspec=${user}`, '--groups=', root);
-    const volume = spec.volume ?? mkdtempSync(join(this.#folder, 'volume-'));
+    const volume = spec.volume ?? mkdtempSync(join(this.#fixture.folder, 'volume-'));
     const folders = Object.entries({ ...borrowed, ...mounts });
     for (const [path] of folders) mkdirSync(join(root, path), { recursive: true });
     const script = [
@@ -85,17 +76,19 @@ export class Engine {
       ...folders.map(([path, source]) => `mount --bind -o ro '${source}' '${root}${path}'`),
       'exec "$@"',
     ];
-    const started = start(
+    const started = this.#fixture.start(
       [
         ...['nsenter', `--net=/run/netns/${this.#network.add(address)}`],
         ...['unshare', '--mount', '--pid', '--kill-child', 'sh', '-ec', script.join('\n'), 'sh'],
         ...[...asUser, ...(program ?? [...entrypoint, ...(args ?? command)])],
       ],
-      env,
+      options,
     );
-    this.#defer(() => signalInit(started, 'SIGKILL'));
-    const exec = (other: readonly string[]) =>
-      run(['nsenter', '--all', `--target=${initOf(started.child)}`, ...asUser, ...other], env);
-    return { ...started, address, exec };
+    this.#fixture.defer(() => signalInit(started, 'SIGKILL'));
+    const exec = async (other: readonly string[]) => {
+      const enter = ['nsenter', '--all', `--target=${initOf(started.child)}`];
+      return (await succeed([...enter, ...asUser, ...other], options)).output;
+    };
+    return Object.assign(started, { address, exec });
   }
 }

@@ -3,14 +3,15 @@
  * container: `actAsKubelet` sets the pods' status.
  */
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Fixture } from '../harness/fixture.ts';
+import { Started } from '../harness/programs.ts';
+import { eventually } from '../harness/repeat.ts';
 import { Network } from './network.ts';
-import { type Defer, eventually, run, type Started, start } from './processes.ts';
 
-export const CONTROL_PLANE_TOOLS = [
+export const CONTROL_PLANE_NEEDS = [
   ...['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'],
-  ...['ip', 'nsenter'],
+  ...['root', 'ip', 'nsenter'],
 ];
 
 export interface Pod {
@@ -50,31 +51,28 @@ function podOf({ metadata, spec, status: { phase, conditions = [] } }: PodJson):
 
 export class ControlPlane {
   readonly kubeconfig: string;
-  readonly network = new Network();
-  readonly #folder: string;
-  readonly #defer: Defer;
+  readonly network: Network;
+  readonly #fixture: Fixture;
   readonly #inside: readonly string[];
 
-  constructor(folder: string, defer: Defer) {
-    const { network } = this;
-    defer(() => network.remove());
-    this.#folder = folder;
-    this.#defer = defer;
+  constructor(fixture: Fixture) {
+    const { folder } = fixture;
+    this.#fixture = fixture;
+    this.network = new Network(fixture);
     this.kubeconfig = join(folder, 'kubeconfig');
-    const net = `--net=/run/netns/${network.add('10.0.0.1')}`;
+    const net = `--net=/run/netns/${this.network.add('10.0.0.1')}`;
     const environment = [`HOME=${folder}`, `KUBECONFIG=${this.kubeconfig}`, 'NO_PROXY=*'];
     this.#inside = ['nsenter', net, 'env', ...environment];
   }
 
   /** Starts a command in the namespace. It is killed when the test ends. */
   start(...command: string[]): Started {
-    const started = start([...this.#inside, ...command]);
-    this.#defer(() => started.child.kill('SIGKILL') && started.ended);
-    return started;
+    return this.#fixture.start([...this.#inside, ...command]);
   }
 
+  /** Returns both streams of a command that must succeed. */
   run(...command: string[]): Promise<string> {
-    return run([...this.#inside, ...command]);
+    return new Started([...this.#inside, ...command]).succeed();
   }
 
   kubectl(words: string, ...more: string[]): Promise<string> {
@@ -83,9 +81,10 @@ export class ControlPlane {
 
   /** Returns the file's path. */
   write(name: string, content: string | object): string {
-    const path = join(this.#folder, name);
-    writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
-    return path;
+    return this.#fixture.write(
+      name,
+      typeof content === 'string' ? content : JSON.stringify(content),
+    );
   }
 
   /** `more` names the controllers that are needed beside those of a StatefulSet. */
@@ -100,10 +99,13 @@ export class ControlPlane {
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
       'current-context': 'test',
     });
-    this.start('etcd', `--data-dir=${this.#folder}/etcd`);
+    this.start('etcd', `--data-dir=${this.#fixture.folder}/etcd`);
     const api = this.start(
       'kube-apiserver',
-      ...['--etcd-servers=http://127.0.0.1:2379', `--cert-dir=${this.#folder}/certificates`],
+      ...[
+        '--etcd-servers=http://127.0.0.1:2379',
+        `--cert-dir=${this.#fixture.folder}/certificates`,
+      ],
       ...['--bind-address=0.0.0.0', '--advertise-address=10.0.0.1', '--authorization-mode=RBAC'],
       `--token-auth-file=${this.write('tokens', `${token},test,test,system:masters\n`)}`,
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
@@ -111,7 +113,7 @@ export class ControlPlane {
       '--disable-admission-plugins=ServiceAccount,TaintNodesByCondition',
     );
     await eventually(() => this.kubectl('get --raw /readyz')).catch((cause) => {
-      throw new Error(`the API server did not start:\n${api.output()}`, { cause });
+      throw new Error(`the API server did not start:\n${api.output}`, { cause });
     });
     const common = [`--kubeconfig=${this.kubeconfig}`, '--leader-elect=false', '--secure-port=0'];
     const controllers = 'statefulset,disruption,persistentvolume-binder,garbagecollector';

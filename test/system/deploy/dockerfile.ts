@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY, run, SYSTEM_PATH, step } from './processes.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { output, REPOSITORY, Started, succeed } from '../harness/programs.ts';
+import { onlyVariables, SYSTEM_PATH } from './namespaces.ts';
 
 export interface Image {
   readonly root: string;
@@ -50,7 +52,7 @@ export async function borrowImage(executable: string, folder: string): Promise<I
   const script = `mkdir "$0"; cd "$0"; mkdir data dev etc opt proc; touch etc/hosts; chown "$2" data
     for link in bin sbin lib lib64; do ln -s usr/$link $link; done
     cp -a /dev/null /dev/urandom dev; install "$1" opt/kv`;
-  await run(['sh', '-ec', script, image.root, executable, image.user]);
+  await succeed(['sh', '-ec', script, image.root, executable, image.user]);
   return image;
 }
 
@@ -70,14 +72,14 @@ export async function scratchImage(executable: string, folder: string): Promise<
 }
 
 /** `base` is an unpacked Debian. Returns the last stage. */
-export async function buildImage(base: string, folder: string): Promise<Image> {
+export async function buildImage(fixture: Fixture, base: string): Promise<Image> {
   const stages = new Map<string, Image>();
   let image: Image | null = null;
   for (const [line, word, rest] of instructions()) {
-    await step(line.slice(0, 80), async () => {
+    await fixture.step(line.slice(0, 80), async () => {
       if (word !== 'FROM') return await apply(image!, word!, rest!, stages);
       const [from, name = 'last'] = rest!.split(' AS ');
-      image = await unpack(from!, base, join(folder, name));
+      image = await unpack(from!, base, join(fixture.folder, name));
       stages.set(name, image);
     });
   }
@@ -89,14 +91,14 @@ async function unpack(from: string, base: string, root: string): Promise<Image> 
     // An engine supplies these.
     const script = `mkdir "$0"; cd "$0"; mkdir dev etc proc; touch etc/hosts
       cp -a /dev/null /dev/urandom dev`;
-    await run(['sh', '-ec', script, root]);
+    await succeed(['sh', '-ec', script, root]);
     return emptyImage(root);
   }
   const node = `node:${process.versions.node.split('.')[0]}-trixie-slim`;
   assert.ok(from === node || from === 'debian:trixie-slim', `no substitute for the image ${from}`);
-  await run(['cp', '-a', base, root]);
+  await succeed(['cp', '-a', base, root]);
   // An engine supplies these.
-  await run(['cp', '-L', '/etc/hosts', '/etc/resolv.conf', join(root, 'etc')]);
+  await succeed(['cp', '-L', '/etc/hosts', '/etc/resolv.conf', join(root, 'etc')]);
   const image = emptyImage(root);
   if (from === node) await addNode(image);
   return image;
@@ -104,8 +106,8 @@ async function unpack(from: string, base: string, root: string): Promise<Image> 
 
 /** Node's image is Debian with Node and npm in /usr/local. This takes both from this machine. */
 async function addNode(image: Image): Promise<void> {
-  const npm = realpathSync((await run(['sh', '-c', 'command -v npm'])).trim());
-  await run(['cp', '-aL', join(npm, '../..'), join(image.root, 'usr/local/lib/npm')]);
+  const npm = realpathSync((await output(['sh', '-c', 'command -v npm'])).trim());
+  await succeed(['cp', '-aL', join(npm, '../..'), join(image.root, 'usr/local/lib/npm')]);
   cpSync(process.execPath, join(image.root, 'usr/local/bin/node'));
   await runInside(image, 'ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm');
   await runInside(image, 'apt-get update && apt-get install -y libatomic1');
@@ -118,7 +120,8 @@ async function addNode(image: Image): Promise<void> {
 
 function runInside({ root, workdir, environment }: Image, commands: string): Promise<string> {
   const unshare = ['unshare', '--pid', '--kill-child', '--mount-proc', `--root=${root}`];
-  return run([...unshare, `--wd=${workdir}`, 'sh', '-c', commands], environment);
+  const command = [...unshare, `--wd=${workdir}`, 'sh', '-c', commands];
+  return new Started(command, onlyVariables(environment)).succeed();
 }
 
 async function apply(image: Image, word: string, rest: string, stages: Map<string, Image>) {
@@ -161,12 +164,12 @@ async function copy({ root, workdir }: Image, rest: string, stages: Map<string, 
     /^--from=(\S+) (?:--chown=(\S+) )?(\S+) (\S+)$/.exec(rest) ?? [];
   if (stage !== undefined) {
     cpSync(join(stages.get(stage)!.root, source!), join(root, target!), { recursive: true });
-    await run(['chown', '-R', owner, join(root, target!)]);
+    await succeed(['chown', '-R', owner, join(root, target!)]);
     return;
   }
   assert.equal(rest, '. .');
   // The files of a fresh clone, without .git.
-  for (const path of (await run(['git', 'ls-files', '-z'])).split('\0')) {
+  for (const path of (await output(['git', 'ls-files', '-z'])).split('\0')) {
     const file = join(REPOSITORY, path);
     if (path !== '' && existsSync(file))
       cpSync(file, join(root, workdir, path), { verbatimSymlinks: true });

@@ -1,18 +1,12 @@
 /** A test machine: its own network, processes, files and systemd (boot.sh). */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Started, succeed } from '../harness/programs.ts';
+import { eventually } from '../harness/repeat.ts';
+import { initOf, onlyVariables, SYSTEM_PATH, signalInit } from './namespaces.ts';
 import type { Network } from './network.ts';
-import {
-  eventually,
-  initOf,
-  run,
-  type Started,
-  SYSTEM_PATH,
-  signalInit,
-  start,
-} from './processes.ts';
 
-const ENVIRONMENT = { PATH: SYSTEM_PATH, HOME: '/root', LANG: 'C.UTF-8' };
+const ENVIRONMENT = onlyVariables({ PATH: SYSTEM_PATH, HOME: '/root', LANG: 'C.UTF-8' });
 
 export class Machine {
   readonly name: string;
@@ -40,7 +34,7 @@ export class Machine {
   async powerOn(): Promise<void> {
     mkdirSync(this.#cgroup);
     this.#network.setCable(this.#namespace, true);
-    const init = start([
+    const init = new Started([
       ...['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', this.#cgroup],
       ...['nsenter', `--net=/run/netns/${this.#namespace}`],
       ...['unshare', '--mount', '--pid', '--uts', '--ipc', '--cgroup', '--kill-child'],
@@ -55,7 +49,7 @@ export class Machine {
       await this.run('systemctl is-active systemd-journald');
       return true;
     });
-    if (!isUp) throw new Error(`${this.name} does not boot:\n${init.output()}`);
+    if (!isUp) throw new Error(`${this.name} does not boot:\n${init.output}`);
   }
 
   /** Without warning: peers see no closed connection. */
@@ -73,7 +67,8 @@ export class Machine {
     if (this.#init === null) throw new Error(`${this.name} is off`);
     const enter = ['nsenter', '--all', `--target=${initOf(this.#init.child)}`];
     const script = `cd; [ ! -e .bashrc ] || . ./.bashrc\n${commands}`;
-    return await run([...enter, 'bash', '-euo', 'pipefail', '-c', script], ENVIRONMENT);
+    const shell = ['bash', '-euo', 'pipefail', '-c', script];
+    return (await succeed([...enter, ...shell], ENVIRONMENT)).output;
   }
 }
 

@@ -1,12 +1,18 @@
 /** Follows the sections of docs/operate/members.md that change the members. */
 import assert from 'node:assert/strict';
-import { eventually } from './processes.ts';
-import { copy, execute, follow, instructions, monitor, NODES, on, write } from './reader.ts';
+import { eventually } from '../harness/repeat.ts';
+import { instructions, type Reader } from './reader.ts';
 
 export const ADDED = ['kv4', 'kv5'];
 
 /** Runs what a section says for one machine on another. */
-async function followAs(section: string, block: number, as: string, name: string): Promise<void> {
+async function followAs(
+  { execute }: Reader,
+  section: string,
+  block: number,
+  as: string,
+  name: string,
+): Promise<void> {
   for (const one of instructions) {
     if (one.section === section && one.block === block && one.machine === as) {
       await execute(one, name);
@@ -23,7 +29,7 @@ export async function consult(attempt: () => Promise<string>): Promise<void> {
   });
 }
 
-async function expectVoters(ids: readonly number[]): Promise<void> {
+async function expectVoters({ monitor }: Reader, ids: readonly number[]): Promise<void> {
   await eventually(async () => {
     const { members } = JSON.parse(await monitor('kv member list -o json'));
     assert.deepEqual(
@@ -35,32 +41,35 @@ async function expectVoters(ids: readonly number[]): Promise<void> {
   await eventually(async () => assert.equal(await monitor(last), '1\n'));
 }
 
-export async function grow(): Promise<void> {
+export async function grow(reader: Reader): Promise<void> {
+  const { copy, follow } = reader;
   for (const name of ADDED) {
-    for (const section of ['Install', 'Firewall']) await followAs(section, 0, 'kv1', name);
+    for (const section of ['Install', 'Firewall']) await followAs(reader, section, 0, 'kv1', name);
   }
   await follow('Add nodes', 0);
   for (const [at, name] of ADDED.entries()) {
     const own = `node-${at + 4}`;
     for (const file of ['ca.crt', `${own}.crt`, `${own}.key`]) copy('monitor', `tls/${file}`, name);
-    await followAs('Certificates', 1, 'kv1', name);
+    await followAs(reader, 'Certificates', 1, 'kv1', name);
     await consult(() => follow('Add nodes', 1, name));
   }
   await follow('Add nodes', 2);
-  await expectVoters([1, 2, 3, 4, 5]);
+  await expectVoters(reader, [1, 2, 3, 4, 5]);
   await consult(() => follow('Check the cluster'));
 }
 
-export async function shrink(): Promise<void> {
+export async function shrink(reader: Reader): Promise<void> {
+  const { follow, write } = reader;
   await write();
   await follow('Remove nodes');
-  await expectVoters([1, 2, 3]);
+  await expectVoters(reader, [1, 2, 3]);
 }
 
-export async function replaceMachine(): Promise<void> {
+export async function replaceMachine(reader: Reader): Promise<void> {
+  const { follow, nodes, on, write } = reader;
   await follow('Replace a machine');
   await on('kv3').powerOff();
-  NODES[NODES.indexOf('kv3')] = 'kv4';
+  nodes[nodes.indexOf('kv3')] = 'kv4';
   await write();
-  await expectVoters([1, 2, 4]);
+  await expectVoters(reader, [1, 2, 4]);
 }

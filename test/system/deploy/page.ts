@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from './processes.ts';
+import { REPOSITORY } from '../harness/programs.ts';
 
 /**
  * The pages of the guide. Sections are found by their titles, so those must differ across pages.

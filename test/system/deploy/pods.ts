@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, copyFileSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
+import { REPOSITORY, succeed } from '../harness/programs.ts';
 import type { Spec } from './containers.ts';
-import { REPOSITORY, run } from './processes.ts';
 
 const read = (path: string): string => readFileSync(join(REPOSITORY, path), 'utf8');
 
@@ -51,7 +51,7 @@ export function podSpecs(
 /** Runs the guide's commands for certificates and the password in `folder`. */
 export async function makeSecretFiles(folder: string, kv: string): Promise<void> {
   const commands = guideLines(/^(kv tls |\(umask )/).join('\n');
-  await run(['bash', '-ec', `cd "$0"; kv() { '${kv}' "$@"; }\n${commands}`, folder]);
+  await succeed(['bash', '-ec', `cd "$0"; kv() { '${kv}' "$@"; }\n${commands}`, folder]);
 }
 
 /** The pods after the guide has created the secrets from the files in `folder`, and the settings. */

@@ -3,44 +3,26 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { eventually } from './processes.ts';
-import {
-  ADDRESSES,
-  CURL,
-  copy,
-  distribute,
-  follow,
-  instructions,
-  monitor,
-  NODES,
-  observe,
-  on,
-  onNodes,
-  verify,
-  write,
-} from './reader.ts';
+import { eventually } from '../harness/repeat.ts';
+import { ADDRESSES, CURL, instructions, type Reader } from './reader.ts';
 
 const ANONYMOUS = 'env -u APEX_USER -u APEX_PASSWORD_FILE';
 const PLAIN = `${ANONYMOUS} -u APEX_TLS_CA`;
 const PIDS = 'systemctl show -P MainPID apex-kv';
 
-const read = (path: string): string => readFileSync(join(on('monitor').home, path), 'utf8');
-const asApp = (file: string): Promise<string> =>
-  monitor(`kv client ${ADDRESSES} --user app --password-file ${file} GET app:greeting`);
-
-export async function installCertificates(): Promise<void> {
+export async function installCertificates({ distribute, follow }: Reader): Promise<void> {
   await follow('Certificates', 0);
   distribute('tls/ca.crt', 'tls/node-ID.crt', 'tls/node-ID.key');
   await follow('Certificates', 1);
 }
 
-export async function requireLogin(): Promise<void> {
+export async function requireLogin({ distribute, follow }: Reader): Promise<void> {
   await follow('Require TLS and a login', 0);
   distribute('admin.password');
   await follow('Require TLS and a login', 1);
 }
 
-export async function checkClosed(): Promise<void> {
+export async function checkClosed({ monitor }: Reader): Promise<void> {
   const refused = (command: string, error: RegExp) =>
     eventually(() => assert.rejects(monitor(command), error));
   await Promise.all([
@@ -52,7 +34,7 @@ export async function checkClosed(): Promise<void> {
   ]);
 }
 
-export async function checkFileModes(): Promise<void> {
+export async function checkFileModes({ on }: Reader): Promise<void> {
   const as = (user: string, test: string) =>
     on('kv1').run(`setpriv --reuid ${user} --regid $(id -g ${user}) --clear-groups test ${test}`);
   for (const file of ['node.key', 'admin.password']) {
@@ -63,9 +45,15 @@ export async function checkFileModes(): Promise<void> {
 }
 
 /** Waits until each node uses its certificate from `folder`, and trusts so many authorities. */
-async function untilLoaded(folder: string, authorities: number): Promise<void> {
-  for (const [at, name] of NODES.entries()) {
-    const { serialNumber } = new X509Certificate(read(`${folder}/node-${at + 1}.crt`));
+async function untilLoaded(
+  { nodes, on }: Reader,
+  folder: string,
+  authorities: number,
+): Promise<void> {
+  for (const [at, name] of nodes.entries()) {
+    const { serialNumber } = new X509Certificate(
+      readFileSync(join(on('monitor').home, `${folder}/node-${at + 1}.crt`)),
+    );
     await eventually(async () => {
       const line = await on(name).run('journalctl -u apex-kv -o cat | grep tls.reloaded | tail -1');
       const loaded = JSON.parse(line);
@@ -74,25 +62,26 @@ async function untilLoaded(folder: string, authorities: number): Promise<void> {
   }
 }
 
-export async function changeCertificates(): Promise<void> {
+export async function changeCertificates(reader: Reader): Promise<void> {
+  const { distribute, follow, monitor, onNodes, verify, write } = reader;
   const pids = await onNodes(PIDS);
   await follow('Renew certificates', 0);
   distribute('tls/node-ID.crt', 'tls/node-ID.key');
   await follow('Renew certificates', 1);
-  await untilLoaded('tls', 1);
+  await untilLoaded(reader, 'tls', 1);
 
   await follow('Change the authority', 0);
   distribute('tls/ca.crt');
   await follow('Change the authority', 1);
-  await untilLoaded('tls', 2);
+  await untilLoaded(reader, 'tls', 2);
   distribute('tls-new/node-ID.crt', 'tls-new/node-ID.key');
   await follow('Renew certificates', 1);
-  await untilLoaded('tls-new', 2);
+  await untilLoaded(reader, 'tls-new', 2);
   await write();
   await follow('Change the authority', 2);
   distribute('tls/ca.crt');
   await follow('Change the authority', 1);
-  await untilLoaded('tls', 1);
+  await untilLoaded(reader, 'tls', 1);
 
   const old = '--tls-cert tls-old/node-1.crt --tls-key tls-old/node-1.key';
   await assert.rejects(monitor(`kv client kv2:7001 ${old} PING`), /TLS_FAILED/);
@@ -100,7 +89,9 @@ export async function changeCertificates(): Promise<void> {
   assert.deepEqual(await onNodes(PIDS), pids, 'a node has restarted');
 }
 
-export async function changePasswords(): Promise<void> {
+export async function changePasswords({ copy, follow, monitor }: Reader): Promise<void> {
+  const asApp = (file: string): Promise<string> =>
+    monitor(`kv client ${ADDRESSES} --user app --password-file ${file} GET app:greeting`);
   await monitor('cp app.password app-old.password; cp admin.password admin-old.password');
   await follow('Change a password', 0);
   await Promise.all(['app-old.password', 'app.password'].map(asApp));
@@ -119,7 +110,7 @@ export async function changePasswords(): Promise<void> {
 }
 
 /** Searches everything that the nodes show, and their data, for each password and private key. */
-export async function checkSecrets(): Promise<void> {
+export async function checkSecrets({ monitor, nodes, on, onNodes }: Reader): Promise<void> {
   const firstLines = 'for key in tls*/*.key; do sed -n 3p $key; done';
   const passwords = 'cat *.password /etc/prometheus/apex-kv.password';
   const secrets = (await monitor(`${passwords}; ${firstLines}`)).trimEnd().split('\n');
@@ -133,7 +124,7 @@ export async function checkSecrets(): Promise<void> {
     'ACL LIST',
   ];
   const shown = await Promise.all([
-    ...NODES.flatMap((name) => [
+    ...nodes.flatMap((name) => [
       monitor(`${CURL} ${paths.map((path) => `https://${name}:9001/${path}`).join(' ')}`),
       monitor(`printf '%s\\n' '${commands.join("' '")}' | kv client ${name}:7001`),
       on(name).run(`journalctl -o cat; cat /proc/$(${PIDS})/{cmdline,environ} /etc/apex-kv.env`),
@@ -150,9 +141,10 @@ export async function checkSecrets(): Promise<void> {
   assert.deepEqual(await onNodes(search), ['', '', '']);
 }
 
-export async function closeOpenCluster(): Promise<void> {
+export async function closeOpenCluster(reader: Reader): Promise<void> {
+  const { follow, monitor, observe, verify, write } = reader;
   const section = 'Close an open cluster';
-  await installCertificates();
+  await installCertificates(reader);
   await follow(section, 0);
   // The programs that have not moved yet go on.
   await write();
@@ -174,7 +166,7 @@ export async function closeOpenCluster(): Promise<void> {
   await follow(section, 3);
   const requiredAt = Date.now() / 1000;
   await follow(section, 4);
-  await checkClosed();
+  await checkClosed(reader);
   await verify();
   await observe(`count(timestamp(apex_ready) > ${requiredAt}) == 3`);
 }

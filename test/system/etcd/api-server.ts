@@ -6,9 +6,9 @@ import https from 'node:https';
 import { json } from 'node:stream/consumers';
 import type { TestFiles } from '../../../src/runtime/testing/certificates.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
-import type { Started } from '../deploy/processes.ts';
 import { until } from '../harness/cluster.ts';
-import type { Lab } from './lab.ts';
+import type { Started } from '../harness/programs.ts';
+import type { Site } from '../harness/site.ts';
 
 export const PATIENCE_MS = 180_000;
 export const MAPS = '/api/v1/namespaces/default/configmaps';
@@ -27,23 +27,23 @@ export const mapOf = (name: string, count: number): ConfigMap => ({
 export class ApiServer {
   /** The path of a file with an admin's access. */
   readonly kubeconfig: string;
-  readonly #lab: Lab;
+  readonly #site: Site;
   readonly #flags: readonly string[];
   readonly #options: https.RequestOptions;
   #process: Started | null = null;
 
-  private constructor(lab: Lab, port: number, { cert, key, ca }: TestFiles) {
+  private constructor(site: Site, port: number, { cert, key, ca }: TestFiles) {
     const token = randomUUID();
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-    const accounts = lab.write(
+    const accounts = site.fixture.write(
       'accounts.key',
       `${privateKey.export({ type: 'pkcs1', format: 'pem' })}`,
     );
-    this.#lab = lab;
+    this.#site = site;
     this.#flags = [
       ...[`--tls-cert-file=${cert}`, `--tls-private-key-file=${key}`],
       ...[`--bind-address=${HOST}`, `--advertise-address=${HOST}`, `--secure-port=${port}`],
-      `--token-auth-file=${lab.write('tokens', `${token},test,test,system:masters\n`)}`,
+      `--token-auth-file=${site.fixture.write('tokens', `${token},test,test,system:masters\n`)}`,
       `--service-account-key-file=${accounts}`,
       `--service-account-signing-key-file=${accounts}`,
       ...['--service-account-issuer=test', '--service-cluster-ip-range=10.96.0.0/24'],
@@ -58,16 +58,16 @@ export class ApiServer {
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
       'current-context': 'test',
     };
-    this.kubeconfig = lab.write('kubeconfig', JSON.stringify(config));
+    this.kubeconfig = site.fixture.write('kubeconfig', JSON.stringify(config));
   }
 
-  static async create(lab: Lab): Promise<ApiServer> {
-    return new ApiServer(lab, await freePort(new Set()), await lab.cluster.authority.server());
+  static async create(site: Site): Promise<ApiServer> {
+    return new ApiServer(site, await freePort(new Set()), await site.cluster.authority.server());
   }
 
   /** Starts it on the store at `urls`, and waits until it is ready. */
   async start(urls: string, { cert, key, ca }: TestFiles, ...flags: string[]): Promise<void> {
-    this.#process = this.#lab.start([
+    this.#process = this.#site.fixture.start([
       ...['kube-apiserver', `--etcd-servers=${urls}`, `--etcd-cafile=${ca}`],
       ...[`--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`, ...this.#flags, ...flags],
     ]);
@@ -78,8 +78,7 @@ export class ApiServer {
   }
 
   async kill(): Promise<void> {
-    this.#process!.child.kill('SIGKILL');
-    await this.#process!.ended;
+    await this.#process!.kill();
   }
 
   open(method: string, path: string, body?: object): Promise<IncomingMessage | null> {

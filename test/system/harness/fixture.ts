@@ -40,9 +40,14 @@ const open = new Set<Fixture>();
 /** No cluster of this process takes the ports of a node that is down. */
 const takenPorts = new Set<number>();
 let hasAnyTestFailed = false;
+/** The tests of this file that have not run to their end. */
+let unfinishedTests = 0;
 
 export class Fixture {
   readonly folder = mkdtempSync(join(tmpdir(), 'apex-kv-system-'));
+  readonly #closing = new AbortController();
+  /** It is aborted before the first cleanup, for work that would start further processes. */
+  readonly ending = this.#closing.signal;
   readonly #cleanups: (() => unknown)[] = [];
   readonly #clusters: Cluster[] = [];
 
@@ -100,6 +105,11 @@ export class Fixture {
     return stop;
   }
 
+  /** A new folder within the test's own. */
+  emptyFolder(): string {
+    return mkdtempSync(join(this.folder, 'in-'));
+  }
+
   /** Writes a file into the folder, and returns its path. */
   write(name: string, content: string | Uint8Array): string {
     const path = join(this.folder, name);
@@ -118,6 +128,7 @@ export class Fixture {
   /** Every cleanup runs, even if an earlier one throws. */
   async close(keepsFolder: boolean): Promise<void> {
     if (!open.delete(this)) return;
+    this.#closing.abort();
     const errors: unknown[] = [];
     for (const cleanup of this.#cleanups.reverse()) {
       try {
@@ -147,6 +158,7 @@ export type TestBody = (fixture: Fixture) => Promise<unknown>;
 
 export function systemTest(name: string, body: TestBody, options: TestOptions = {}): void {
   if (SIZES.indexOf(SIZE) < SIZES.indexOf(options.from ?? 'short')) return;
+  unfinishedTests++;
   void test(name, async (context: TestContext) => {
     for (const need of options.needs ?? []) demandPresent(need);
     const fixture = new Fixture();
@@ -157,11 +169,20 @@ export function systemTest(name: string, body: TestBody, options: TestOptions = 
     });
     try {
       const result = await body(fixture);
+      unfinishedTests--;
       if (typeof result === 'string' && result !== '') context.diagnostic(result);
     } catch (error) {
       if (!(error instanceof Skipped)) throw error;
       context.skip(error.message);
     }
+  });
+}
+
+/** The last test of a file, about what the others have covered. It needs all of them to have passed. */
+export function coverageTest(name: string, check: () => void): void {
+  systemTest(name, async () => {
+    if (unfinishedTests > 1) throw new Skipped('another test has failed or was left out');
+    check();
   });
 }
 

@@ -5,7 +5,7 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { ControlPlane } from '../deploy/control-plane.ts';
-import { eventually } from '../deploy/processes.ts';
+import { eventually } from '../harness/repeat.ts';
 import type { Manifest } from './chart.ts';
 
 export const NAMESPACE = 'storage';

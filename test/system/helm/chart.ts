@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { REPOSITORY } from '../deploy/processes.ts';
+import { REPOSITORY } from '../harness/programs.ts';
 
 /** `.ci/run` installs Helm 4. The variable names another version. */
 export const { HELM = join(REPOSITORY, 'build/helm/bin/helm') } = process.env;

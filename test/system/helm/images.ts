@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { borrowImage, type Image } from '../deploy/dockerfile.ts';
-import { REPOSITORY, run } from '../deploy/processes.ts';
+import { REPOSITORY, succeed } from '../harness/programs.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
 
 export const RELEASED = 'f759585b';
@@ -10,7 +10,7 @@ export const RELEASED = 'f759585b';
 /** Returns the script that runs the bundle, which starts several times faster than the sources. */
 async function bundleIn(sources: string): Promise<string> {
   const code = "await (await import('./scripts/package/bundle.ts')).bundle()";
-  await run(['env', '-C', sources, process.execPath, '-e', code]);
+  await succeed(['env', '-C', sources, process.execPath, '-e', code]);
   return `exec '${process.execPath}' '${sources}/lib/kv.js' "$@"`;
 }
 
@@ -19,7 +19,7 @@ export async function makeImages(folder: string): Promise<Map<string, Image>> {
   const [released, current] = [join(folder, 'release'), join(folder, 'sources')];
   await unpackRelease(releaseOf(RELEASED), folder);
   mkdirSync(current);
-  await run(['sh', '-c', 'cp -r src sim scripts *.json "$0"', current]);
+  await succeed(['sh', '-c', 'cp -r src sim scripts *.json "$0"', current]);
   for (const name of ['clients', 'native', 'node_modules', 'ui']) {
     symlinkSync(join(REPOSITORY, name), join(current, name));
   }

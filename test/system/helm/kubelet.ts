@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, Engine } from '../deploy/containers.ts';
 import type { Image } from '../deploy/dockerfile.ts';
-import { signalInit } from '../deploy/processes.ts';
+import { signalInit } from '../deploy/namespaces.ts';
 import { type Api, NAMESPACE, readSecret } from './api.ts';
 import { expand, type Manifest } from './chart.ts';
 

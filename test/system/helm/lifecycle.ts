@@ -1,7 +1,10 @@
 /** One release, from its installation with the released version to its removal, under writes. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { eventually, initOf, REPOSITORY, signalInit, step } from '../deploy/processes.ts';
+import { initOf, signalInit } from '../deploy/namespaces.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { REPOSITORY } from '../harness/programs.ts';
+import { eventually } from '../harness/repeat.ts';
 import { NAMESPACE, readSecret } from './api.ts';
 import type { Manifest } from './chart.ts';
 import { RELEASED } from './images.ts';
@@ -45,10 +48,7 @@ async function install(release: Release): Promise<void> {
 }
 
 const writerProgress = ({ kubelet }: Site): number =>
-  kubelet
-    .find('writer')
-    .container.output()
-    .match(/acknowledged/g)?.length ?? 0;
+  kubelet.find('writer').container.output.match(/acknowledged/g)?.length ?? 0;
 
 async function refuseStrangers({ site }: Release): Promise<void> {
   const { exec } = site.kubelet.find('writer').container;
@@ -58,7 +58,7 @@ async function refuseStrangers({ site }: Release): Promise<void> {
   for (const path of ['metrics', 'api/v1/members', 'api/v1/keys']) {
     await assert.rejects(
       run(`curl -fsS --cacert /trust/ca.crt https://apex-kv:9001/${path}`),
-      /401/,
+      /error: 401/,
     );
   }
 }
@@ -132,18 +132,16 @@ async function reinstall(release: Release): Promise<void> {
   await release.helm('uninstall', '--wait');
 }
 
-export async function checkLifecycle(site: Site): Promise<void> {
+export async function checkLifecycle(fixture: Fixture, site: Site): Promise<void> {
   const release = new Release(site, 'apex-kv');
   /** `othersReady` has, for each node that must stop, the number of nodes that are ready meanwhile. */
   const underWrites = (name: string, othersReady: number[], work: (it: Release) => Promise<void>) =>
-    step(name, async () => {
+    fixture.step(name, async () => {
       const before = writerProgress(site);
-      const { output } = site.kubelet.find('writer').container;
-      const seen = output().length;
+      const { container } = site.kubelet.find('writer');
+      const seen = container.output.length;
       await work(release);
-      for (const [line] of output()
-        .slice(seen)
-        .matchAll(/^failure .*/gm))
+      for (const [line] of container.output.slice(seen).matchAll(/^failure .*/gm))
         console.log(line);
       const stops = site.kubelet.stops.splice(0);
       assert.equal(stops.length, othersReady.length, JSON.stringify(stops));
@@ -153,10 +151,10 @@ export async function checkLifecycle(site: Site): Promise<void> {
       );
       await eventually(async () => assert.ok(writerProgress(site) > before));
     });
-  await step(`install ${RELEASED}`, () => install(release));
+  await fixture.step(`install ${RELEASED}`, () => install(release));
   const secrets = await secretsOf(release);
   await underWrites('upgrade to this version, with more quota', [2, 2, 2], upgradeVersion);
-  await step('a client without a login gets nothing', () => refuseStrangers(release));
+  await fixture.step('a client without a login gets nothing', () => refuseStrangers(release));
   await underWrites('grow to five without a restart', [], (it) => scale(it, 5));
   await underWrites(
     'no node stops or leaves while others are frozen',
@@ -167,12 +165,12 @@ export async function checkLifecycle(site: Site): Promise<void> {
   await underWrites('a broken image stops one node, and is rolled back', [2], rollBack);
   await underWrites('a removed id joins again', [], (it) => scale(it, 4));
   await underWrites('a shrink that fails halfway is rolled back', [3], failWhileShrinking);
-  await step('no acknowledged write is lost', async () => {
+  await fixture.step('no acknowledged write is lost', async () => {
     const { container } = site.kubelet.find('writer');
-    assert.equal(await signalInit(container, 'SIGTERM'), 0, container.output());
-    console.log(container.output().trim().split('\n').at(-1));
+    assert.equal(await signalInit(container, 'SIGTERM'), 0, container.output);
+    console.log(container.output.trim().split('\n').at(-1));
     await site.api('pods/writer', 'DELETE');
   });
-  await step('uninstall, and install again on the old volumes', () => reinstall(release));
+  await fixture.step('uninstall, and install again on the old volumes', () => reinstall(release));
   assert.deepEqual(await secretsOf(release), secrets);
 }

@@ -5,8 +5,10 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { issue, newAuthority } from '../../../src/runtime/tls/authority.ts';
-import { KEYS_OF_S3 } from '../backup/lab.ts';
-import { eventually, REPOSITORY, step } from '../deploy/processes.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { REPOSITORY } from '../harness/programs.ts';
+import { eventually } from '../harness/repeat.ts';
+import { KEYS_OF_S3 } from '../harness/site.ts';
 import { NAMESPACE, readSecret } from './api.ts';
 import { Release, type Site } from './site.ts';
 
@@ -88,8 +90,8 @@ async function resizeWithNewHost(east: Release): Promise<void> {
   const after = (await readSecret(east.site.api, 'east-tls'))!;
   assert.equal(after['ca.crt'], before['ca.crt']);
   assert.ok(new X509Certificate(after['tls.crt']!).checkHost('kv.example.com'));
-  assert.match(east.pod('prepare').container.output(), /set quota to 32MiB/);
-  assert.doesNotMatch(east.pod('roll-out').container.output(), /^(set|added) /m);
+  assert.match(east.pod('prepare').container.output, /set quota to 32MiB/);
+  assert.doesNotMatch(east.pod('roll-out').container.output, /^(set|added) /m);
   await east.expectVoters(4);
   await east.upgrade({ replicas: 3 });
   await east.expectVoters(3);
@@ -124,7 +126,7 @@ async function follow(site: Site): Promise<void> {
     admin: { existingSecret: 'east-admin' },
     standby: { enabled: true, source, sourceSecret: 'source' },
   });
-  await eventually(async () => assert.match(west.pod('standby').container.output(), /caught up/));
+  await eventually(async () => assert.match(west.pod('standby').container.output, /caught up/));
   assert.equal(await west.kv('client GET greeting'), 'hello\n');
   // The Jobs must also work at a cluster that refuses writes.
   await west.upgrade({
@@ -134,17 +136,19 @@ async function follow(site: Site): Promise<void> {
   });
 }
 
-export async function checkOptions(site: Site): Promise<void> {
+export async function checkOptions(fixture: Fixture, site: Site): Promise<void> {
   const east = new Release(site, 'east');
-  await step('an upgrade repairs an installation whose pods fit nowhere', () => install(east));
-  await step('changes that the cluster cannot take are refused', () => refuse(east));
-  await step('the encrypted archive has a write', () => checkArchive(east));
-  await step("the monitors' endpoints answer", () => scrape(east));
-  await step('groups grow and shrink, with a new certificate and less quota', () =>
+  await fixture.step('an upgrade repairs an installation whose pods fit nowhere', () =>
+    install(east),
+  );
+  await fixture.step('changes that the cluster cannot take are refused', () => refuse(east));
+  await fixture.step('the encrypted archive has a write', () => checkArchive(east));
+  await fixture.step("the monitors' endpoints answer", () => scrape(east));
+  await fixture.step('groups grow and shrink, with a new certificate and less quota', () =>
     resizeWithNewHost(east),
   );
-  await step('a deleted certificate and a new size of the volumes restart no pod', () =>
+  await fixture.step('a deleted certificate and a new size of the volumes restart no pod', () =>
     replaceCertificateAndStatefulSet(east),
   );
-  await step('a standby with existing secrets follows', () => follow(site));
+  await fixture.step('a standby with existing secrets follows', () => follow(site));
 }

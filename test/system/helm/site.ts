@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { Engine } from '../deploy/containers.ts';
 import { ControlPlane } from '../deploy/control-plane.ts';
-import type { Defer } from '../deploy/processes.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { type Api, NAMESPACE, openApi } from './api.ts';
 import { CHART, HELM } from './chart.ts';
 import { makeImages } from './images.ts';
@@ -38,8 +38,9 @@ const definitionOf = (kind: string, plural = `${kind.toLowerCase()}s`) => ({
 });
 
 /** The namespace admits only pods that meet the strictest Pod Security Standard. */
-export async function bootSite(folder: string, defer: Defer): Promise<Site> {
-  const kube = new ControlPlane(folder, defer);
+export async function bootSite(fixture: Fixture): Promise<Site> {
+  const { folder } = fixture;
+  const kube = new ControlPlane(fixture);
   const controllers = ['job', 'deployment', 'replicaset', 'pvc-protection'];
   const [images] = await Promise.all([makeImages(folder), kube.boot(controllers)]);
   await kube.kubectl(`create namespace ${NAMESPACE}`);
@@ -49,10 +50,10 @@ export async function bootSite(folder: string, defer: Defer): Promise<Site> {
     await kube.kubectl('create -f', kube.write('definition.json', definitionOf(kind)));
   }
   for (let id = 1; id <= 5; id++) await kube.addWorker(`worker-${id}`);
-  // Each of the two parts binds seven volumes, and a released volume is never bound again.
+  // Each of the two tests binds seven volumes, and a released volume is never bound again.
   for (let id = 1; id <= 16; id++) await kube.addVolume(`volume-${id}`);
   const api = await openApi(kube, folder);
-  const engine = new Engine(images.get('apex-kv:current')!, folder, defer, kube.network);
+  const engine = new Engine(fixture, images.get('apex-kv:current')!, kube.network);
   return { kube, api, folder, kubelet: new Kubelet(api, engine, images, folder) };
 }
 
@@ -86,7 +87,7 @@ export class Release {
   /** The upgrade must fail in that Job, with that reason in the Job's log. */
   async failIn(job: string, reason: RegExp, changes: object): Promise<void> {
     await assert.rejects(this.upgrade(changes, '--set=hooks.waitSeconds=10'), new RegExp(job));
-    assert.match(this.pod(job).container.output(), reason);
+    assert.match(this.pod(job).container.output, reason);
   }
 
   pod(suffix: string | number) {

@@ -1,9 +1,9 @@
 /**
  * Faults that a release has had, as edits that take their fixes out again. The search must find each
- * with its recorded seed, which `recall.ts` checks.
+ * with its recorded seed, which the check `limits-recall` tests.
  *
  * A seed moves when the draws, the table of commands or the highest feature level change. Then
- * `main.ts --without NAME --minutes 60` finds another one.
+ * `APEX_TEST_WITHOUT=NAME npm run check -- limits --full --seconds 3600` finds another one.
  */
 import { loadMutant } from '../../../sim/cli/mutant-loader.ts';
 import type { Edit } from '../../../sim/mutants/mutant.ts';
@@ -67,6 +67,9 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
 
 /** It must be called before the edited modules load. Null takes nothing out. */
 export function takeOut(id: string | null): void {
+  if (id === null) return;
   const fault = KNOWN_FAULTS.find((it) => it.id === id);
-  if (fault !== undefined) loadMutant(fault);
+  if (fault === undefined)
+    throw new Error(`The known faults are ${KNOWN_FAULTS.map((it) => it.id).join(', ')}.`);
+  loadMutant(fault);
 }

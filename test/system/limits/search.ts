@@ -2,18 +2,14 @@
 import { Coverage } from './coverage.ts';
 import { Plan } from './plan.ts';
 import { type Finding, type RunOptions, runPlan } from './run.ts';
-
 import { Subject } from './subject.ts';
 
-export interface Flags {
-  readonly seed?: number;
-  readonly seeds?: number;
-  readonly minutes?: number;
-  readonly steps?: readonly number[];
-  readonly trace?: boolean;
-  readonly short?: boolean;
-  readonly shrink: boolean;
-  readonly without?: string;
+export interface Search extends Omit<RunOptions, 'trace'> {
+  readonly firstSeed: number;
+  readonly seedsMax: number;
+  /** No seed but the first starts after this time. */
+  readonly seconds: number;
+  readonly isTraced: boolean;
 }
 
 const secondsSince = (start: number): string => ((performance.now() - start) / 1000).toFixed(1);
@@ -32,57 +28,45 @@ async function runSeed(
   return finding;
 }
 
-/** It returns true if no seed had a finding. */
-export async function search(flags: Flags): Promise<boolean> {
-  const { seed: first = Date.now(), minutes = Infinity, without = null } = flags;
-  const seeds = flags.seeds ?? (minutes === Infinity ? 1 : Infinity);
-  const endAt = performance.now() + minutes * 60_000;
+export const closeSubject = async (): Promise<unknown> => await subject?.close();
+
+/** Returns the seeds that have a finding. */
+export async function search(asked: Search): Promise<number[]> {
+  const endAt = performance.now() + asked.seconds * 1000;
   const coverage = new Coverage();
-  let [passed, failed] = [0, 0];
-  for (let seed = first; seed < first + seeds && performance.now() < endAt; seed++) {
+  const failed: number[] = [];
+  let seed = asked.firstSeed;
+  do {
     const start = performance.now();
     const trace = (line: string) =>
-      flags.trace && console.log(`${secondsSince(start).padStart(6)} s  ${line}`);
-    const options = {
-      steps: flags.steps ? new Set(flags.steps) : null,
-      isShort: flags.short === true,
-      without,
-      trace,
-    };
+      asked.isTraced && console.log(`${secondsSince(start).padStart(6)} s  ${line}`);
+    const options = { ...asked, trace };
     const finding = await runSeed(`${seed}`, options, coverage);
     console.log(
       `seed ${seed}: ${finding === null ? 'ok' : 'FINDING'} after ${secondsSince(start)} s`,
     );
-    if (finding === null) passed++;
-    else {
-      failed++;
-      await report(`${seed}`, finding, options, flags.shrink);
+    if (finding !== null) {
+      failed.push(seed);
+      await report(`${seed}`, finding, options);
     }
-  }
-  console.log(`\n${coverage.lines().join('\n')}\n\n${passed} passed, ${failed} failed`);
-  await subject?.close();
-  return failed === 0;
+  } while (++seed < asked.firstSeed + asked.seedsMax && performance.now() < endAt);
+  console.log(`\n${coverage.lines().join('\n')}\n`);
+  return failed;
 }
 
-async function report(
-  seed: string,
-  finding: Finding,
-  options: RunOptions,
-  mayShrink: boolean,
-): Promise<void> {
+async function report(seed: string, finding: Finding, options: RunOptions): Promise<void> {
   console.log(`  ${finding.fault.replaceAll('\n', '\n    ')}\n  during ${finding.during}`);
-  const isShrunk = mayShrink && finding.step === null && options.steps === null;
+  // The cause of a known fault need not be searched for.
+  const isShrunk = options.without === null && finding.step === null && options.steps === null;
   const steps = isShrunk ? await shrink(seed, finding, options) : options.steps;
   let number = 0;
   for (const { label, text } of steps === null ? [] : new Plan(seed).steps()) {
     if (steps!.has(++number)) console.log(`  after step ${number}, ${label}: ${text}`);
   }
-  const only = steps === null ? '' : ` --steps ${[...steps]}`;
-  const short = options.isShort ? ' --short' : '';
-  const without = options.without === null ? '' : ` --without ${options.without}`;
-  console.log(
-    `  repeat it: node test/system/limits/main.ts --seed ${seed}${only}${short}${without} --trace`,
-  );
+  const only = steps === null ? '' : ` APEX_TEST_STEPS=${[...steps]}`;
+  const without = options.without === null ? '' : ` APEX_TEST_WITHOUT=${options.without}`;
+  const flags = `--size ${options.isShort ? 'short' : 'full'} --seed ${seed} --seconds 1`;
+  console.log(`  repeat it: APEX_TEST_TRACE=1${only}${without} npm run check -- limits ${flags}`);
 }
 
 /** A final check does not know which request is to blame. This halves the steps while that check still fails. */

@@ -15,8 +15,8 @@ import type { Access } from '../../../src/client/access.ts';
 import { openResp } from '../../../src/client/resp-login.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { count } from '../clients/counters.ts';
-import { eventually } from '../deploy/processes.ts';
-import { hostOf } from './lab.ts';
+import { eventually } from '../harness/repeat.ts';
+import { hostOf } from './machines.ts';
 
 const REST_MS = 100;
 

@@ -1,9 +1,7 @@
 /** Starts three nodes for a check of their memory, and reads their figures. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { NodeStatus } from '../../../src/runtime/api/types.ts';
-import { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { demand } from '../harness/verdict.ts';
 
 export const MIB = 2 ** 20;
@@ -14,23 +12,14 @@ export const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
 
 export const pidOf = (cluster: Cluster, id: number): number => cluster.member(id).process!.pid;
 
-export async function withNodes(
-  flags: readonly string[],
-  check: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'apex-memory-'));
-  const argsOf = (own: readonly string[], id: number) => [
-    ...['serve', ...own, ...flags],
-    ...(id === PLAIN_NODE ? ['--disk', 'node', '--net', 'node'] : []),
-  ];
-  const cluster = await Cluster.boot({ name: 'memory', folder, argsOf }, false);
-  try {
-    console.log(`  node ${PLAIN_NODE} runs without the native helper`);
-    await check(cluster);
-  } finally {
-    await cluster.close();
-    rmSync(folder, { recursive: true });
-  }
+export function bootNodes(fixture: Fixture, quotaBytes: number): Promise<Cluster> {
+  console.log(
+    `  the quota is ${inMib(quotaBytes)} MiB, and node ${PLAIN_NODE} runs without the native helper`,
+  );
+  const plain = ['--disk', 'node', '--net', 'node'];
+  return fixture.cluster({
+    flags: (id) => ['--quota', `${quotaBytes}`, ...(id === PLAIN_NODE ? plain : [])],
+  });
 }
 
 async function read(cluster: Cluster, id: number, path: string): Promise<string> {

@@ -1,14 +1,15 @@
-/** The kinds of data with which main.ts fills a quota. */
+/** The kinds of data with which peaks.ts fills a quota. */
 import type { Words } from '../heavy/exchange.ts';
 
 /** The commands that write piece number `piece`. Round 0 adds it, and later rounds keep its size. */
 export type Shape = (piece: number, round: number) => Words[];
 
+const STRING_BYTES = 4000;
 const ELEMENTS_PER_PIECE = 20;
 
-const strings =
-  (valueBytes: number): Shape =>
-  (piece, round) => [['SET', `key:${piece}`, `${round}`.padEnd(valueBytes, 'x')]];
+export const STRINGS: Shape = (piece, round) => [
+  ['SET', `key:${piece}`, `${round}`.padEnd(STRING_BYTES, 'x')],
+];
 
 /** A piece has some elements of a hash, a set, a sorted set and a list. */
 const collections =
@@ -27,10 +28,6 @@ const collections =
     ];
   };
 
-export const shapesOf = (valueBytes: number): ReadonlyMap<string, Shape> =>
-  new Map([
-    ['strings', strings(valueBytes)],
-    ['small-collections', collections((piece) => piece, 40)],
-    // Elements of this size leave the most unused space in pages.
-    ['large-collections', collections((piece) => piece % 2, 200)],
-  ]);
+export const SMALL_COLLECTIONS = collections((piece) => piece, 40);
+/** Elements of this size leave the most unused space in pages. */
+export const LARGE_COLLECTIONS = collections((piece) => piece % 2, 200);

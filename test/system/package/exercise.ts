@@ -11,10 +11,11 @@ import { start } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { HOST } from '../../../src/runtime/testing/ports.ts';
-import { KEYS_OF_S3 } from '../backup/lab.ts';
-import { Cluster, until } from '../harness/cluster.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { type Fixture, shared } from '../harness/fixture.ts';
 import type { Ended } from '../harness/node-process.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
+import { KEYS_OF_S3 } from '../harness/site.ts';
 
 export interface Installation {
   /** The program, and the arguments that come before those of `kv`. */
@@ -32,8 +33,8 @@ export async function kv({ command, cwd, env }: Installation, ...args: string[])
   return (await start(program, [...first, ...args], { cwd, env, timeout: COMMAND_MS_MAX })).trim();
 }
 
-export async function exerciseCluster(installation: Installation): Promise<void> {
-  const cluster = await boot(installation);
+export async function exerciseCluster(fixture: Fixture, installation: Installation): Promise<void> {
+  const cluster = await boot(fixture, installation);
   let ends: Ended[];
   try {
     cluster.signal(1, 'SIGUSR1');
@@ -104,7 +105,7 @@ async function exerciseScripts(cluster: Cluster): Promise<void> {
 async function exerciseLibraries(installation: Installation, cluster: Cluster): Promise<void> {
   const made = await kv(installation, 'tls', 'init', '--dir', join(cluster.folder, 'tls'));
   assert.match(made, /apex-kv:\/\/apex\/node\/3/);
-  const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
+  const nodes = cluster.nodes();
   const csv = await kv(installation, 'export', '--format', 'csv', '--nodes', nodes);
   assert.match(csv, /^0,greeting,hello,,/m);
   const [backup, keyFile] = [join(cluster.folder, 'today.apexkv'), join(cluster.folder, 'age.key')];
@@ -128,17 +129,18 @@ export async function exerciseS3(installation: Installation): Promise<void> {
 }
 
 /** No `serve`, and the data in the working directory. */
-function boot({ command, cwd, env }: Installation): Promise<Cluster> {
+function boot(fixture: Fixture, { command, cwd, env }: Installation): Promise<Cluster> {
   const folder = mkdtempSync(join(cwd, 'nodes-'));
   // The last node runs on the plain ports, which every installation must have.
   const argsOf = (flags: readonly string[], id: number) =>
     id === 3 ? [...flags, '--disk', 'node', '--net', 'node'] : flags;
-  return Cluster.boot({ name: 'package', folder, env, argsOf }, false, [command, command, command]);
+  return fixture.cluster({ folder, env, argsOf, programs: [command, command, command] });
 }
 
 /** What is not a line of the log, such as a warning of Node. */
 const complaintsIn = (output: string): string => output.replace(/^\{.*\n/gm, '');
 
+/** Without `seeds`, it expects the default number. */
 export async function exerciseSelfTest(installation: Installation, seeds?: number): Promise<void> {
   const said = await kv(installation, '--test', ...(seeds ? ['--seeds', `${seeds}`] : []));
   assert.match(said, new RegExp(`seeds: ${seeds ?? 20} passed, 0 failed\n\\d+ passed, 0 failed$`));
@@ -146,14 +148,16 @@ export async function exerciseSelfTest(installation: Installation, seeds?: numbe
 
 const SEED = ['--seed', '1'];
 
-export const simulateInClone = async (): Promise<string> =>
-  (await start(process.execPath, ['sim/cli/main.ts', ...SEED])).trim();
+const simulatedInClone = shared(async () =>
+  (await start(process.execPath, ['sim/cli/main.ts', ...SEED])).trim(),
+);
 
-export async function exerciseSimulator(
-  installation: Installation,
-  inClone: string,
-): Promise<void> {
-  assert.equal(await kv(installation, 'sim', ...SEED), inClone);
+export async function exerciseSimulator(installation: Installation): Promise<void> {
+  const [installed, inClone] = await Promise.all([
+    kv(installation, 'sim', ...SEED),
+    simulatedInClone(),
+  ]);
+  assert.equal(installed, inClone);
   // Ends with 0 only if the changed source was loaded and a checker caught it.
   await kv(installation, 'sim', '--mutant', 'A02', '--recorded', '--seeds', '1..20');
 }

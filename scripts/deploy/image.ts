@@ -1,2 +1,0 @@
-/** Builds and runs the Dockerfile's image. The file below has the usage. */
-import '../../test/system/deploy/image.ts';

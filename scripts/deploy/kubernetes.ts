@@ -1,2 +1,0 @@
-/** Applies the Kubernetes manifest. The file below has the usage. */
-import '../../test/system/deploy/kubernetes.ts';

@@ -1,0 +1,67 @@
+/** The libraries and the server work across versions, in both directions. */
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { call, get, put } from '../../../clients/conformance/runner/script.ts';
+import { sh } from '../../../clients/conformance/runner/shell.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
+import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
+import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { languages, SCRIPT_FILTER, startDrivers } from './drivers.ts';
+import { addressesOf } from './operator.ts';
+
+/** The first release with the corpus, and the last without feature level 4. */
+const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
+
+const released = shared(({ folder }) => unpackRelease(RELEASE, folder));
+
+/** The release's runner starts nodes with its build/kv, so that becomes today's. */
+async function runReleasedCorpus(): Promise<void> {
+  const sources = join(dirname((await released())[1]!), '..');
+  mkdirSync(join(sources, 'build'));
+  writeFileSync(join(sources, 'build/kv'), '#!/bin/sh\nexec "$LAUNCHER" "$@"\n', { mode: 0o755 });
+  const names = languages.map(({ name }) => name).join(' ');
+  const script = `"$NODE" clients/conformance/main.ts corpus --script "$SCRIPT" --only ${names}`;
+  const variables = { NODE: process.execPath, SCRIPT: SCRIPT_FILTER, LAUNCHER };
+  console.log((await sh(script, sources, variables)).trimEnd().replace(/^/gm, '  '));
+}
+
+async function useReleasedServer(fixture: Fixture): Promise<void> {
+  const program = await released();
+  const cluster = await fixture.cluster({ programs: [program, program, program] });
+  await useLevelThree(fixture, cluster, `nodes of ${RELEASE.commit}`);
+  await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
+  for (const member of cluster.members) member.program = CURRENT;
+  await cluster.bringBack(...cluster.ids);
+  await useLevelThree(fixture, cluster, 'upgraded nodes at level 3');
+}
+
+async function useLevelThree(fixture: Fixture, cluster: Cluster, nodes: string): Promise<void> {
+  const addresses = addressesOf(cluster);
+  for (const driver of await startDrivers(fixture)) {
+    await fixture.step(`${driver.name}: ${nodes} serve, or say why not`, async () => {
+      const client = await driver.open(addresses, {});
+      await client.must(put('key', 'value'));
+      for (const refused of [call('GET', 'key'), call('DEL', 'key')]) {
+        await client.expect(refused, 'FEATURE_LEVEL_TOO_LOW not-applied');
+      }
+      const other = await driver.open(addresses, { db: 1 });
+      const stale = { ...get('key'), stale: true };
+      for (const refused of [get('key'), stale, put('key', 'other'), { op: 'count' }]) {
+        const answer = await other.start(refused);
+        assert.match(JSON.stringify(answer), /feature.level/i, JSON.stringify({ refused, answer }));
+      }
+      await client.expect(get('key'), 'value');
+    });
+  }
+}
+
+systemTest(
+  `libraries: those of ${RELEASE.commit} pass their corpus with this server`,
+  runReleasedCorpus,
+);
+systemTest(
+  `server: nodes of ${RELEASE.commit} serve these libraries, or say why not`,
+  useReleasedServer,
+);

@@ -8,10 +8,11 @@
  * 3. A failed test keeps its folder with the nodes' logs, and names it.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, type TestContext, test } from 'node:test';
+import { after, describe, type TestContext, test } from 'node:test';
+import { freePort } from '../../../src/runtime/testing/ports.ts';
 import { bootClosed } from './closed-cluster.ts';
 import { Cluster, type ClusterPlan } from './cluster.ts';
 import type { Program } from './node-process.ts';
@@ -50,6 +51,7 @@ export class Fixture {
   readonly ending = this.#closing.signal;
   readonly #cleanups: (() => unknown)[] = [];
   readonly #clusters: Cluster[] = [];
+  readonly #ports: number[] = [];
 
   constructor() {
     open.add(this);
@@ -110,6 +112,13 @@ export class Fixture {
     return mkdtempSync(join(this.folder, 'in-'));
   }
 
+  /** A free port that no node of this process has, also none that is down. */
+  async port(): Promise<number> {
+    const port = await freePort(takenPorts);
+    this.#ports.push(port);
+    return port;
+  }
+
   /** Writes a file into the folder, and returns its path. */
   write(name: string, content: string | Uint8Array): string {
     const path = join(this.folder, name);
@@ -137,10 +146,12 @@ export class Fixture {
         errors.push(error);
       }
     }
-    for (const { port } of this.#clusters.flatMap(({ members }) => members)) {
+    const members = this.#clusters.flatMap((cluster) => cluster.members);
+    for (const port of [...this.#ports, ...members.map((member) => member.port)]) {
       for (const offset of [0, 1000, 2000]) takenPorts.delete(port + offset);
     }
-    if (keepsFolder || errors.length > 0) console.log(`The logs are in ${this.folder}.`);
+    const isKept = (keepsFolder || errors.length > 0) && readdirSync(this.folder).length > 0;
+    if (isKept) console.log(`The logs are in ${this.folder}.`);
     else rmSync(this.folder, { recursive: true, force: true });
     if (errors.length > 0) throw new AggregateError(errors, 'A cleanup failed.');
   }
@@ -183,6 +194,13 @@ export function coverageTest(name: string, check: () => void): void {
   systemTest(name, async () => {
     if (unfinishedTests > 1) throw new Skipped('another test has failed or was left out');
     check();
+  });
+}
+
+/** Each lane declares tests, which run in turn. The lanes run at the same time. */
+export function sideBySide(...lanes: readonly (() => void)[]): void {
+  void describe('side by side', { concurrency: true }, () => {
+    for (const [at, lane] of lanes.entries()) void describe(`${at + 1}`, { concurrency: 1 }, lane);
   });
 }
 

@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Address } from '../../../src/client/address.ts';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
 import { until } from './cluster.ts';
 import { demand } from './verdict.ts';
@@ -43,6 +44,12 @@ export const oldRedis = (): string => reference('Redis', '6.2', '_OLD');
 
 export const connect = (address: Address): RespConnection =>
   new RespConnection(address, { timeoutMs: PATIENCE_MS });
+
+/** Sends one command on a connection of its own, and returns the reply's text. */
+export async function ask(address: Address, ...words: string[]): Promise<string> {
+  const connection = connect(address);
+  return textOf(await connection.call(...words).finally(() => connection.close())) ?? '';
+}
 
 export async function withRedis<Result>(
   flags: readonly string[],

@@ -8,7 +8,7 @@ import {
 } from '../../../src/core/settings.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { type Ran, run } from '../harness/run.ts';
+import { type Ran, run } from '../harness/programs.ts';
 import { demand } from '../harness/verdict.ts';
 import { demandLevel4Refused } from './level-4.ts';
 import { runScript } from './prompt.ts';
@@ -57,9 +57,9 @@ export async function demandRefusedAbove(
   const refused = COMMANDS.filter((it) => it.level > level);
   if (refused.length === 0) return;
   const texts = refused.map(({ text }) => text);
-  const { out } = await runScript(cluster.address(id), texts);
-  const refusals = out.split('\n').filter((line) => refused.some((it) => isRefusal(line, it)));
-  demand(refusals.length === refused.length, `at level ${level}, node ${id} said: ${out}`);
+  const { stdout } = await runScript(cluster.address(id), texts);
+  const refusals = stdout.split('\n').filter((line) => refused.some((it) => isRefusal(line, it)));
+  demand(refusals.length === refused.length, `at level ${level}, node ${id} said: ${stdout}`);
 }
 
 /** The node is at `level`. It serves the commands up to that level, and refuses the others. */
@@ -74,8 +74,11 @@ export async function demandLevel(cluster: Cluster, id: number, level: number): 
   if (served.length === 0) return;
   // An election may fail a command.
   await until(`node ${id} serves the commands of level ${level}`, WITHIN_MS, async () => {
-    const { status, out } = await runScript(node, served);
-    demand(!out.includes('FEATURE_LEVEL_TOO_LOW'), `at level ${level}, node ${id} said: ${out}`);
+    const { status, stdout } = await runScript(node, served);
+    demand(
+      !stdout.includes('FEATURE_LEVEL_TOO_LOW'),
+      `at level ${level}, node ${id} said: ${stdout}`,
+    );
     return status === 0;
   });
 }
@@ -83,9 +86,9 @@ export async function demandLevel(cluster: Cluster, id: number, level: number): 
 /** Call it while a member knows no level above `level`. Returns the error; null: none is higher. */
 export async function demandRaiseRefused(cluster: Cluster, level: number): Promise<string | null> {
   if (level === FEATURE_LEVEL_MAX) return null;
-  const { status, complaints } = await setLevel(cluster, level + 1);
+  const { status, stderr } = await setLevel(cluster, level + 1);
   demand(status !== 0, 'the level was raised while a member is old');
-  return complaints.split('\n')[0]!;
+  return stderr.split('\n')[0]!;
 }
 
 /** Raises the cluster from `level` to the highest one, if that is higher. */
@@ -106,5 +109,5 @@ export async function levelOf(cluster: Cluster, id: number): Promise<number | un
 
 function setLevel(cluster: Cluster, level: number): Promise<Ran> {
   const http = cluster.ids.map((id) => cluster.httpAddress(id)).join(',');
-  return run(LAUNCHER, ['config', 'set', 'feature-level', `${level}`, '--http', http]);
+  return run([LAUNCHER, 'config', 'set', 'feature-level', `${level}`, '--http', http]);
 }

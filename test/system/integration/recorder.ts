@@ -34,6 +34,8 @@ export class Recorder {
   readonly #open = new Set<Asked>();
   readonly #file: WriteStream | null;
   readonly #lanes = new Map<string, boolean[]>();
+  /** The keys that have got an operation since the last check. */
+  readonly #unchecked = new Set<string>();
   /** A counter is enough, because the checker needs only the order. */
   #position = 0;
 
@@ -72,16 +74,19 @@ export class Recorder {
     this.#finish(asked, 'info', null);
   }
 
-  /** Open operations count as having an unknown outcome. */
+  /** Checks the whole history of each key with new operations. Open operations have an unknown outcome. */
   checkHistory(limitMs: number): Verdict {
     const deadline = performance.now() + limitMs;
     const expired = () => performance.now() > deadline;
     const limits = { ...DEFAULT_LIMITS, stepsMax: Number.MAX_SAFE_INTEGER, expired };
-    for (const asked of [...this.#open]) this.lost(asked);
-    return checkLinearizable(this.#operations, storeModel, limits);
+    const open = [...this.#open].flatMap((asked) => operationsOf(asked, UNKNOWN, null));
+    const operations = [...this.#operations, ...open].filter(({ key }) => this.#unchecked.has(key));
+    this.#unchecked.clear();
+    return checkLinearizable(operations, storeModel, limits);
   }
 
   async close(): Promise<void> {
+    for (const asked of [...this.#open]) this.lost(asked);
     await new Promise<void>((resolve) => {
       if (this.#file === null) resolve();
       else this.#file.end(resolve);
@@ -96,10 +101,9 @@ export class Recorder {
     return lanes;
   }
 
-  /** Drops unanswered reads, which carry no information. */
-  #keep({ client: process, key, call, callAt }: Asked, returnAt: number, result: string | null) {
-    if (returnAt === UNKNOWN && call.name === 'get') return;
-    this.#operations.push({ process, key, callAt, returnAt, call, result });
+  #keep(asked: Asked, returnAt: number, result: string | null): void {
+    this.#operations.push(...operationsOf(asked, returnAt, result));
+    this.#unchecked.add(asked.key);
   }
 
   #finish(asked: Asked, type: 'ok' | 'fail' | 'info', value: unknown): void {
@@ -113,6 +117,17 @@ export class Recorder {
     const line = { process: `${client}/${lane}`, type, f, key, value };
     this.#file?.write(`${JSON.stringify(line)}\n`);
   }
+}
+
+/** An unanswered read carries no information, so it gives no operation. */
+function operationsOf(
+  asked: Asked,
+  returnAt: number,
+  result: string | null,
+): Operation<StoreCall>[] {
+  const { client: process, key, call, callAt } = asked;
+  if (returnAt === UNKNOWN && call.name === 'get') return [];
+  return [{ process, key, callAt, returnAt, call, result }];
 }
 
 const NAMES: Readonly<Record<string, string>> = { delete: 'del', swap: 'cas' };

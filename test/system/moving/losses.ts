@@ -5,7 +5,7 @@ import { type Address, addressText } from '../../../src/client/address.ts';
 import { freePort } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { run } from '../redis/run.ts';
+import { run } from '../harness/programs.ts';
 import { ask, untilTold, withMaster, withServers } from './following.ts';
 import { Move, nodesOf, withCluster } from './move.ts';
 import { demandEnd } from './refusals.ts';

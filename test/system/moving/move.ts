@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER, type Program } from '../harness/node-process.ts';
+import { type CommandLine, type Ran, run } from '../harness/programs.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
-import { type CommandLine, type Ran, run } from '../redis/run.ts';
 
 const PAGES = ['docs/migrate/from-redis.md', 'docs/operate/standby.md'];
 const MANUAL = PAGES.map((path) =>

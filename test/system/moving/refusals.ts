@@ -5,8 +5,8 @@ import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Ran } from '../harness/programs.ts';
 import { connect } from '../harness/redis-server.ts';
-import type { Ran } from '../redis/run.ts';
 import { ask, withMaster } from './following.ts';
 import { Move, withCluster } from './move.ts';
 

@@ -7,7 +7,7 @@ import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { output } from '../redis/run.ts';
+import { output } from '../harness/programs.ts';
 import { ask, withMaster } from './following.ts';
 import { Move, nodesOf, withCluster } from './move.ts';
 import { demandEnd } from './refusals.ts';

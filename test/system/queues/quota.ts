@@ -2,10 +2,10 @@
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { output, run } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
-import { output, run } from '../redis/run.ts';
 import { insist, isUnavailable } from '../scripts/agreement.ts';
 
 const ELEMENT_BYTES = [100_000, 3000, 0];

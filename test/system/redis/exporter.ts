@@ -1,10 +1,10 @@
 /** A real redis_exporter scrapes a follower, and shows what that node's clients did. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
-import { run } from './run.ts';
 
 /** Debian's name, and the project's own. */
 const PROGRAMS = ['prometheus-redis-exporter', 'redis_exporter'];
@@ -63,26 +63,17 @@ async function check(port: number, exporterPort: number): Promise<number> {
   return page.match(/^# TYPE redis_/gm)!.length;
 }
 
-export async function exporter(cluster: Cluster): Promise<string> {
+export async function exporter(cluster: Cluster, fixture: Fixture): Promise<string> {
   const program = PROGRAMS.find((name) => spawnSync(name, ['-version']).status === 0);
   assert.ok(program, 'redis_exporter is missing. Install the package prometheus-redis-exporter.');
   const leader = await cluster.untilLeader();
   const { port } = cluster.member(cluster.ids.find((id) => id !== leader)!);
-  const exporterPort = await freePort(new Set());
-  const stop = new AbortController();
-  const ended = run(
-    [
-      program,
-      `-redis.addr=redis://${HOST}:${port}`,
-      `-web.listen-address=${HOST}:${exporterPort}`,
-      '-export-client-list',
-    ],
-    { stop: stop.signal },
-  );
-  try {
-    return `${await check(port, exporterPort)} metrics, with hits, errors, commands and clients`;
-  } finally {
-    stop.abort();
-    await ended;
-  }
+  const exporterPort = await fixture.port();
+  fixture.start([
+    program,
+    `-redis.addr=redis://${HOST}:${port}`,
+    `-web.listen-address=${HOST}:${exporterPort}`,
+    '-export-client-list',
+  ]);
+  return `${await check(port, exporterPort)} metrics, with hits, errors, commands and clients`;
 }

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
-import { Cluster, until } from '../harness/cluster.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { output } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
-import { output, run } from './run.ts';
 
 const RECIPE = new URL('../../../deploy/haproxy/haproxy.cfg', import.meta.url);
 
@@ -78,21 +79,14 @@ async function check(cluster: Cluster, ports: { clients: number; statistics: num
   await untilPool(cluster.ids);
 }
 
-/** Boots a cluster of its own, with proxied links. */
-export async function behindHaproxy(folder: string): Promise<string> {
-  await output(['haproxy', '-v']);
-  const cluster = await Cluster.boot({ name: 'haproxy', folder: join(folder, 'haproxy') }, true);
-  const taken = new Set<number>();
-  const ports = { clients: await freePort(taken), statistics: await freePort(taken) };
-  const stop = new AbortController();
-  const ended = run(['haproxy', '-db', '-f', configure(cluster, ports)], { stop: stop.signal });
-  const failed = ended.then(({ stderr }) => assert.ok(stop.signal.aborted, stderr));
-  try {
-    await Promise.race([check(cluster, ports), failed]);
-  } finally {
-    stop.abort();
-    await ended;
-    await cluster.close();
-  }
-  return 'a node without a quorum leaves the pool and returns; the others stay';
+/** Runs HAProxy with this file during `work`, and fails if it ends. */
+export async function withHaproxy(fixture: Fixture, path: string, work: () => Promise<void>) {
+  const haproxy = fixture.start(['haproxy', '-db', '-f', path]);
+  await Promise.race([work(), haproxy.ended.then(() => assert.fail(haproxy.output))]);
+}
+
+export async function behindHaproxy(fixture: Fixture): Promise<void> {
+  const cluster = await fixture.cluster({ isProxied: true });
+  const ports = { clients: await fixture.port(), statistics: await fixture.port() };
+  await withHaproxy(fixture, configure(cluster, ports), () => check(cluster, ports));
 }

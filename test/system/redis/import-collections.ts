@@ -6,8 +6,8 @@ import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { run } from '../harness/programs.ts';
 import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
-import { run } from './run.ts';
 
 const LARGE = 6000;
 const HOUR_MS = 3_600_000;

@@ -1,7 +1,5 @@
 /** Runs `kv import` against real redis-servers with other clocks, rights, TLS and cluster mode. */
 import assert from 'node:assert/strict';
-import { mkdtempDisposableSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
@@ -9,8 +7,8 @@ import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER, NodeProcess } from '../harness/node-process.ts';
+import { output, run } from '../harness/programs.ts';
 import { connect, PATIENCE_MS, withRedis } from '../harness/redis-server.ts';
-import { output, run } from './run.ts';
 
 const HOUR_MS = 3_600_000;
 const COPIED = /copied 1 key, skipped 0\n$/;
@@ -23,9 +21,8 @@ interface Place {
   readonly folder: string;
 }
 
-export async function importFromSetups(cluster: Cluster): Promise<string> {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'apex-kv-import-'));
-  const place = { to: cluster.address(1), folder: folder.path };
+export async function importFromSetups(cluster: Cluster, folder: string): Promise<string> {
+  const place = { to: cluster.address(1), folder };
   const checks = [otherClocks, logins, databases, certificates, redisCluster];
   const ends = await Promise.allSettled(checks.map((check) => check(place)));
   await ask(place.to, ['FLUSHALL']);

@@ -7,8 +7,8 @@ import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { type Ran, run } from '../harness/programs.ts';
 import { connect, withRedis } from '../harness/redis-server.ts';
-import { type Ran, run } from './run.ts';
 
 const PASSWORD = 'p@ss/word';
 const SMALL_KEYS = 5000;

@@ -1,8 +1,8 @@
-/** Installs the libraries of test/redis-clients, and builds its Go programs. Each happens once. */
+/** Installs the libraries of test/redis-clients, and builds its Go programs. */
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { output } from './run.ts';
+import { output } from '../harness/programs.ts';
 
 export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
 
@@ -23,14 +23,8 @@ export interface Installed {
   readonly goFailover: string;
 }
 
-let installed: Promise<Installed> | undefined;
-
-export function install(folder: string): Promise<Installed> {
-  installed ??= installAll(join(folder, 'python'), join(folder, 'go/'));
-  return installed;
-}
-
-async function installAll(python: string, go: string): Promise<Installed> {
+export async function install(folder: string): Promise<Installed> {
+  const [python, go] = [join(folder, 'python'), join(folder, 'go/')];
   const pip = ['-m', 'pip', 'install', '--quiet', '--target', python, '-r', 'requirements.txt'];
   const build = ['build', '-buildvcs=false', '-ldflags=-s -w', '-o', go, './...'];
   await Promise.all([

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
-import { asAdmin, bootClosed, setUser } from '../harness/closed-cluster.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
+import { asAdmin, setUser } from '../harness/closed-cluster.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { type CommandLine, run } from '../harness/programs.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { configure, poolAt } from './haproxy.ts';
-import { CLIENTS, install } from './install.ts';
-import { type CommandLine, run } from './run.ts';
+import { configure, poolAt, withHaproxy } from './haproxy.ts';
+import { CLIENTS, type Installed } from './install.ts';
 
 /** Each character that means something in a URL, and two that are not ASCII. */
 const PASSWORD = 'p@ss:w/o?r#d% +&="\'\\ü✓';
@@ -21,8 +22,7 @@ type Client = (url: string, key: string) => Promise<string>;
 const urlOf = (port: number, password: string): string =>
   `rediss://app:${encodeURIComponent(password)}@${HOST}:${port}/2`;
 
-async function clientsOf(folder: string, authority: string): Promise<Map<string, Client>> {
-  const { goLogin, python } = await install(folder);
+function clientsOf({ goLogin, python }: Installed, authority: string): Map<string, Client> {
   const said = async (command: CommandLine): Promise<string> => {
     const env = { PYTHONPATH: python };
     const { stdout, stderr } = await run(command, { cwd: CLIENTS, env });
@@ -54,46 +54,35 @@ async function checkClient(name: string, client: Client, port: number): Promise<
 }
 
 /** The recipe's line for a closed cluster: its checks log in with a certificate. */
-async function checkHaproxy(cluster: Cluster, client: Client): Promise<void> {
+async function checkHaproxy(fixture: Fixture, cluster: Cluster, client: Client): Promise<void> {
   await setUser(cluster, 1, 'haproxy', 'on');
   const { cert, key } = await cluster.authority.user('haproxy');
   const folder = join(cluster.folder, 'tls');
   writeFileSync(join(folder, 'user-haproxy.pem'), `${readFileSync(cert)}${readFileSync(key)}`);
-  const taken = new Set<number>();
-  const ports = { clients: await freePort(taken), statistics: await freePort(taken) };
+  const ports = { clients: await fixture.port(), statistics: await fixture.port() };
   const path = configure(cluster, ports);
   const recipe = readFileSync(path, 'utf8').replace('# default-server', 'default-server');
   writeFileSync(path, recipe.replaceAll('/etc/haproxy', folder));
-  const stop = new AbortController();
-  const ended = run(['haproxy', '-db', '-f', path], { stop: stop.signal });
-  const failed = ended.then(({ stderr }) => assert.ok(stop.signal.aborted, stderr));
   const isFull = async () => (await poolAt(ports.statistics)).up.length === cluster.ids.length;
-  try {
-    await Promise.race([until('all nodes pass the check', PATIENCE_MS, isFull), failed]);
+  await withHaproxy(fixture, path, async () => {
+    await until('all nodes pass the check', PATIENCE_MS, isFull);
     await checkClient('haproxy', client, ports.clients);
-  } finally {
-    stop.abort();
-    await ended;
-  }
+  });
 }
 
-export async function logins(folder: string): Promise<string> {
-  const cluster = await bootClosed({ name: 'logins', folder: join(folder, 'logins') });
-  try {
-    const clients = await clientsOf(folder, cluster.authority.ca);
-    await setUser(cluster, 1, 'app', 'on', `>${PASSWORD}`, ...RIGHTS);
-    for (const id of cluster.ids) await asAdmin(cluster, id, ['ACL', 'USERS'], /^app$/m);
-    for (const [at, [name, client]] of [...clients].entries()) {
-      await checkClient(name, client, cluster.member((at % cluster.ids.length) + 1).port);
-    }
-    await checkHaproxy(cluster, clients.get('redis-cli')!);
-    for (const id of cluster.ids) {
-      assert.match(cluster.output(id), /access\.login-failed/);
-      assert.doesNotMatch(cluster.output(id), /p@ss/);
-    }
-    const names = [...clients.keys()].join(', ');
-    return `${names} log in over TLS, and are refused a wrong password and a forbidden key`;
-  } finally {
-    await cluster.close();
+export async function logins(fixture: Fixture, installed: Installed): Promise<string> {
+  const cluster = await fixture.cluster({ isClosed: true });
+  const clients = clientsOf(installed, cluster.authority.ca);
+  await setUser(cluster, 1, 'app', 'on', `>${PASSWORD}`, ...RIGHTS);
+  for (const id of cluster.ids) await asAdmin(cluster, id, ['ACL', 'USERS'], /^app$/m);
+  for (const [at, [name, client]] of [...clients].entries()) {
+    await checkClient(name, client, cluster.member((at % cluster.ids.length) + 1).port);
   }
+  await checkHaproxy(fixture, cluster, clients.get('redis-cli')!);
+  for (const id of cluster.ids) {
+    assert.match(cluster.output(id), /access\.login-failed/);
+    assert.doesNotMatch(cluster.output(id), /p@ss/);
+  }
+  const names = [...clients.keys()].join(', ');
+  return `${names} log in over TLS, and are refused a wrong password and a forbidden key`;
 }

@@ -2,12 +2,11 @@
  * Runs the differential tests on one node of this version and two of the latest release, first under
  * an old leader and then under the new one. All three must reach the same state.
  */
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
-import { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { connect } from '../harness/redis-server.ts';
-import { demand, Skipped } from '../harness/verdict.ts';
+import { demand } from '../harness/verdict.ts';
 import { RELEASES, unpackRelease } from '../integration/released.ts';
 import { depose } from '../integration/scenarios/upgrade.ts';
 import { demandSameState } from '../scripts/agreement.ts';
@@ -26,23 +25,16 @@ interface Plan {
   readonly scripts: number;
 }
 
-export async function mixedDifferential(parent: string, plan: Plan): Promise<string> {
-  const folder = mkdtempSync(join(parent, 'mixed-'));
-  const released = await unpackRelease(RELEASE, folder).catch((error: unknown) =>
-    error instanceof Skipped ? error : Promise.reject(error),
-  );
-  if (released instanceof Skipped) return `skipped, ${released.message}`;
-  const own = ['--wal-dir', folder, '--durability', 'unsafe'];
-  const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
+export async function bootMixed(fixture: Fixture): Promise<Cluster> {
+  const released = await unpackRelease(RELEASE, fixture.folder);
   const programs = [CURRENT, released, released];
-  const cluster = await Cluster.boot({ name: 'mixed', folder, argsOf }, false, programs);
-  try {
-    const old = await compareUnder(cluster, cluster.others(NEW_NODE), plan);
-    const fresh = await compareUnder(cluster, [NEW_NODE], { ...plan, seed: plan.seed + 1 });
-    return `state hashes agree with ${RELEASE.commit}. Old leader: ${old}. New leader: ${fresh}`;
-  } finally {
-    await cluster.close();
-  }
+  return await fixture.cluster({ programs, flags: ['--durability', 'unsafe'] });
+}
+
+export async function mixedDifferential(cluster: Cluster, plan: Plan): Promise<string> {
+  const old = await compareUnder(cluster, cluster.others(NEW_NODE), plan);
+  const fresh = await compareUnder(cluster, [NEW_NODE], { ...plan, seed: plan.seed + 1 });
+  return `state hashes agree with ${RELEASE.commit}. Old leader: ${old}. New leader: ${fresh}`;
 }
 
 async function compareUnder(cluster: Cluster, leaders: number[], plan: Plan): Promise<string> {

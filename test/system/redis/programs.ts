@@ -6,17 +6,13 @@
  * `error MESSAGE` for each. Every writer runs twice: at the leader and at a follower.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { Cluster, until } from '../harness/cluster.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { type CommandLine, output, type Started } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
-import { CLIENTS, type Installed, install } from './install.ts';
-import { type CommandLine, output } from './run.ts';
+import { CLIENTS, type Installed } from './install.ts';
 import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
 
 const LIBRARIES = [
@@ -33,48 +29,44 @@ const ACKS_MIN = 20;
 export class Writer {
   readonly prefix: string;
   readonly acknowledged: string[] = [];
-  readonly #child: ChildProcess;
-  readonly #closed: Promise<unknown>;
-  #said = '';
+  readonly #program: Started;
 
-  constructor(
-    [program, ...args]: CommandLine,
-    port: number | string,
-    prefix: string,
-    python: string,
-  ) {
+  constructor(program: Started, prefix: string) {
     this.prefix = prefix;
-    const env = { ...process.env, PYTHONPATH: python };
-    this.#child = spawn(program, [...args, `${port}`, prefix], { cwd: CLIENTS, env });
-    this.#closed = once(this.#child, 'close');
-    this.#child.stderr!.on('data', (text) => {
-      this.#said += text;
-    });
-    createInterface(this.#child.stdout!).on('line', (line) => {
+    this.#program = program;
+    createInterface(program.child.stdout).on('line', (line) => {
       if (line.startsWith('ack ')) this.acknowledged.push(line.slice(4));
-      else this.#said += `${line}\n`;
     });
   }
 
   async untilMoreAcks(): Promise<void> {
     const wanted = this.acknowledged.length + ACKS_MIN;
     const isReached = async (): Promise<boolean> => {
-      assert.equal(this.#child.exitCode, null, 'it has ended');
+      assert.ok(this.#program.isRunning, 'it has ended');
       return this.acknowledged.length >= wanted;
     };
     await until('more writes', PATIENCE_MS, isReached).catch(({ message }) =>
-      assert.fail(`${this.prefix}: ${message}\n${this.#said.slice(-2000)}`),
+      assert.fail(
+        `${this.prefix}: ${message}\n${this.#program.output.replace(/^ack .*\n/gm, '').slice(-2000)}`,
+      ),
     );
   }
 
   setRunning(isRunning: boolean): void {
-    this.#child.kill(isRunning ? 'SIGCONT' : 'SIGSTOP');
+    this.#program.signal(isRunning ? 'SIGCONT' : 'SIGSTOP');
   }
 
   async stop(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#closed;
+    await this.#program.end('SIGKILL');
   }
+}
+
+export type StartWriter = (command: CommandLine, port: number | string, prefix: string) => Writer;
+
+export function writerStarter(fixture: Fixture, { python }: Installed): StartWriter {
+  const options = { cwd: CLIENTS, env: { PYTHONPATH: python } };
+  return (command, port, prefix) =>
+    new Writer(fixture.start([...command, `${port}`, prefix], options), prefix);
 }
 
 const writersOf = ({ goWriter }: Installed) =>
@@ -89,13 +81,9 @@ const writersOf = ({ goWriter }: Installed) =>
   ]);
 
 /** It has a new cluster, so that a restarted node has little to replay. */
-export async function programs(folder: string): Promise<string> {
-  const installed = await install(folder);
-  const cluster = await Cluster.boot({ name: 'programs', folder: join(folder, 'programs') }, false);
-  return await checkAll(cluster, installed).finally(() => cluster.close());
-}
-
-async function checkAll(cluster: Cluster, installed: Installed): Promise<string> {
+export async function programs(fixture: Fixture, installed: Installed): Promise<string> {
+  const cluster = await fixture.cluster();
+  const start = writerStarter(fixture, installed);
   const commands = writersOf(installed);
   const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);
   await checkCli(port);
@@ -105,11 +93,13 @@ async function checkAll(cluster: Cluster, installed: Installed): Promise<string>
   const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
   const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
   const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
-  const writes = await writeThroughKill(cluster, commands, installed.python);
+  const writes = await writeThroughKill(cluster, commands, start);
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
-    await countThrough(cluster, installed.goCounter, signal);
+    await countThrough(cluster, signal, (at) =>
+      start([installed.goCounter], at, `counter-${signal}`),
+    );
   }
-  for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
+  for (const pipeline of [1, 64]) await benchmarkThroughKill(fixture, cluster, pipeline);
   const names = [...commands.keys(), 'redis-benchmark'].join(', ');
   return `${names}: all ${writes} acknowledged writes survive a kill; ${passed} tests of Keyv pass; Socket.IO spans the nodes`;
 }
@@ -117,7 +107,7 @@ async function checkAll(cluster: Cluster, installed: Installed): Promise<string>
 async function writeThroughKill(
   cluster: Cluster,
   commands: ReadonlyMap<string, CommandLine>,
-  python: string,
+  start: StartWriter,
 ): Promise<number> {
   const first = await cluster.untilLeader();
   const writers: Writer[] = [];
@@ -125,7 +115,7 @@ async function writeThroughKill(
     // One after the other, so that their checks do not overload a small machine.
     for (const [name, command] of commands) {
       for (const id of [first, cluster.others(first)[0]!]) {
-        writers.push(new Writer(command, cluster.member(id).port, `${name}@${id}`, python));
+        writers.push(start(command, cluster.member(id).port, `${name}@${id}`));
       }
       await Promise.all(writers.slice(-2).map((writer) => writer.untilMoreAcks()));
       for (const writer of writers.slice(-2)) writer.setRunning(false);
@@ -145,10 +135,14 @@ async function writeThroughKill(
 }
 
 /** go-redis retries a whole pipeline after some errors. At a node that stays, none counts twice. */
-async function countThrough(cluster: Cluster, program: string, signal: NodeJS.Signals) {
+async function countThrough(
+  cluster: Cluster,
+  signal: NodeJS.Signals,
+  start: (port: number) => Writer,
+) {
   const leader = await cluster.untilLeader();
   const { port } = cluster.member(cluster.others(leader)[0]!);
-  const counter = new Writer([program], port, `counter-${signal}`, '');
+  const counter = start(port);
   try {
     await counter.untilMoreAcks();
     await cluster.end(leader, signal);

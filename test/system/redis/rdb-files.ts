@@ -17,6 +17,7 @@ import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { output, run } from '../harness/programs.ts';
 import {
   connect,
   PATIENCE_MS,
@@ -26,7 +27,6 @@ import {
 } from '../harness/redis-server.ts';
 import { ABSOLUTE_MS_MIN, RandomCommands } from './random-commands.ts';
 import { contentOf, RandomValues, VALUE_TYPES } from './random-values.ts';
-import { output, run } from './run.ts';
 
 /** An import starts a consumer's times again. An old file may have a stream's length wrong. */
 const UNCOMPARED = /^(seen-time|active-time|length)$/;

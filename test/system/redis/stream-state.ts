@@ -6,9 +6,9 @@ import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { output } from '../harness/programs.ts';
 import { connect, latestRedis, withRedis } from '../harness/redis-server.ts';
 import { rawText } from './compare.ts';
-import { output } from './run.ts';
 
 const FAR_MS = '4000000000000';
 /** Their lengths take each way through XXH3. */

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { asciiBytes } from '../../../src/base/text.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { output, run } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
-import { output, run } from './run.ts';
 
 /** The key that redis-benchmark increments. */
 const COUNTER = 'counter:__rand_int__';
@@ -45,36 +46,33 @@ export async function checkBenchmark(port: number): Promise<void> {
  * Runs each test at a follower while the leader is killed. redis-benchmark stops at the first error
  * reply, so there must be none. Every increment must count once.
  */
-export async function benchmarkThroughKill(cluster: Cluster, pipeline: number): Promise<void> {
+export async function benchmarkThroughKill(
+  fixture: Fixture,
+  cluster: Cluster,
+  pipeline: number,
+): Promise<void> {
   await cluster.untilReady();
   const leader = await cluster.untilLeader();
   const node = cluster.address(cluster.others(leader)[0]!);
   const connection = connect(node);
   const count = async (): Promise<number> => Number(textOf(await connection.call('GET', COUNTER)));
-  const stop = new AbortController();
+  fixture.defer(() => connection.close());
   const start = (test: string, requests: number) =>
-    run(benchmark(node.port, `-t ${test} -P ${pipeline} -n ${requests}`), { stop: stop.signal });
-  try {
-    await connection.call('SET', COUNTER, '0');
-    const endless = ['ping', 'set', 'get', 'mset'].map((test) => start(test, ENDLESS));
-    const increments = roundTripsOf(pipeline) * pipeline;
-    const counting = start('incr', increments);
-    let seen = 0;
-    await until('redis-benchmark counts', PATIENCE_MS, async () => {
-      seen = await count();
-      return seen > 0;
-    });
-    await cluster.end(leader, 'SIGKILL');
-    assert.ok(seen * 2 < increments, 'the benchmark ended too early for the kill');
-    const { status, stderr } = await counting;
-    assert.deepEqual([status, stderr, await count()], [0, '', increments]);
-    stop.abort();
-    for (const ran of await Promise.all(endless)) {
-      assert.deepEqual([ran.status, ran.stderr], [null, '']);
-    }
-  } finally {
-    stop.abort();
-    connection.close();
+    fixture.start(benchmark(node.port, `-t ${test} -P ${pipeline} -n ${requests}`));
+  await connection.call('SET', COUNTER, '0');
+  const endless = ['ping', 'set', 'get', 'mset'].map((test) => start(test, ENDLESS));
+  const increments = roundTripsOf(pipeline) * pipeline;
+  const counting = start('incr', increments);
+  let seen = 0;
+  await until('redis-benchmark counts', PATIENCE_MS, async () => {
+    seen = await count();
+    return seen > 0;
+  });
+  await cluster.end(leader, 'SIGKILL');
+  assert.ok(seen * 2 < increments, 'the benchmark ended too early for the kill');
+  assert.deepEqual([await counting.ended, counting.stderr, await count()], [0, '', increments]);
+  for (const program of endless) {
+    assert.deepEqual([await program.end('SIGKILL'), program.stderr], [null, '']);
   }
   await cluster.bringBack(leader);
 }

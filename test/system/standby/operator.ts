@@ -10,9 +10,9 @@ import { dirname, join } from 'node:path';
 import { REPOSITORY } from '../deploy/processes.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { type CommandLine, type Ran, run } from '../harness/programs.ts';
 import { demand } from '../harness/verdict.ts';
 import { nodesOf } from '../moving/move.ts';
-import { type CommandLine, type Ran, run } from '../redis/run.ts';
 
 const PAGE = readFileSync(join(REPOSITORY, 'docs/operate/standby.md'), 'utf8');
 

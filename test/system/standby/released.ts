@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { eventually } from '../deploy/processes.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
+import { output, run } from '../harness/programs.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { ask } from '../moving/following.ts';
 import { Move, nodesOf, withCluster } from '../moving/move.ts';
-import { output, run } from '../redis/run.ts';
 
 async function upgrade(cluster: Cluster): Promise<void> {
   await cluster.end(1, 'SIGTERM');

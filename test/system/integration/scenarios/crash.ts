@@ -8,6 +8,7 @@ export const crash: Scenario = {
   name: 'crash',
   about: 'kill -9 of all three nodes, then a restart',
   cluster: 'direct',
+  isAboutReads: true,
   async run({ cluster, load }) {
     await sleep(UNDER_LOAD_MS);
     await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));

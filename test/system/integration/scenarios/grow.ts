@@ -1,8 +1,7 @@
 /** A cluster that a release has formed is upgraded, and then grows with `kv member`. */
-import { addressText } from '../../../../src/client/address.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
-import { type Ran, run } from '../../harness/run.ts';
+import { type Ran, run } from '../../harness/programs.ts';
 import { demand } from '../../harness/verdict.ts';
 import { raiseLevel } from '../feature-levels.ts';
 import { type Release, unpackRelease } from '../released.ts';
@@ -23,7 +22,7 @@ export const grow = (release: Release): Scenario => ({
     // The scenario `upgrade` restarts nodes under load.
     await load.restAndVerify();
     const added = [await cluster.addNode(1), await cluster.addNode(2)];
-    const add = ['add', ...added.flatMap((id) => [`${id}`, addressText(cluster.address(id))])];
+    const add = ['add', ...added.flatMap((id) => [`${id}`, cluster.nodes([id])])];
     const advice = [await demandAdvice(cluster, add, /First upgrade every node/)];
     await upgradeNodes(cluster, [1, 2]);
     advice.push(await demandAdvice(cluster, add, /First upgrade node 3, which runs an older/));
@@ -50,17 +49,16 @@ export const grow = (release: Release): Scenario => ({
 
 /** It names only the first three nodes, and must find the others itself. */
 function member(cluster: Cluster, args: readonly string[]): Promise<Ran> {
-  const nodes = [1, 2, 3].map((id) => addressText(cluster.address(id))).join(',');
-  return run(LAUNCHER, ['member', ...args, '--nodes', nodes]);
+  return run([LAUNCHER, 'member', ...args, '--nodes', cluster.nodes([1, 2, 3])]);
 }
 
 /** A node that has just started or been elected may not know the others' versions yet. */
 async function demandAdvice(cluster: Cluster, args: string[], advice: RegExp): Promise<string> {
   let said = '';
   await until(`kv member says ${advice}`, WITHIN_MS, async () => {
-    const { status, complaints } = await member(cluster, [...args, '--no-wait']);
+    const { status, stderr } = await member(cluster, [...args, '--no-wait']);
     demand(status !== 0, 'members changed below feature level 4');
-    said = complaints.split('\n')[0]!;
+    said = stderr.split('\n')[0]!;
     return advice.test(said);
   });
   return said;
@@ -69,8 +67,8 @@ async function demandAdvice(cluster: Cluster, args: string[], advice: RegExp): P
 /** An election may fail it, or a leader may not have applied the new level yet. */
 function demandDone(cluster: Cluster, args: string[]): Promise<void> {
   return until(`kv member ${args.join(' ')}`, WITHIN_MS, async () => {
-    const { status, complaints } = await member(cluster, args);
-    demand(!complaints.includes('BAD_MEMBER_CHANGE') || args[0] !== 'add', complaints);
+    const { status, stderr } = await member(cluster, args);
+    demand(!stderr.includes('BAD_MEMBER_CHANGE') || args[0] !== 'add', stderr);
     return status === 0;
   });
 }

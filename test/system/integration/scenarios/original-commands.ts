@@ -8,7 +8,7 @@ import { freePorts, HOST } from '../../../../src/runtime/testing/ports.ts';
 import { until } from '../../harness/cluster.ts';
 import { isReady, TIMEOUT_MS } from '../../harness/lone-node.ts';
 import { LAUNCHER, NodeProcess } from '../../harness/node-process.ts';
-import { run } from '../../harness/run.ts';
+import { succeed } from '../../harness/programs.ts';
 import { demand } from '../../harness/verdict.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -51,10 +51,7 @@ async function threeTerminals(folder: string): Promise<void> {
 }
 
 async function runExampleSession(port: number): Promise<void> {
-  const args = ['--client', `${HOST}:${port}`];
-  const { status, out, complaints } = await run(LAUNCHER, args, { input: EXAMPLE_SESSION });
-  demand(
-    status === 0 && ANSWERS.test(out + complaints),
-    `kv --client ended with ${status}, saying ${out}${complaints}`,
-  );
+  const command = [LAUNCHER, '--client', `${HOST}:${port}`];
+  const { output } = await succeed(command, { input: EXAMPLE_SESSION });
+  demand(ANSWERS.test(output), `kv --client said ${output}`);
 }

@@ -13,6 +13,7 @@ export const partition: Scenario = {
   name: 'partition',
   about: 'the leader cut off from the other nodes, not from clients; healed',
   cluster: 'proxied',
+  isAboutReads: true,
   async run(stage) {
     return [await isolateLeader(stage, 'both'), await isolateLeader(stage, 'inbound')];
   },

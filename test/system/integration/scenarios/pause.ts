@@ -12,6 +12,7 @@ export const pause: Scenario = {
   name: 'pause',
   about: 'SIGSTOP of the leader for 3 s, then SIGCONT',
   cluster: 'direct',
+  isAboutReads: true,
   async run({ cluster, load }) {
     const leader = await cluster.untilLeader();
     const marker = await Marker.place(cluster, load, { name: 'pause', leader });

@@ -1,8 +1,6 @@
 /** What releases write since feature level 4: the directories of several groups, and backups. */
-import { addressText } from '../../../../src/client/address.ts';
 import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
-import { run } from '../../harness/run.ts';
-import { demand } from '../../harness/verdict.ts';
+import { output } from '../../harness/programs.ts';
 import { demandContents } from '../contents.ts';
 import { raiseLevel } from '../feature-levels.ts';
 import { type Release, releasedFile, unpackReleasedData } from '../released.ts';
@@ -36,12 +34,10 @@ export const releasedBackup = (release: Release): Scenario => ({
   prepare: async () => [CURRENT, CURRENT, CURRENT],
   async run(stage) {
     const { cluster, load } = stage;
-    const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
     const file = releasedFile(release, 'full.apexkv');
-    const { status, out, complaints } = await run(LAUNCHER, ['restore', file, '--nodes', nodes]);
-    demand(status === 0, `kv restore failed: ${complaints}`);
+    const said = await output([LAUNCHER, 'restore', file, '--nodes', cluster.nodes()]);
     load.work();
     await demandContents(stage, release, 'backup');
-    return [out.trim()];
+    return [said.trim()];
   },
 });

@@ -177,7 +177,7 @@ async function demandAllCommands(stage: Stage): Promise<void> {
   const { cluster } = stage;
   for (const id of nodesOf(stage)) {
     const difference = firstDifference(
-      (await runScript(cluster.address(id), TRANSCRIPT_COMMANDS)).out,
+      (await runScript(cluster.address(id), TRANSCRIPT_COMMANDS)).stdout,
     );
     demand(difference === null, `at node ${id}, ${difference}`);
   }

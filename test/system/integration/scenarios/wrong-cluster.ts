@@ -2,9 +2,9 @@
  * Starts a node on another cluster's directory. It must not join or lose data, and both sides must
  * report it in /health and the log. Back on its own directory it is a member again.
  */
-import { mkdirSync, renameSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { Cluster, until } from '../../harness/cluster.ts';
+import { type Cluster, until } from '../../harness/cluster.ts';
 import { readLog } from '../../harness/node-process.ts';
 import { demand } from '../../harness/verdict.ts';
 import type { Scenario } from '../scenario.ts';
@@ -16,8 +16,9 @@ export const wrongCluster: Scenario = {
   name: 'strangers',
   about: "a node started on another cluster's directory",
   cluster: 'direct',
-  async run({ cluster }) {
-    const other = await bootOther(cluster);
+  async run({ cluster, fixture }) {
+    const other = await fixture.cluster({ folder: join(cluster.folder, 'strangers') });
+    await other.close();
     const foreignNode = cluster.others(await cluster.untilLeader())[0]!;
     await cluster.end(foreignNode, 'SIGTERM');
     const own = cluster.directory(foreignNode);
@@ -36,15 +37,6 @@ export const wrongCluster: Scenario = {
     return [`node ${foreignNode} said: ${reported[foreignNode - 1]}`];
   },
 };
-
-/** Bootstraps a second cluster and stops it. */
-async function bootOther(cluster: Cluster): Promise<Cluster> {
-  const folder = join(cluster.folder, 'strangers');
-  mkdirSync(folder);
-  const other = await Cluster.boot({ name: 'strangers', folder }, false);
-  await other.close();
-  return other;
-}
 
 /** Waits until /health and the log both report the error. Returns the text from /health. */
 async function untilReported(cluster: Cluster, id: number): Promise<string> {

@@ -1,14 +1,20 @@
 /** Full backups: under load and a failover, their cost by size, and what writers notice of them. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
+import { ADMIN } from '../harness/closed-cluster.ts';
 import { until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import type { Started } from '../harness/programs.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { ADMIN, ARCHIVER, type Cost, type Lab, repeat, Site } from './lab.ts';
+import type { Site } from '../harness/site.ts';
+import { IS_SHORT, sized } from '../harness/size.ts';
+import { residentBytesMax } from '../storms/figures.ts';
+import { AS_ARCHIVER, flush, grant, leaderOf, type Sites } from './sites.ts';
 
 const DATABASES = [0, 3, 15];
 const BATCH = 1000;
@@ -67,7 +73,7 @@ async function fillLone({ cluster }: Site, keys: number): Promise<void> {
 }
 
 async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<void> {
-  const counts = await Promise.all(DATABASES.map((db) => site.count(db)));
+  const counts = await Promise.all(DATABASES.map((db) => site.client.count({ db })));
   assert.equal(counts[0]! + counts[1]! + counts[2]!, keys);
   await inBatches(keys, async (batch, db) => {
     if ((batch[0]! / BATCH) % everyNthBatch !== 0) return;
@@ -80,36 +86,37 @@ async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<voi
 }
 
 /** Each write of the load changes two keys at once, so a backup must show them equal. */
-export async function underLoad({ source, target, folder, isShort }: Lab): Promise<string> {
-  const keys = isShort ? 6000 : 1_000_000;
+export async function underLoad(fixture: Fixture, { source, target }: Sites): Promise<string> {
+  const { folder } = fixture;
+  const keys = sized(6000, 200_000, 1_000_000);
   const { cluster, client } = source;
   await fill(source, keys);
   const sha = (await client.call(['SCRIPT', 'LOAD', SCRIPT])) as string;
   await client.call(['INDEX', 'ADD', 'key:99']);
-  const attach = ['LEASE', 'ATTACH', 'lease', await source.grant('lease'), 1, 'service'];
+  const attach = ['LEASE', 'ATTACH', 'lease', await grant(source, 'lease'), 1, 'service'];
   await client.callAll([attach, ['SET', 'service', 'up']]);
   let acknowledged = -1;
-  const stop = repeat(async (turn) => {
+  const stop = fixture.repeat(async (turn) => {
     await client.call(['MSET', 'left', turn, 'right', turn], { db: 1 });
     acknowledged = turn;
   });
   while (acknowledged < 0) await sleep(10);
   const [file, before] = [join(folder, 'full.apexkv'), acknowledged];
-  const leader = await source.leader();
-  const backup = source.start(['backup', 'create', file], ARCHIVER);
+  const leader = await leaderOf(source);
+  const backup = source.start(['backup', 'create', file], AS_ARCHIVER);
   const isBegun = () => readdirSync(folder).some((name) => name.includes('partial'));
   while (backup.isRunning && !isBegun()) await sleep(5);
-  if (!isShort) await sleep(200);
+  await sleep(sized(0, 40, 200));
   const when = backup.isRunning ? 'during' : 'after';
-  assert(isShort || when === 'during', 'the backup had ended before the kill');
+  assert(IS_SHORT || when === 'during', 'the backup had ended before the kill');
   await cluster.end(leader, 'SIGKILL');
   await backup.succeed();
   cluster.start(leader);
   await stop();
 
   const restoring = await target.attempt(['restore', file]);
-  assert.equal(restoring.status, 0, restoring.complaints);
-  assert.match(restoring.complaints, /leases and their keys are left out; there are 2/);
+  assert.equal(restoring.status, 0, restoring.stderr);
+  assert.match(restoring.stderr, /leases and their keys are left out; there are 2/);
   await compare(target, keys);
   await until('the index is built', PATIENCE_MS, async () => {
     const [index] = (await target.client.call(['INDEX', 'LIST'])) as Map<string, unknown>[];
@@ -128,39 +135,69 @@ export async function underLoad({ source, target, folder, isShort }: Lab): Promi
   assert.equal(await target.client.call(['EVALSHA', sha, 1, keyOf(1)]), textOf(1));
   const usersOf = (site: Site) => site.client.call(['ACL', 'LIST']);
   assert.deepEqual(await usersOf(target), await usersOf(source));
-  const restored = target.connect(ARCHIVER);
-  assert.equal(await restored.get(keyOf(1)).finally(() => restored.close()), textOf(1));
+  const restored = target.connect(AS_ARCHIVER);
+  assert.equal(await restored.get(keyOf(1)), textOf(1));
 
-  if (!isShort) {
+  if (!IS_SHORT) {
     const again = await target.attempt(['restore', file]);
-    assert.match(again.complaints, /CLUSTER_NOT_EMPTY/);
+    assert.match(again.stderr, /CLUSTER_NOT_EMPTY/);
   }
   await cluster.untilReady(cluster.ids, PATIENCE_MS);
   return `${keys} keys; the leader was killed ${when} the backup`;
+}
+
+interface Cost {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly peakMiB: number;
+}
+
+const TICKS_PER_SECOND = 100;
+
+/** Waits for the tool's success. The figures are those of the last look. */
+async function costOf(tool: Started): Promise<Cost> {
+  const [startedAt, pid] = [performance.now(), tool.child.pid!];
+  let [cpuSeconds, peakMiB] = [0, 0];
+  const look = (): void => {
+    if (!existsSync(`/proc/${pid}`)) return;
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
+    cpuSeconds = (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+    peakMiB = Math.max(peakMiB, residentBytesMax(pid) / 2 ** 20);
+  };
+  const timer = setInterval(look, 20);
+  await tool.succeed().finally(() => clearInterval(timer));
+  return { seconds: (performance.now() - startedAt) / 1000, cpuSeconds, peakMiB };
 }
 
 const costText = ({ seconds, cpuSeconds, peakMiB }: Cost): string =>
   `${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of CPU, ${peakMiB.toFixed(0)} MiB`;
 
 /** On lone nodes, because three copies of ten million keys need much memory. */
-export async function bySize({ folder }: Lab): Promise<string> {
+export async function bySize(fixture: Fixture): Promise<string> {
+  const { folder } = fixture;
   const costs: Cost[][] = [];
   for (const keys of [1_000_000, 10_000_000]) {
     const [file, nodes] = [join(folder, `${keys}.apexkv`), join(folder, `${keys}`)];
     const onNode = async (use: (site: Site) => Promise<Cost>): Promise<Cost> => {
-      const site = await Site.boot(nodes, 1, ['--quota', '4GiB']);
+      const site = await fixture.site({
+        folder: nodes,
+        size: 1,
+        isClosed: true,
+        flags: ['--quota', '4GiB'],
+      });
       return await use(site).finally(async () => {
-        await site.close();
+        await site.client.close();
+        await site.cluster.close();
         rmSync(nodes, { recursive: true });
       });
     };
     const backup = await onNode(async (site) => {
-      await site.flush();
+      await flush(site);
       await fillLone(site, keys);
-      return await site.start(['backup', 'create', file]).succeed();
+      return await costOf(site.start(['backup', 'create', file]));
     });
     const restore = await onNode(async (site) => {
-      const cost = await site.start(['restore', file]).succeed();
+      const cost = await costOf(site.start(['restore', file]));
       await compare(site, keys, 50);
       return cost;
     });
@@ -184,8 +221,8 @@ const WRITERS = 8;
 const median = (list: number[]): number => list.toSorted((a, b) => a - b)[list.length >> 1]!;
 
 /** Each backup is followed by a time without one. */
-export async function latency({ source, folder }: Lab): Promise<string> {
-  await fill(source, 1_000_000);
+export async function latency(fixture: Fixture, { source }: Sites): Promise<string> {
+  await fill(source, sized(0, 500_000, 1_000_000));
   const value = randomBytes(64);
   let times: number[] = [];
   const write = (writer: number) => async (turn: number) => {
@@ -193,7 +230,7 @@ export async function latency({ source, folder }: Lab): Promise<string> {
     await source.client.put(`load:${writer}:${turn % 1000}`, value);
     times.push(performance.now() - start);
   };
-  const stops = Array.from({ length: WRITERS }, (_, writer) => repeat(write(writer)));
+  const stops = Array.from({ length: WRITERS }, (_, writer) => fixture.repeat(write(writer)));
   const p99During = async (what: () => Promise<unknown>): Promise<number> => {
     times = [];
     await what();
@@ -201,10 +238,10 @@ export async function latency({ source, folder }: Lab): Promise<string> {
   };
   await sleep(3000);
   const [busy, calm]: [number[], number[]] = [[], []];
-  const words = ['backup', 'create', join(folder, 'latency.apexkv'), '--force'];
+  const words = ['backup', 'create', join(fixture.folder, 'latency.apexkv'), '--force'];
   for (let turn = 0; turn < TURNS; turn++) {
     const start = performance.now();
-    busy.push(await p99During(() => source.kv(words, ARCHIVER)));
+    busy.push(await p99During(() => source.kv(words, AS_ARCHIVER)));
     const backup = `${times.length} writes in ${((performance.now() - start) / 1000).toFixed(1)} s`;
     calm.push(await p99During(() => sleep(CALM_MS)));
     const [during, without] = [busy, calm].map((list) => list.at(-1)!.toFixed(1));

@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
 import { until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { ARCHIVER, type Lab, repeat, type Site, timeText } from './lab.ts';
+import type { Site } from '../harness/site.ts';
+import { IS_SHORT, sized } from '../harness/size.ts';
 import { S3Server } from './s3-server.ts';
+import { AS_ARCHIVER, finish, flush, type Sites, startArchiver, timeText } from './sites.ts';
 
 const KEYS = 20;
 const DAY_MS = 86_400_000;
@@ -60,22 +63,22 @@ async function untilCurrent(address: string): Promise<number> {
   return performance.now() - since;
 }
 
-export async function moments({ source, target, folder, isShort }: Lab): Promise<string> {
-  const [outageMs, aroundMs, count] = isShort ? [1500, 500, 1] : [60_000, 5000, 10];
-  const s3 = await S3Server.open(join(folder, 's3'));
-  // In the short form, `mistake` restores a moment from a folder.
-  const places = [s3.place('moments'), ...(isShort ? [] : [[join(folder, 'moments')]])];
-  const taken = new Set<number>();
+export async function moments(fixture: Fixture, { source, target }: Sites): Promise<string> {
+  const [outageMs, aroundMs, count] = sized([1500, 500, 1], [10_000, 3000, 4], [60_000, 5000, 10]);
+  const s3 = await S3Server.open(fixture);
+  // In the short size, `mistake` restores a moment from a folder.
+  const places = [s3.place('moments'), ...(IS_SHORT ? [] : [[join(fixture.folder, 'moments')]])];
   const metrics: string[] = [];
-  for (const _ of places) metrics.push(`${HOST}:${await freePort(taken)}`);
-  const pace = ['--interval', isShort ? '200ms' : '1s', '--snapshot-every', isShort ? '2s' : '20s'];
-  const followers = places.map((place, at) =>
-    source.start(['backup', 'follow', ...place, ...pace, '--metrics', metrics[at]!], ARCHIVER),
+  for (const _ of places) metrics.push(`${HOST}:${await fixture.port()}`);
+  const pace = ['--interval', sized('200ms', '1s'), '--snapshot-every', sized('2s', '5s', '20s')];
+  const followers = await Promise.all(
+    places.map((place, at) =>
+      startArchiver(source, [...place, ...pace, '--metrics', metrics[at]!]),
+    ),
   );
-  await Promise.all(followers.map((it) => it.untilSaid(/took the snapshot/)));
 
   const writes: Write[] = [];
-  const stop = repeat(async (turn) => {
+  const stop = fixture.repeat(async (turn) => {
     const [words, sentAt] = [randomWords(turn), Date.now()];
     const timed = [
       ['SET', 'clock', '', 'PX', DAY_MS],
@@ -96,25 +99,25 @@ export async function moments({ source, target, folder, isShort }: Lab): Promise
   await sleep(aroundMs);
   await stop();
   await Promise.all(metrics.map(untilCurrent));
-  await Promise.all(followers.map((it) => it.finish()));
+  await Promise.all(followers.map(finish));
   const offMs = writes.reduce(
     (most, it) => Math.max(most, it.sentAt - it.takenAt, it.takenAt - it.acknowledgedAt),
     0,
   );
 
-  assert(isShort || offMs < 1000, `a write was timed ${offMs} ms outside its request`);
+  assert(IS_SHORT || offMs < 1000, `a write was timed ${offMs} ms outside its request`);
   for (const place of places) {
-    if (!isShort) assert.match(await source.kv(['backup', 'verify', ...place]), /^ok: [^\n]*\n$/);
+    if (!IS_SHORT)
+      assert.match((await source.kv(['backup', 'verify', ...place])).stdout, /^ok: [^\n]*\n$/);
     for (let turn = 0; turn < count; turn++) {
       const at = randomInt(writes[0]!.takenAt, writes.at(-1)!.takenAt + 1);
-      await target.flush();
+      await flush(target);
       await target.kv(['restore', ...place, '--at', timeText(at)]);
       const expected = stateAfter(writes.filter(({ takenAt }) => takenAt <= at));
       assert.deepEqual(await stateOf(target), expected, `${timeText(at)} from ${place[0]}`);
     }
   }
-  const parts = isShort ? '' : await inParts(source, target, s3);
-  await s3.stop();
+  const parts = IS_SHORT ? '' : await inParts(source, target, s3);
   const outage = `S3 was down for ${outageMs / 1000} s, and its archive caught up in ${(caughtUpMs / 1000).toFixed(1)} s`;
   const timing = `timed within ${offMs} ms of the client's clock`;
   return `${count} of each place, among ${writes.length} writes, ${timing}; ${outage}${parts}`;
@@ -124,8 +127,8 @@ export async function moments({ source, target, folder, isShort }: Lab): Promise
 async function inParts(source: Site, target: Site, s3: S3Server): Promise<string> {
   const values = Array.from({ length: 400 }, () => crypto.getRandomValues(Buffer.alloc(65_536)));
   for (const [at, value] of values.entries()) await source.client.put(`big:${at}`, value);
-  await source.kv(['backup', 'create', ...s3.place('big.apexkv')], ARCHIVER);
-  await target.flush();
+  await source.kv(['backup', 'create', ...s3.place('big.apexkv')], AS_ARCHIVER);
+  await flush(target);
   await target.kv(['restore', ...s3.place('big.apexkv')]);
   for (const [at, value] of values.entries()) {
     assert(value.equals((await target.client.getBytes(`big:${at}`))!));

@@ -6,9 +6,10 @@
  * was sent, nor before that of the connection's previous reply.
  */
 import { REPLY } from '../../../src/core/protocol/wire.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { Dice } from './draws.ts';
-import { DIRECT_READS, type Lab, type Node } from './lab.ts';
+import { type Clusters, DIRECT_READS, type Node } from './nodes.ts';
 import { bulk, command, elementsOf, field, frame, getFrame, shown, Wire } from './wire.ts';
 
 const KEYS = 40_000;
@@ -183,9 +184,9 @@ class Reader {
   }
 }
 
-export async function churn(lab: Lab, cycles: number): Promise<string> {
-  const node = await lab.lone();
-  const dice = new Dice(lab.plan.seed);
+export async function churn(clusters: Clusters): Promise<string> {
+  const node = await clusters.lone();
+  const dice = new Dice(clusters.seed);
   const wire = await open(node, 'resp');
   const writer = new Writer(wire, dice);
   const readers = await Promise.all(
@@ -210,7 +211,7 @@ export async function churn(lab: Lab, cycles: number): Promise<string> {
     demand(reads > 0, `no direct read while the table ${what}`);
     direct += reads;
   };
-  for (let cycle = 0; cycle < cycles; cycle++) {
+  for (let cycle = 0; cycle < sized(1, 3, 10); cycle++) {
     await phase('gains a region', () => writer.addBallast());
     await phase('grows', () => writer.write(all, 100));
     await phase('is rewritten', () => writer.write(all.slice(0, KEYS / 2), 600));

@@ -3,7 +3,7 @@
  * metrics must then show what they show with `--direct-reads off`. MONITOR must show every read.
  */
 import { demand } from '../harness/verdict.ts';
-import { DIRECT_READS, type Lab, type Node } from './lab.ts';
+import { type Clusters, DIRECT_READS, type Node } from './nodes.ts';
 import { command, getFrame, shown, Wire } from './wire.ts';
 
 const ROUNDS = 50;
@@ -21,15 +21,15 @@ const INFO_FIELDS =
 const CLIENT_FIELDS = /\b(db|cmd|resp|idle|qbuf|oll|tot-cmds|tot-net-in|tot-net-out)=\S+/g;
 const SERIES = /^apex_(ops_total|request_duration_seconds_count)\{op="(get|read|read_call)"/;
 
-export async function counts(lab: Lab): Promise<string> {
-  const reference = await lab.reference('for-lone');
+export async function counts(clusters: Clusters): Promise<string> {
+  const reference = await clusters.reference('for-lone');
   const expected = await countReads(reference);
   demand(expected.direct === 0, `${expected.direct} direct reads with --direct-reads off`);
   for (const line of [`cmdstat_get:calls=${4 * ROUNDS}`, `keyspace_hits:${12 * ROUNDS}`]) {
     demand(expected.lines.includes(line), `the reference lacks ${line}: ${expected.lines}`);
   }
   const figures: string[] = [];
-  for (const node of await lab.readers()) {
+  for (const node of await clusters.readers()) {
     const { lines, direct } = await countReads(node);
     const [own, missing] = [without(lines, expected.lines), without(expected.lines, lines)];
     demand(own === missing, `${node.name} shows ${own}, but the reference ${missing}`);

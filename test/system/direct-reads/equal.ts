@@ -7,11 +7,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FLAG, FRAME_MAGIC, REPLY } from '../../../src/core/protocol/wire.ts';
 import { until } from '../harness/cluster.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { EDGE_READS, fillCollections, SMALL_COLLECTIONS, TREE } from './collections.ts';
 import { fillCommands, PLAIN } from './data.ts';
 import { Dice, Session, type Subject } from './draws.ts';
-import { DIRECT_READS, type Lab, type Node, turnReads } from './lab.ts';
+import { type Clusters, DIRECT_READS, type Node, turnReads } from './nodes.ts';
 import { command, elementsOf, PATIENCE_MS, shown, u32, Wire } from './wire.ts';
 
 const LANES = 16;
@@ -28,9 +29,9 @@ interface Side {
   readonly control: Wire;
 }
 
-export async function equal(lab: Lab): Promise<string> {
-  const nodes = await Promise.all([lab.reference('for-lone'), lab.lone()]);
-  const summary = await compareNodes(nodes, lab, lab.plan.isShort ? 50_000 : 1_000_000, {
+export async function equal(clusters: Clusters): Promise<string> {
+  const nodes = await Promise.all([clusters.reference('for-lone'), clusters.lone()]);
+  const summary = await compareNodes(nodes, clusters, sized(50_000, 200_000, 1_000_000), {
     strings: 0.6,
     collections: 0.5,
   });
@@ -61,9 +62,9 @@ async function compareEdges(reference: Node, node: Node): Promise<void> {
 }
 
 /** On a busy machine tickets come late and the core takes over, so fewer reads must be direct. */
-export async function equalWithTickets(lab: Lab): Promise<string> {
-  const nodes = await Promise.all([lab.reference('for-leader'), lab.leader()]);
-  return await compareNodes(nodes, lab, lab.plan.isShort ? 20_000 : 200_000, {
+export async function equalWithTickets(clusters: Clusters): Promise<string> {
+  const nodes = await Promise.all([clusters.reference('for-leader'), clusters.leader()]);
+  return await compareNodes(nodes, clusters, sized(20_000, 50_000, 200_000), {
     strings: 0.1,
     collections: 0.1,
   });
@@ -71,16 +72,16 @@ export async function equalWithTickets(lab: Lab): Promise<string> {
 
 async function compareNodes(
   nodes: readonly Node[],
-  lab: Lab,
+  clusters: Clusters,
   requestsMin: number,
   directShareMin: Readonly<Record<Subject, number>>,
 ): Promise<string> {
   await Promise.all(nodes.map(fill));
-  const dice = new Dice(lab.plan.seed);
+  const dice = new Dice(clusters.seed);
   const summaries: string[] = [];
   for (const subject of ['strings', 'collections'] as const) {
-    // The full form sends twice as many, so that the lone node's reader alone answers a million.
-    const wanted = requestsMin * (subject === 'strings' ? 1 : lab.plan.isShort ? 0.5 : 2);
+    // The large size sends twice as many, so that the lone node's reader alone answers a million.
+    const wanted = requestsMin * (subject === 'strings' ? 1 : sized(0.5, 1, 2));
     let requests = 0;
     const direct = await nodes[1]!.growth(DIRECT_READS, async () => {
       requests = await compareAt(nodes, wanted, dice, subject);

@@ -1,6 +1,6 @@
 /** A lent connection sees a key until its deadline, and never after it. */
 import { demand } from '../harness/verdict.ts';
-import { DIRECT_READS, type Lab, type Node, turnReads } from './lab.ts';
+import { type Clusters, DIRECT_READS, type Node, turnReads } from './nodes.ts';
 import { bulk, command, shown, Wire } from './wire.ts';
 
 /** Longer than a permit, so that the reader answers at first. */
@@ -8,8 +8,8 @@ const TTL_MS = 1200;
 /** The nodes' clocks are this machine's, but log time follows them in steps. */
 const SLACK_MS = 5;
 
-export async function expiry(lab: Lab): Promise<string> {
-  const counts = await Promise.all((await lab.readers()).map(readPastDeadline));
+export async function expiry(clusters: Clusters): Promise<string> {
+  const counts = await Promise.all((await clusters.readers()).map(readPastDeadline));
   return `reads before the deadline, direct and left to the core: ${counts.join('; ')}`;
 }
 

@@ -1,11 +1,12 @@
 /** The limits on clients hold for lent connections too. */
 import { REPLY } from '../../../src/core/protocol/wire.ts';
 import { until } from '../harness/cluster.ts';
+import { IS_SHORT, sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { Target } from '../heavy/target.ts';
 import { setReadLeases } from '../integration/read-leases.ts';
 import { textOf } from './data.ts';
-import { DIRECT_READS, type Lab, type Node, turnReads } from './lab.ts';
+import { type Clusters, DIRECT_READS, type Node, turnReads } from './nodes.ts';
 import { bulk, command, field, getFrame, PATIENCE_MS, shown, Wire } from './wire.ts';
 
 const MIB = 2 ** 20;
@@ -16,8 +17,8 @@ const SMALL_BYTES = 1000;
 const UNREAD_REPLIES = 60_000;
 
 /** A client asks for 60 MB and does not read. Then it reads all, or the node closes it. */
-export async function slowReader(lab: Lab): Promise<string> {
-  const node = await lab.lone();
+export async function slowReader(clusters: Clusters): Promise<string> {
+  const node = await clusters.lone();
   const values = [0, 1, 2].map((salt) => textOf(salt, SMALL_BYTES));
   await node.call('MSET', ...values.flatMap((value, at) => [`slow:${at}`, value]));
   const reads = Array.from({ length: UNREAD_REPLIES }, (_, at) => getFrame(`slow:${at % 3}`));
@@ -55,7 +56,7 @@ export async function slowReader(lab: Lab): Promise<string> {
   }
   await node.lend(late, reads[0]!);
   late.close();
-  if (!lab.plan.isShort) {
+  if (!IS_SHORT) {
     const closed = await node.growth('apex_slow_readers_closed_total', async () => {
       const stuck = await stall();
       await untilUnsent('the node closes a client that never reads', (bytes) => bytes === 0);
@@ -70,20 +71,20 @@ export async function slowReader(lab: Lab): Promise<string> {
 const LARGE_BYTES = [100, 4_000, 16_384, 60_000, MIB];
 
 /** Pipelines that begin on a lent connection. Each size comes first once. */
-export async function largeValues(lab: Lab): Promise<string> {
+export async function largeValues(clusters: Clusters): Promise<string> {
   const values = LARGE_BYTES.map((bytes, salt) => textOf(salt, bytes));
   const expected = values.map(bulk);
   const reads = values.map((_, at) => command('GET', `large:${at}`));
-  const { cluster } = await lab.leader();
+  const { cluster } = await clusters.leader();
   const target = await Target.find(cluster, 'leader');
   let bytes = 0;
-  for (const node of await lab.readers()) {
+  for (const node of await clusters.readers()) {
     const wire = await Wire.open(node, 'resp');
     for (const [at, value] of values.entries()) await wire.call('SET', `large:${at}`, value);
     const returned = await node.growth(turnReads('large'), async () => {
       for (const [first, size] of LARGE_BYTES.entries()) {
         await node.lend(wire, reads[0]!);
-        const repeats = Math.min(2000, Math.ceil(((lab.plan.isShort ? 8 : 128) * MIB) / size));
+        const repeats = Math.min(2000, Math.ceil((sized(8, 32, 128) * MIB) / size));
         const order = [...Array<number>(repeats).fill(first), 0, 1, 2, 3];
         const replies = await wire.ask(order.map((at) => reads[at]!));
         const wrong = replies.findIndex((reply, at) => reply !== expected[order[at]!]);
@@ -107,10 +108,10 @@ const FLOOD_READS_MIN = 10_000;
 const WRITES_MIN = 20;
 
 /** Clients send reads as fast as a node takes them, beside one that writes and reads back. */
-export async function flood(lab: Lab): Promise<string> {
-  const [, leader, follower] = await lab.readers();
+export async function flood(clusters: Clusters): Promise<string> {
+  const [, leader, follower] = await clusters.readers();
   const target = await Target.find(leader.cluster, 'leader');
-  const floodMs = lab.plan.isShort ? 1200 : 10_000;
+  const floodMs = sized(1200, 4000, 10_000);
   const figures = [await floodNode(follower, floodMs), await floodNode(leader, floodMs)];
   await setReadLeases(leader.cluster, true);
   figures.push(`${await floodNode(leader, floodMs)} with a lease`);

@@ -2,7 +2,7 @@
 import { REPLY, REQUEST } from '../../../src/core/protocol/wire.ts';
 import { until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
-import { type Lab, type Node, turnReads } from './lab.ts';
+import { type Clusters, type Node, turnReads } from './nodes.ts';
 import {
   command,
   field,
@@ -29,8 +29,8 @@ const readOf = (protocol: Protocol, key: string): string =>
 const isRefusal = (reply: string): boolean =>
   /^-(NOPERM|NOAUTH)/.test(reply) || reply.charCodeAt(4) === REPLY.ERROR;
 
-export async function rights(lab: Lab): Promise<string> {
-  const nodes = await lab.readers();
+export async function rights(clusters: Clusters): Promise<string> {
+  const nodes = await clusters.readers();
   for (const node of nodes) {
     await node.call('MSET', 'shop:1', SECRET, 'shop', SECRET, 'bank:1', SECRET);
     for (const protocol of ['resp', 'frames'] as const) {

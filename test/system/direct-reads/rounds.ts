@@ -1,7 +1,8 @@
 /** The helpers of a cluster confirm reads among themselves, over TLS, and never a stale one. */
 import { until } from '../harness/cluster.ts';
+import { IS_SHORT } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
-import { DIRECT_READS, type Lab, Node } from './lab.ts';
+import { type Clusters, DIRECT_READS, Node } from './nodes.ts';
 import { bulk, command, PATIENCE_MS, shown, Wire } from './wire.ts';
 
 const CONFIRMED = 'apex_helper_confirmed_reads_total';
@@ -45,11 +46,11 @@ async function expectValue(node: Node, wire: Wire, value: string): Promise<void>
   demand(reply === bulk(value), `${node.name} reads ${shown(reply)} instead of ${value}`);
 }
 
-export async function rounds(lab: Lab): Promise<string> {
+export async function rounds(clusters: Clusters): Promise<string> {
   const figures: string[] = [];
   for (const leader of [
-    await lab.leader(),
-    ...(lab.plan.isShort ? [] : [await lab.leaderOfFive()]),
+    await clusters.leader(),
+    ...(IS_SHORT ? [] : [await clusters.leaderOfFive()]),
   ]) {
     const nodes = nodesOf(leader);
     const writer = await Wire.open(leader, 'resp');
@@ -72,14 +73,14 @@ export async function rounds(lab: Lab): Promise<string> {
 }
 
 /** The reads wait in the old leader's socket, so its helper meets them before its core can step down. */
-export async function pausedLeader(lab: Lab): Promise<string> {
-  const leader = await lab.leader();
+export async function pausedLeader(clusters: Clusters): Promise<string> {
+  const leader = await clusters.leader();
   const other = nodesOf(leader)[1]!;
   const wire = await Wire.open(leader, 'resp');
   await leader.call('SET', KEY, 'old');
   await readWithoutCores(leader, wire, 'old');
-  // This part causes an election, which must not excuse a failure.
-  lab.beginPart();
+  // This test causes an election, which must not excuse a failure.
+  clusters.forgetElections();
   process.kill(leader.pid, 'SIGSTOP');
   try {
     await until('a new leader takes a write', PATIENCE_MS, () =>

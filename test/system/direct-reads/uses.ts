@@ -1,13 +1,13 @@
 /** While eviction is on, each key that the reader finds counts as used, except by EXISTS. */
 import { until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
-import { DIRECT_READS, type Lab } from './lab.ts';
+import { type Clusters, DIRECT_READS } from './nodes.ts';
 import { command, PATIENCE_MS, Wire } from './wire.ts';
 
 const ROUNDS = 50;
 
-export async function uses(lab: Lab): Promise<string> {
-  const readers = await lab.readers();
+export async function uses(clusters: Clusters): Promise<string> {
+  const readers = await clusters.readers();
   for (const [at, node] of readers.entries()) {
     const [control, reader] = [await Wire.open(node, 'resp'), await Wire.open(node, 'resp')];
     const key = `used-${at}`;

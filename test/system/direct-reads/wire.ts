@@ -13,7 +13,7 @@ import {
   REQUEST,
 } from '../../../src/core/protocol/wire.ts';
 import { demand } from '../harness/verdict.ts';
-import type { Node } from './lab.ts';
+import type { Node } from './nodes.ts';
 
 /** Only catches hangs. */
 export const PATIENCE_MS = 60_000;

@@ -2,85 +2,62 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { dump, EVERY_TYPE } from '../../../src/cli/testing/every-type.ts';
-import { addressText } from '../../../src/client/address.ts';
-import { Cluster, until } from '../harness/cluster.ts';
-import { NodeProcess } from '../harness/node-process.ts';
-import type { Lab } from './lab.ts';
+import { until } from '../harness/cluster.ts';
+import type { Started } from '../harness/programs.ts';
+import type { Site } from '../harness/site.ts';
 import { PATIENCE_MS } from './placement.ts';
+import { GROUPS } from './zones.ts';
 
 const PLAIN_KEYS = 200;
 const SCRIPT = 'return redis.call("GET", KEYS[1])';
 
-/** A cluster of one node and one group, beside the lab's. */
 export class Backups {
-  readonly #lab: Lab;
-  readonly #lone: Cluster;
-  readonly #one: ApexClient;
-  #many: ApexClient | null = null;
-  #follower: NodeProcess | null = null;
+  readonly #site: Site;
+  /** It has one node and one group. */
+  readonly #lone: Site;
+  #follower: Started | null = null;
 
-  private constructor(lab: Lab, lone: Cluster) {
-    this.#lab = lab;
+  constructor(site: Site, lone: Site) {
+    this.#site = site;
     this.#lone = lone;
-    this.#one = clientOf([this.#loneAddress]);
-  }
-
-  static async boot(lab: Lab): Promise<Backups> {
-    const folder = join(lab.cluster.folder, 'lone');
-    return new Backups(lab, await Cluster.boot({ name: 'lone', folder, size: 1 }, false));
-  }
-
-  get #loneAddress(): string {
-    return addressText(this.#lone.address(1));
   }
 
   /** The tools are given only node 1, which holds half of the groups. */
   get #firstAddress(): string {
-    return this.#lab.addressOf(1);
-  }
-
-  get #groups(): ApexClient {
-    this.#many ??= clientOf(this.#lab.addresses);
-    return this.#many;
+    return this.#site.cluster.nodes([1]);
   }
 
   #path(name: string): string {
-    return join(this.#lab.cluster.folder, name);
+    return join(this.#site.cluster.folder, name);
   }
 
   /** It knows only node 2, which later leaves the cluster. */
   async follow(): Promise<void> {
     const words = ['backup', 'follow', this.#path('archive/'), '--interval', '1s'];
-    const at = { logFile: this.#path('follow.log'), folder: this.#lab.cluster.folder };
-    this.#follower = new NodeProcess(0, [...words, '--nodes', this.#lab.addressOf(2)], at);
+    this.#follower = this.#site.start([...words, '--nodes', this.#site.cluster.nodes([2])]);
     await until('the archive has a snapshot', PATIENCE_MS, async () => {
-      assert(this.#follower!.isRunning, readFileSync(at.logFile, 'utf8'));
-      return (await this.#lab.attempt('backup', 'verify', this.#path('archive/'))).status === 0;
+      assert(this.#follower!.isRunning, this.#follower!.output);
+      return (await this.#site.attempt(['backup', 'verify', this.#path('archive/')])).status === 0;
     });
   }
 
   /** Nothing writes any more. */
   async checkArchive(): Promise<string> {
     const archive = this.#path('archive/');
-    assert.equal(
-      (await this.#follower!.stop()).status,
-      0,
-      readFileSync(this.#path('follow.log'), 'utf8'),
-    );
-    await this.#lab.kv('backup', 'verify', archive);
-    await this.#lab.kv('restore', archive, '--nodes', this.#loneAddress);
+    assert.equal(await this.#follower!.end('SIGTERM'), 0, this.#follower!.output);
+    await this.#site.kv(['backup', 'verify', archive]);
+    await this.#site.kv(['restore', archive, '--nodes', this.#lone.nodes]);
     const lines = await this.#exportOf(this.#firstAddress);
-    const restored = await this.#exportOf(this.#loneAddress);
+    const restored = await this.#exportOf(this.#lone.nodes);
     for (const [at, line] of lines.entries()) assert.equal(restored[at], line);
     assert.equal(restored.length, lines.length);
-    assert.match(await this.#lab.kv('backup', 'history', archive, 'key:7'), /7 \.\.\./);
+    assert.match((await this.#site.kv(['backup', 'history', archive, 'key:7'])).output, /7 \.\.\./);
     return `an archive that followed all moves restores the same ${lines.length} keys and elements`;
   }
 
   async roundTrip(): Promise<string> {
-    const [lab, one, many] = [this.#lab, this.#one, this.#groups];
+    const [site, one, many] = [this.#site, this.#lone.client, this.#site.client];
     await Promise.all([one, many].map((client) => client.call(['FLUSHALL'])));
     for (const line of EVERY_TYPE)
       await one.call(typeof line === 'string' ? line.split(' ') : line);
@@ -90,53 +67,47 @@ export class Backups {
     const sha = `${await one.call(['SCRIPT', 'LOAD', SCRIPT])}`;
     const expected = await dump(one);
 
-    await lab.kv('backup', 'create', this.#path('one.apexkv'), '--nodes', this.#loneAddress);
-    await lab.kv('restore', this.#path('one.apexkv'), '--nodes', this.#firstAddress);
+    await site.kv(['backup', 'create', this.#path('one.apexkv'), '--nodes', this.#lone.nodes]);
+    await site.kv(['restore', this.#path('one.apexkv'), '--nodes', this.#firstAddress]);
     assert.deepEqual(await dump(many), expected);
     assert.equal(`${await many.call(['EVALSHA', sha, 1, 'plain:7'])}`, '7');
 
-    await lab.kv('backup', 'create', this.#path('many.apexkv'), '--nodes', this.#firstAddress);
+    await site.kv(['backup', 'create', this.#path('many.apexkv'), '--nodes', this.#firstAddress]);
     await one.call(['FLUSHALL']);
     await one.call(['SCRIPT', 'FLUSH']);
-    await lab.kv('restore', this.#path('many.apexkv'), '--nodes', this.#loneAddress);
+    await site.kv(['restore', this.#path('many.apexkv'), '--nodes', this.#lone.nodes]);
     assert.deepEqual(await dump(one), expected);
     assert.equal(`${await one.call(['EVALSHA', sha, 1, 'plain:7'])}`, '7');
-    return `${Object.keys(expected).length} keys of every type went into ${lab.size.groups} groups and back`;
+    return `${Object.keys(expected).length} keys of every type went into ${GROUPS} groups and back`;
   }
 
-  /** After `roundTrip`. It ends the lab's nodes. */
+  /** After `roundTrip`. It ends the nodes of the groups. */
   async otherTools(): Promise<string> {
-    const [lab, one, many] = [this.#lab, this.#one, this.#groups];
+    const [site, one, many] = [this.#site, this.#lone.client, this.#site.client];
     const expected = await dump(many);
     await many.call(['DEL', ...Array.from({ length: PLAIN_KEYS }, (_, at) => `plain:${at}`)]);
-    await lab.kv('restore', this.#path('many.apexkv'), '--match', 'plain:*');
+    await site.kv(['restore', this.#path('many.apexkv'), '--match', 'plain:*']);
     assert.deepEqual(await dump(many), expected);
 
     const lines = await this.#exportOf(this.#firstAddress);
     await many.call(['FLUSHALL']);
-    await lab.kv('import', this.#path('export.jsonl'));
+    await site.kv(['import', this.#path('export.jsonl')]);
     assert.equal((await this.#exportOf(this.#firstAddress)).length, lines.length);
 
     const last = await dump(many);
-    await Promise.all(lab.members.map((id) => lab.cluster.end(id, 'SIGKILL')));
-    const [first, ...others] = lab.members.map((id) => lab.cluster.directory(id));
-    const partial = await lab.attempt('recover', first!);
-    assert.match(partial.complaints, /BACKUP_NOT_FOUND no directory has a log of groups? \d/);
-    await lab.kv('recover', ...others, '--to', this.#path('recovered.apexkv'));
+    await Promise.all(site.ids.map((id) => site.cluster.end(id, 'SIGKILL')));
+    const [first, ...others] = site.ids.map((id) => site.cluster.directory(id));
+    const partial = await site.attempt(['recover', first!]);
+    assert.match(partial.stderr, /BACKUP_NOT_FOUND no directory has a log of groups? \d/);
+    await site.kv(['recover', ...others, '--to', this.#path('recovered.apexkv')]);
     await one.call(['FLUSHALL']);
-    await lab.kv('restore', this.#path('recovered.apexkv'), '--nodes', this.#loneAddress);
+    await site.kv(['restore', this.#path('recovered.apexkv'), '--nodes', this.#lone.nodes]);
     assert.deepEqual(await dump(one), last);
     return '--match, export, import and recover cover all groups';
   }
 
-  async close(): Promise<void> {
-    await this.#follower?.end('SIGKILL');
-    await Promise.all([this.#one.close(), this.#many?.close()]);
-    await this.#lone.close();
-  }
-
   async #exportOf(address: string): Promise<string[]> {
-    await this.#lab.kv('export', this.#path('export.jsonl'), '--nodes', address);
+    await this.#site.kv(['export', this.#path('export.jsonl'), '--nodes', address]);
     const lines = readFileSync(this.#path('export.jsonl'), 'utf8').trimEnd().split('\n');
     return lines.flatMap(byElement).sort();
   }
@@ -148,6 +119,3 @@ function byElement(line: string): string[] {
   if (!Array.isArray(value) || key.type === 'list') return [line];
   return value.map((element) => JSON.stringify({ ...key, element }));
 }
-
-const clientOf = (addresses: readonly string[]): ApexClient =>
-  new ApexClient(addresses, { environment: false, timeoutMs: PATIENCE_MS });

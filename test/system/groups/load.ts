@@ -1,10 +1,11 @@
 /** The programs that run while groups move: one writes new keys, two count, and two scan. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { ConnectionLost, RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import type { Lab } from './lab.ts';
+import type { Site } from '../harness/site.ts';
+import { sized } from '../harness/size.ts';
 import { PATIENCE_MS } from './placement.ts';
 
 /** Enough to have some in every group. */
@@ -21,7 +22,7 @@ const range = (from: number, to: number): number[] =>
 export class Load {
   /** The keys below this number are acknowledged. */
   written = 0;
-  readonly #lab: Lab;
+  readonly #site: Site;
   readonly #client: ApexClient;
   readonly #over = new AbortController();
   readonly #running: Promise<void>[] = [];
@@ -31,14 +32,16 @@ export class Load {
   readonly #redis = range(0, COUNTERS).map(() => ({ sum: 0, inDoubt: 0 }));
   readonly #redisErrors: string[] = [];
 
-  constructor(lab: Lab) {
-    this.#lab = lab;
-    this.#client = new ApexClient(lab.addresses, { environment: false, timeoutMs: PATIENCE_MS });
+  constructor(site: Site) {
+    this.#site = site;
+    this.#client = site.connect({ timeoutMs: PATIENCE_MS });
+    site.fixture.defer(() => this.#over.abort());
   }
 
-  async start(): Promise<void> {
-    while (this.written < this.#lab.size.keys) await this.#write(FILL_BATCH);
-    const [restMs, scanRestMs] = this.#lab.size.isShort ? [3 * REST_MS, 600] : [REST_MS, 1500];
+  /** It first writes this many keys. */
+  async start(keys: number): Promise<void> {
+    while (this.written < keys) await this.#write(FILL_BATCH);
+    const [restMs, scanRestMs] = sized([3 * REST_MS, 600], [REST_MS, 1500]);
     this.#repeat(restMs, () => this.#write(5));
     this.#repeat(restMs, () => this.#count());
     this.#repeat(4 * restMs, (turn) => this.#withRedis(turn, (it) => this.#countByRedis(it)));
@@ -85,11 +88,6 @@ export class Load {
     return keys.size;
   }
 
-  close(): Promise<void> {
-    this.#over.abort();
-    return this.#client.close();
-  }
-
   #repeat(restMs: number, work: (turn: number) => Promise<void>): void {
     const running = (async () => {
       for (let turn = 0; !this.#over.signal.aborted; await sleep(restMs)) await work(turn++);
@@ -125,8 +123,8 @@ export class Load {
 
   /** Each turn asks another node, which may be down. */
   async #withRedis(turn: number, work: (connection: RespConnection) => Promise<void>) {
-    const { members, cluster } = this.#lab;
-    const address = cluster.address(members[turn % members.length]!);
+    const { ids, cluster } = this.#site;
+    const address = cluster.address(ids[turn % ids.length]!);
     const connection = new RespConnection(address, { timeoutMs: PATIENCE_MS });
     try {
       if (textOf(await connection.call('PING')) === 'PONG') await work(connection);

@@ -1,4 +1,4 @@
-/** The libraries of a release, by default one that knows only one group. They count and scan. */
+/** The libraries of a release. They count and scan. */
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,33 +6,43 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { type Client, Driver, hex } from '../../../clients/conformance/runner/driver.ts';
 import { get, increment, times } from '../../../clients/conformance/runner/script.ts';
-import { RELEASES, unpackRelease } from '../integration/released.ts';
-import type { Lab } from './lab.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import type { Site } from '../harness/site.ts';
+import { IS_SHORT } from '../harness/size.ts';
+import { Skipped } from '../harness/verdict.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
 import type { Load } from './load.ts';
 import { PATIENCE_MS } from './placement.ts';
 
-export const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
 const COUNTERS = 36;
 const REST_MS = 250;
 
 type Languages = typeof import('../../../clients/conformance/runner/languages.ts');
 type Shell = typeof import('../../../clients/conformance/runner/shell.ts');
 
-/** Builds the release's drivers with its own commands. Throws Skipped in a shallow clone. */
-export async function releasedDrivers(
-  folder: string,
-  names: readonly string[] | null,
-  release = RELEASE,
-) {
-  const [, main] = await unpackRelease(release, folder);
+/**
+ * Builds the release's drivers with its own commands. The short size has only JavaScript's, and a
+ * shallow clone has none.
+ */
+export async function releasedDrivers(fixture: Fixture, commit: string): Promise<Driver[]> {
+  const [, main] = await unpackRelease(releaseOf(commit), fixture.folder).catch((error) => {
+    if (!(error instanceof Skipped)) throw error;
+    console.log(`The libraries of ${commit} are left out: ${error.message}`);
+    return [];
+  });
+  if (main === undefined) return [];
   const load = (name: string) =>
-    import(pathToFileURL(join(dirname(main!), '../clients/conformance/runner', name)).href);
+    import(pathToFileURL(join(dirname(main), '../clients/conformance/runner', name)).href);
   const { LANGUAGES, folderOf }: Languages = await load('languages.ts');
   const { sh, BUILT }: Shell = await load('shell.ts');
-  const languages = LANGUAGES.filter(({ name }) => names?.includes(name) ?? true);
+  const languages = LANGUAGES.filter(({ name }) => name === 'js' || !IS_SHORT);
   mkdirSync(BUILT, { recursive: true });
   for (const language of languages) await sh(language.buildDrivers, folderOf(language));
-  return languages.flatMap(({ drivers }) => Object.entries(drivers).map((it) => new Driver(...it)));
+  const all = languages.flatMap(({ drivers }) =>
+    Object.entries(drivers).map((it) => new Driver(...it)),
+  );
+  fixture.defer(() => Promise.all(all.map((driver) => driver.stop())));
+  return all;
 }
 
 export class ReleasedProgram {
@@ -51,12 +61,8 @@ export class ReleasedProgram {
     this.counting.catch(() => {});
   }
 
-  static async start(
-    driver: Driver,
-    lab: Pick<Lab, 'addresses'>,
-    prefix = '',
-  ): Promise<ReleasedProgram> {
-    const client = await driver.open(lab.addresses, { timeoutMs: PATIENCE_MS });
+  static async start(driver: Driver, site: Site, prefix = ''): Promise<ReleasedProgram> {
+    const client = await driver.open(site.nodes.split(','), { timeoutMs: PATIENCE_MS });
     return new ReleasedProgram(driver.name, client, prefix);
   }
 

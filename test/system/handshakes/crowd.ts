@@ -1,17 +1,9 @@
-/**
- * What the tests of a crowd of TLS clients share. Each takes these flags:
- *
- *   --count N    clients. Default: 1000
- *   --nets LIST  of node, native and thread. Default: all
- */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/** What the tests of a crowd of TLS clients share. */
 import type { TLSSocket } from 'node:tls';
-import { parseArgs } from 'node:util';
 import { loadAddonWithTls } from '../../../src/runtime/native/load.ts';
-import { type Cluster, type ClusterPlan, until } from '../harness/cluster.ts';
-import { CheckFailed, demand } from '../harness/verdict.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { type ClusterOptions, systemTest } from '../harness/fixture.ts';
+import { CheckFailed, demand, Skipped } from '../harness/verdict.ts';
 import { descriptorsMax, residentBytesMax } from '../storms/figures.ts';
 
 const NETS: Readonly<Record<string, readonly string[]>> = {
@@ -28,44 +20,27 @@ export const ANSWER_WITHIN_MS = 100_000;
 const ATTEMPTS = 3;
 const OTHER_DESCRIPTORS = 400;
 
-type Check = (plan: ClusterPlan, count: number) => Promise<string>;
-
-/** Runs `check` with a plan for each net, and sets the exit status. */
-export async function onEachNet(check: Check): Promise<void> {
-  try {
-    const { count, nets } = readFlags();
-    const parent = mkdtempSync(join(tmpdir(), 'apex-kv-crowd-'));
-    const { reason } = loadAddonWithTls();
-    for (const name of nets) {
-      const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...NETS[name]!];
-      const plan = { name, folder: join(parent, name), argsOf, tls: 'require' } as const;
-      const isMissing = name !== 'node' && reason !== null;
-      console.log(
-        `${name.padEnd(7)} ${isMissing ? `skipped: ${reason}` : await check(plan, count)}`,
-      );
-    }
-    rmSync(parent, { recursive: true });
-  } catch (error) {
-    if (!(error instanceof CheckFailed)) throw error;
-    console.error(`broken: ${error.message}`);
-    process.exitCode = 1;
+/** Declares a test for each net, with a cluster of its own. */
+export function onEachNet(
+  claim: string,
+  { count, ...options }: ClusterOptions & { readonly count: number },
+  check: (cluster: Cluster, count: number) => Promise<string>,
+): void {
+  for (const [name, flags] of Object.entries(NETS)) {
+    systemTest(
+      `${name}: ${claim}`,
+      async (fixture) => {
+        const { reason } = loadAddonWithTls();
+        if (name !== 'node' && reason !== null) throw new Skipped(reason);
+        demand(
+          count + OTHER_DESCRIPTORS <= descriptorsMax(),
+          `${count} clients need a higher ulimit -n`,
+        );
+        return await check(await fixture.cluster({ ...options, name, flags }), count);
+      },
+      { from: name === 'thread' ? 'full' : 'short' },
+    );
   }
-}
-
-function readFlags(): { count: number; nets: string[] } {
-  const { values } = parseArgs({
-    options: {
-      count: { type: 'string', default: '1000' },
-      nets: { type: 'string', default: Object.keys(NETS).join() },
-    },
-  });
-  const count = Number(values.count);
-  const nets = values.nets.split(',');
-  demand(Number.isInteger(count) && count > 0, '--count: a whole number above 0');
-  demand(count + OTHER_DESCRIPTORS <= descriptorsMax(), `${count} clients need a higher ulimit -n`);
-  const isKnown = nets.every((net) => Object.hasOwn(NETS, net));
-  demand(isKnown, `--nets: a list of ${Object.keys(NETS).join(', ')}`);
-  return { count, nets };
 }
 
 /** The leader must stay in its term and within the memory rule while `crowd` runs. */

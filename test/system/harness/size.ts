@@ -27,6 +27,7 @@ function wholeNumber(variable: string, text: string | undefined): number | null 
 }
 
 export const SIZE = sizeNamed(APEX_TEST_SIZE || 'short');
+export const IS_SHORT = SIZE === 'short';
 
 /** The value for this run's size. Without a value of its own, `large` has that of `full`. */
 export function sized<Value>(short: Value, full: Value, large: Value = full): Value {

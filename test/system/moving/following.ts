@@ -3,28 +3,21 @@ import assert from 'node:assert/strict';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Address } from '../../../src/client/address.ts';
-import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { freePort } from '../../../src/runtime/testing/ports.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
-import { connect, PATIENCE_MS, referenceRedis, withRedis } from '../harness/redis-server.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { ask, PATIENCE_MS, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demandEqual } from './contents.ts';
-import { Move, withCluster } from './move.ts';
+import { inGroups, Move } from './move.ts';
 import { Writer, type WriterPlan } from './writer.ts';
 
 const SLOTS = 16_384;
 
 export interface Plan {
-  readonly folder: string;
   readonly seed: number;
   /** Before each fault. */
   readonly commands: number;
   readonly importerKills: number;
   readonly leaderKills: number;
-}
-
-export async function ask(address: Address, ...words: string[]): Promise<string> {
-  const connection = connect(address);
-  return textOf(await connection.call(...words).finally(() => connection.close())) ?? '';
 }
 
 /** A Redis whose backlog outlasts the faults. */
@@ -50,6 +43,13 @@ export async function withServers<Result>(
   if (started.length === flags.length) return await use(started);
   const more = (address: Address) => withServers(folder, flags, use, [...started, address]);
   return await withMaster(folder, { flags: flags[started.length]! }, more);
+}
+
+/** The ports on which the servers of a Redis Cluster meet, and each server's flags. */
+export async function planRedisCluster(fixture: Fixture, servers: number) {
+  const buses: string[] = [];
+  while (buses.length < servers) buses.push(`${await fixture.port()}`);
+  return { buses, flags: buses.map((bus) => ['--cluster-enabled', 'yes', '--cluster-port', bus]) };
 }
 
 export const untilTold = (address: Address, words: string[], pattern: RegExp): Promise<void> =>
@@ -89,54 +89,45 @@ async function underFaults(
       await cluster.bringBack(leader);
     }
     await ask(source.masters.at(-1)!, 'CLIENT', 'KILL', 'TYPE', 'replica');
-    await move.untilSaid(/going on with Redis/);
+    await move.importer.untilSaid(/going on with Redis/);
     await goOn();
     assert.match(await move.step('--compare'), /; 0 differ/);
     if (source.failOver !== undefined) {
-      const before = move.said.length;
+      const before = move.importer.output.length;
       await writer.stop();
       await source.failOver();
       writer.start(source.masters);
-      await move.untilSaid(/going on with Redis/, before);
+      await move.importer.untilSaid(/going on with Redis/, before);
     }
     await goOn();
   } finally {
     await writer.stop();
   }
-  return { move, sent: writer.sent, keys: await finish(move, source, cluster) };
-}
-
-async function finish(move: Move, source: Source, cluster: Cluster): Promise<number> {
   await move.cutOver();
   const keys = await demandEqual(source.masters, cluster.address(1));
   assert.equal(await ask(cluster.address(1), 'SET', 'ours', '1'), 'OK');
   assert.equal(move.snapshots, 1, move.said);
-  return keys;
-}
-
-function outcomeOf(plan: Plan, { sent, keys }: { sent: number; keys: number }): string {
   const kills = `${plan.importerKills} kills of the importer and ${plan.leaderKills} of the leader`;
-  return `${keys} keys are equal after ${sent} random commands, ${kills}, and one snapshot`;
+  return `${keys} keys are equal after ${writer.sent} random commands, ${kills}, and one snapshot`;
 }
 
 export function followServer(
+  fixture: Fixture,
   plan: Plan,
   program: string,
   server: WriterPlan['server'],
 ): Promise<string> {
   const how = { server, isForGroups: false };
-  return withMaster(plan.folder, { program }, (master) =>
-    withCluster(plan.folder, { size: 3, groups: 1 }, async (cluster) =>
-      outcomeOf(plan, await underFaults(plan, { masters: [master] }, cluster, how)),
-    ),
+  return withMaster(fixture.folder, { program }, async (master) =>
+    underFaults(plan, { masters: [master] }, await fixture.cluster(), how),
   );
 }
 
 /** Commands span groups, the snapshot comes from Redis' disk, and a replica takes over. */
-export function followIntoGroups(plan: Plan): Promise<string> {
+export function followIntoGroups(fixture: Fixture, plan: Plan): Promise<string> {
   const how = { server: 'redis', isForGroups: true } as const;
   const flags = [['--repl-diskless-sync', 'no'], []];
-  return withServers(plan.folder, flags, async ([master, replica]) => {
+  return withServers(fixture.folder, flags, async ([master, replica]) => {
     await ask(replica!, 'REPLICAOF', master!.host, `${master!.port}`);
     await untilTold(replica!, ['INFO'], /master_link_status:up/);
     const source: Source = {
@@ -148,19 +139,15 @@ export function followIntoGroups(plan: Plan): Promise<string> {
         source.masters = [replica!];
       },
     };
-    return await withCluster(plan.folder, { size: 3, groups: 4 }, async (cluster) =>
-      outcomeOf(plan, await underFaults(plan, source, cluster, how)),
-    );
+    return await underFaults(plan, source, await fixture.cluster(inGroups(4)), how);
   });
 }
 
 /** Three masters. The first has a replica, which takes over. */
-export async function followCluster(plan: Plan): Promise<string> {
+export async function followCluster(fixture: Fixture, plan: Plan): Promise<string> {
   const how = { server: 'cluster', isForGroups: true } as const;
-  const [buses, taken] = [[] as string[], new Set<number>()];
-  while (buses.length < 4) buses.push(`${await freePort(taken)}`);
-  const flags = buses.map((bus) => ['--cluster-enabled', 'yes', '--cluster-port', bus]);
-  return await withServers(plan.folder, flags, async (nodes) => {
+  const { buses, flags } = await planRedisCluster(fixture, 4);
+  return await withServers(fixture.folder, flags, async (nodes) => {
     const [masters, replica] = [nodes.slice(0, 3), nodes[3]!];
     for (const [at, node] of nodes.entries()) {
       const [from, to] = [at, at + 1].map((part) => Math.round((part * SLOTS) / 3));
@@ -181,8 +168,6 @@ export async function followCluster(plan: Plan): Promise<string> {
         source.masters = [replica, ...masters.slice(1)];
       },
     };
-    return await withCluster(plan.folder, { size: 3, groups: 4 }, async (cluster) =>
-      outcomeOf(plan, await underFaults(plan, source, cluster, how)),
-    );
+    return await underFaults(plan, source, await fixture.cluster(inGroups(4)), how);
   });
 }

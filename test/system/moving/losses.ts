@@ -2,19 +2,19 @@
 import assert from 'node:assert/strict';
 import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
-import { freePort } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { run } from '../harness/programs.ts';
-import { ask, untilTold, withMaster, withServers } from './following.ts';
-import { Move, nodesOf, withCluster } from './move.ts';
+import { ask } from '../harness/redis-server.ts';
+import { planRedisCluster, untilTold, withMaster, withServers } from './following.ts';
+import { LONE, Move } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
-export const LONE = { size: 1, groups: 1 };
 const FEEDS = "for k = 1, 1500 do for n = 1, 100 do redis.call('ZADD', k, n, 1000 + n) end end";
 
 export const copy = (redis: Address, cluster: Cluster, ...flags: string[]) =>
-  run([LAUNCHER, 'import', `redis://${addressText(redis)}`, '--to', nodesOf(cluster), ...flags]);
+  run([LAUNCHER, 'import', `redis://${addressText(redis)}`, '--to', cluster.nodes(), ...flags]);
 
 /** `owner` has all slots, and `fresh` has none. */
 async function stallResharding(owner: Address, fresh: Address, cluster: Cluster): Promise<void> {
@@ -74,21 +74,19 @@ async function evict(redis: Address, cluster: Cluster): Promise<void> {
   demandEnd(await copy(redis, cluster, '--force'), EXIT.OK, /copied 1500 keys/);
 }
 
-export async function losses(folder: string): Promise<string> {
-  const [buses, taken] = [[] as string[], new Set<number>()];
-  while (buses.length < 3) buses.push(`${await freePort(taken)}`);
-  const flags = buses.map((bus) => ['--cluster-enabled', 'yes', '--cluster-port', bus]);
-  await withServers(folder, flags, async (nodes) => {
+export async function loseToSlots(fixture: Fixture): Promise<void> {
+  const { buses, flags } = await planRedisCluster(fixture, 3);
+  await withServers(fixture.folder, flags, async (nodes) => {
     const [owner, fresh, rebuilt] = nodes as [Address, Address, Address];
     for (const node of [owner, rebuilt]) await ask(node, 'CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
     await ask(owner, 'CLUSTER', 'MEET', fresh.host, `${fresh.port}`, buses[1]!);
     for (const node of nodes) await untilTold(node, ['CLUSTER', 'INFO'], /cluster_state:ok/);
-    await withCluster(folder, LONE, async (cluster) => {
-      await stallResharding(owner, fresh, cluster);
-      demandEnd(await new Move(rebuilt, cluster).try('--follow'), EXIT.ERROR, /may have lost data/);
-      assert.equal(await ask(cluster.address(1), 'DBSIZE'), '2');
-    });
+    const cluster = await fixture.cluster(LONE);
+    await stallResharding(owner, fresh, cluster);
+    demandEnd(await new Move(rebuilt, cluster).try('--follow'), EXIT.ERROR, /may have lost data/);
+    assert.equal(await ask(cluster.address(1), 'DBSIZE'), '2');
   });
-  await withMaster(folder, {}, (redis) => withCluster(folder, LONE, (it) => evict(redis, it)));
-  return 'an open slot, a rebuilt Redis Cluster and a tight maxmemory lose no key';
 }
+
+export const loseToEviction = (fixture: Fixture): Promise<void> =>
+  withMaster(fixture.folder, {}, async (redis) => evict(redis, await fixture.cluster(LONE)));

@@ -3,22 +3,30 @@ import assert from 'node:assert/strict';
 import { EXIT } from '../../../src/base/exit.ts';
 import type { Address } from '../../../src/client/address.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
 import { output } from '../harness/programs.ts';
-import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { ask, PATIENCE_MS } from '../harness/redis-server.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { demandEqual } from './contents.ts';
-import { ask, untilTold, withServers } from './following.ts';
-import { Move, nodesOf, withCluster } from './move.ts';
+import { untilTold, withServers } from './following.ts';
+import { LONE, Move } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
-const LONE = { size: 1, groups: 1 };
+type Outage = (first: Address, second: Address, cluster: Cluster) => Promise<void>;
+
+const withTwoServers =
+  (outage: Outage) =>
+  (fixture: Fixture): Promise<void> =>
+    withServers(fixture.folder, [[], []], async ([first, second]) =>
+      outage(first!, second!, await fixture.cluster(LONE)),
+    );
 
 const untilHeld = (address: Address, key: string): Promise<void> =>
   until(`${key} arrives`, PATIENCE_MS, async () => (await ask(address, 'EXISTS', key)) === '1');
 
 /** A break outlasts the backlog. Then the master is killed, and its replica takes over. */
-async function loseRedis(master: Address, replica: Address, cluster: Cluster): Promise<void> {
+export const loseRedis = withTwoServers(async (master, replica, cluster) => {
   using move = new Move(master, cluster);
   await ask(master, 'MSET', 'kept', '1', 'gone', '1');
   await move.follow();
@@ -40,10 +48,10 @@ async function loseRedis(master: Address, replica: Address, cluster: Cluster): P
   assert.match(await new Move(replica, cluster).step('--cut-over'), /cut over/);
   assert.equal(await move.ended(), 0, move.said);
   assert.equal(await demandEqual([replica], cluster.address(1)), 4);
-}
+});
 
 /** Another Redis without keys takes the place of the first, as after a restart without persistence. */
-async function loseKeys(first: Address, second: Address, cluster: Cluster): Promise<void> {
+export const loseKeys = withTwoServers(async (first, second, cluster) => {
   using move = new Move(first, cluster);
   await ask(first, 'MSET', 'a', '1', 'b', '1', 'c', '1');
   await move.follow();
@@ -55,10 +63,15 @@ async function loseKeys(first: Address, second: Address, cluster: Cluster): Prom
   using forced = new Move(second, cluster, { flags: ['--force'] });
   await forced.follow();
   assert.equal(await demandEqual([second], cluster.address(1)), 1);
-}
+});
 
 /** The source runs a release of feature level 4, and is upgraded. Then the importer is gone at the cut-over. */
-async function failCutOver(source: Cluster, target: Cluster): Promise<void> {
+export async function failCutOver(fixture: Fixture): Promise<void> {
+  const programs = [await unpackRelease(releaseOf('9fba6f63'), fixture.folder)];
+  const [source, target] = [
+    await fixture.cluster({ ...LONE, programs }),
+    await fixture.cluster(LONE),
+  ];
   const [from, to] = [source.address(1), target.address(1)];
   using move = new Move(source, target);
   await ask(from, 'RPUSH', 'list', 'a');
@@ -69,7 +82,7 @@ async function failCutOver(source: Cluster, target: Cluster): Promise<void> {
   await source.end(1, 'SIGTERM');
   source.member(1).program = CURRENT;
   await source.bringBack(1);
-  await output([LAUNCHER, 'config', 'set', 'feature-level', '5', '--nodes', nodesOf(source)]);
+  await output([LAUNCHER, 'config', 'set', 'feature-level', '5', '--nodes', source.nodes()]);
   await ask(from, 'SET', 'raised', '1');
   await untilHeld(to, 'raised');
   await move.kill();
@@ -79,18 +92,4 @@ async function failCutOver(source: Cluster, target: Cluster): Promise<void> {
   await move.follow();
   await move.cutOver();
   assert.equal(await demandEqual([from], to), 2);
-}
-
-export async function outages(folder: string): Promise<string> {
-  await withServers(folder, [[], []], ([master, replica]) =>
-    withCluster(folder, LONE, (cluster) => loseRedis(master!, replica!, cluster)),
-  );
-  await withServers(folder, [[], []], ([first, second]) =>
-    withCluster(folder, LONE, (cluster) => loseKeys(first!, second!, cluster)),
-  );
-  const programs = [await unpackRelease(releaseOf('9fba6f63'), folder)];
-  await withCluster(folder, { ...LONE, programs }, (source) =>
-    withCluster(folder, LONE, (target) => failCutOver(source, target)),
-  );
-  return 'a lost backlog, a killed master, an emptied Redis and a failed cut-over lose nothing';
 }

@@ -5,10 +5,11 @@ import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import type { Ran } from '../harness/programs.ts';
-import { connect } from '../harness/redis-server.ts';
-import { ask, withMaster } from './following.ts';
-import { Move, withCluster } from './move.ts';
+import { ask, connect } from '../harness/redis-server.ts';
+import { withMaster } from './following.ts';
+import { LONE, Move } from './move.ts';
 
 const LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)";
 
@@ -21,14 +22,12 @@ export function demandEnd(
   assert.equal(status, wanted, stdout + stderr);
 }
 
-export const refusals = (folder: string): Promise<string> =>
-  withMaster(folder, { flags: ['--notify-keyspace-events', 'KA'] }, (redis) =>
-    withCluster(folder, { size: 1, groups: 1 }, async (cluster) => {
-      await beforeFollowing(redis, cluster);
-      await whileFollowing(redis, cluster);
-      return 'the check, the comparison and the cut-over name what is wrong';
-    }),
-  );
+export const refusals = (fixture: Fixture): Promise<void> =>
+  withMaster(fixture.folder, { flags: ['--notify-keyspace-events', 'KA'] }, async (redis) => {
+    const cluster = await fixture.cluster(LONE);
+    await beforeFollowing(redis, cluster);
+    await whileFollowing(redis, cluster);
+  });
 
 async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> {
   const node = cluster.address(1);

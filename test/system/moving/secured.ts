@@ -1,27 +1,23 @@
 /** Keys move from Redis to a cluster and on to another. Each side demands TLS, and has its own users. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXIT } from '../../../src/base/exit.ts';
 import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { output } from '../harness/programs.ts';
-import { ask, withMaster } from './following.ts';
-import { Move, nodesOf, withCluster } from './move.ts';
+import { ask } from '../harness/redis-server.ts';
+import { withMaster } from './following.ts';
+import { Move } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
 /** Its user `admin` has this password, and anonymous clients may do nothing. */
-function withClosed<Result>(
-  folder: string,
-  [groups, password]: [number, string],
-  use: (cluster: Cluster) => Promise<Result>,
-): Promise<Result> {
-  const file = join(folder, `${password}.txt`);
-  writeFileSync(file, password);
-  const flags = ['--admin-password-file', file];
-  return withCluster(folder, { size: 1, groups, tls: 'require', flags }, use);
+function bootClosed(fixture: Fixture, groups: number, password: string): Promise<Cluster> {
+  const file = fixture.write(`${password}.txt`, password);
+  const flags = ['--groups', `${groups}`, '--admin-password-file', file];
+  return fixture.cluster({ size: 1, tls: 'require', flags });
 }
 
 const loginOf = ({ authority }: Cluster, user: string, password: string) => ({
@@ -33,12 +29,13 @@ const loginOf = ({ authority }: Cluster, user: string, password: string) => ({
 
 const kv = (cluster: Cluster, [user, password]: [string, string], ...words: string[]) =>
   output([LAUNCHER, 'client', ...words], {
-    env: { ...loginOf(cluster, user, password), APEX_NODES: nodesOf(cluster) },
+    env: { ...loginOf(cluster, user, password), APEX_NODES: cluster.nodes() },
   });
 
-async function fromRedis(folder: string, cluster: Cluster): Promise<void> {
+async function fromRedis(fixture: Fixture, cluster: Cluster): Promise<void> {
+  const { folder } = fixture;
   const { ca, cert, key } = await (await TestAuthority.create(join(folder, 'redis-tls'))).server();
-  const port = await freePort(new Set());
+  const port = await fixture.port();
   const files = ['--tls-ca-cert-file', ca, '--tls-cert-file', cert, '--tls-key-file', key];
   const flags = ['--tls-port', `${port}`, '--tls-auth-clients', 'no', ...files];
   await withMaster(folder, { flags }, async (redis) => {
@@ -59,14 +56,14 @@ async function fromCluster(source: Cluster, target: Cluster): Promise<void> {
   const admin: [string, string] = ['admin', 'one'];
   await kv(source, admin, 'ACL', 'SETUSER', 'shop', 'on', '>sale', '~shop:*', '+get', '+set');
   const moveAs = (user: string, APEX_SOURCE_PASSWORD: string) =>
-    new Move(`apexs://${user}@${nodesOf(source)}`, target, {
+    new Move(`apexs://${user}@${source.nodes()}`, target, {
       flags: ['--cacert', source.authority.ca],
       env: { ...loginOf(target, 'admin', 'two'), APEX_SOURCE_PASSWORD },
     });
   demandEnd(await moveAs('shop', 'sale').try('--follow'), EXIT.NOT_AUTHORISED, /backup/);
   for (const scheme of ['apex', 'apexs']) {
     const env = loginOf(target, 'admin', 'two');
-    const ran = await new Move(`${scheme}://${nodesOf(source)}`, target, { env }).try('--compare');
+    const ran = await new Move(`${scheme}://${source.nodes()}`, target, { env }).try('--compare');
     demandEnd(ran, EXIT.NOT_AUTHORISED, /at the source: .*--cacert/s);
     assert.doesNotMatch(ran.stderr, /--tls-ca/);
   }
@@ -83,9 +80,8 @@ async function fromCluster(source: Cluster, target: Cluster): Promise<void> {
   assert.match(await kv(target, admin, 'DBSIZE'), /3/);
 }
 
-export const moveSecured = (folder: string): Promise<string> =>
-  withClosed(folder, [1, 'one'], async (first) => {
-    await fromRedis(folder, first);
-    await withClosed(folder, [2, 'two'], (second) => fromCluster(first, second));
-    return 'keys and users have moved twice, with TLS and logins on every side';
-  });
+export async function moveSecured(fixture: Fixture): Promise<void> {
+  const first = await bootClosed(fixture, 1, 'one');
+  await fromRedis(fixture, first);
+  await fromCluster(first, await bootClosed(fixture, 2, 'two'));
+}

@@ -1,18 +1,16 @@
 /** Moves whose URL names a replica or a Sentinel. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { run } from '../harness/programs.ts';
-import { PATIENCE_MS, referenceRedis } from '../harness/redis-server.ts';
+import { ask, PATIENCE_MS, referenceRedis } from '../harness/redis-server.ts';
 import { demandEqual } from './contents.ts';
-import { ask, untilTold, withServers } from './following.ts';
-import { Move, nodesOf, withCluster } from './move.ts';
+import { untilTold, withServers } from './following.ts';
+import { LONE, Move } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
 const IN_DATABASE_3 = "redis.call('SELECT', 3) return redis.call('INCR', 'count')";
@@ -38,7 +36,7 @@ async function fromReplica({ master, replica, cluster }: Servers): Promise<void>
 async function fromSentinel(sentinel: Address, { master, replica, cluster }: Servers) {
   const url = `redis://${addressText(sentinel)}`;
   const copy = (from: string, env = {}) =>
-    run([LAUNCHER, 'import', from, '--to', nodesOf(cluster), '--match', 'c*'], { env });
+    run([LAUNCHER, 'import', from, '--to', cluster.nodes(), '--match', 'c*'], { env });
   demandEnd(await copy(`${url}#other`), EXIT.USAGE, /ending the URL with #shop\./);
   demandEnd(await copy(`redis://${addressText(master)}#shop`), EXIT.USAGE, /is no Sentinel/);
   using move = new Move(url, cluster);
@@ -56,27 +54,24 @@ async function fromSentinel(sentinel: Address, { master, replica, cluster }: Ser
   demandEnd(await copy(url, { APEX_SENTINEL_PASSWORD: 'secret' }), EXIT.OK, /copied 1 key/);
 }
 
-async function withSentinel(folder: string, master: Address, use: (at: Address) => Promise<void>) {
-  const address = { host: HOST, port: await freePort(new Set()) };
-  const file = join(folder, 'sentinel.conf');
+async function startSentinel(fixture: Fixture, master: Address): Promise<Address> {
+  const address = { host: HOST, port: await fixture.port() };
   const monitor = `sentinel monitor shop ${master.host} ${master.port} 1`;
-  writeFileSync(file, `bind ${HOST}\nport ${address.port}\n${monitor}\n`);
-  using _sentinel = spawn(referenceRedis(), [file, '--sentinel'], { stdio: 'ignore' });
+  const file = fixture.write('sentinel.conf', `bind ${HOST}\nport ${address.port}\n${monitor}\n`);
+  fixture.start([referenceRedis(), file, '--sentinel']);
   await until('the Sentinel listens', PATIENCE_MS, () =>
     ask(address, 'PING').then(Boolean, () => false),
   );
-  await use(address);
+  return address;
 }
 
-export const topologies = (folder: string): Promise<string> =>
-  withServers(folder, [[], []], ([master, replica]) =>
-    withCluster(folder, { size: 1, groups: 1 }, async (cluster) => {
-      const servers = { master: master!, replica: replica!, cluster };
-      await ask(replica!, 'REPLICAOF', master!.host, `${master!.port}`);
-      await untilTold(replica!, ['INFO'], /master_link_status:up/);
-      await fromReplica(servers);
-      await ask(cluster.address(1), 'FLUSHALL');
-      await withSentinel(folder, master!, (sentinel) => fromSentinel(sentinel, servers));
-      return 'a replica spares its master the snapshot, and a Sentinel leads through a failover';
-    }),
-  );
+export const topologies = (fixture: Fixture): Promise<void> =>
+  withServers(fixture.folder, [[], []], async ([master, replica]) => {
+    const cluster = await fixture.cluster(LONE);
+    const servers = { master: master!, replica: replica!, cluster };
+    await ask(replica!, 'REPLICAOF', master!.host, `${master!.port}`);
+    await untilTold(replica!, ['INFO'], /master_link_status:up/);
+    await fromReplica(servers);
+    await ask(cluster.address(1), 'FLUSHALL');
+    await fromSentinel(await startSentinel(fixture, master!), servers);
+  });

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { EXIT } from '../../../src/base/exit.ts';
 import type { Address } from '../../../src/client/address.ts';
 import type { Cluster } from '../harness/cluster.ts';
-import { latestRedis } from '../harness/redis-server.ts';
-import { ask, withMaster } from './following.ts';
-import { copy, LONE } from './losses.ts';
-import { Move, withCluster } from './move.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { ask, latestRedis } from '../harness/redis-server.ts';
+import { withMaster } from './following.ts';
+import { copy } from './losses.ts';
+import { LONE, Move } from './move.ts';
 import { demandEnd } from './refusals.ts';
 
 /** Only the first entry stays pending. */
@@ -37,10 +38,7 @@ async function lackRights(redis: Address, cluster: Cluster): Promise<void> {
   demandEnd(await move.try('--cut-over'), EXIT.OK, /the streams were not compared/);
 }
 
-export async function trims(folder: string): Promise<string> {
-  await withMaster(folder, { program: latestRedis() }, async (redis) => {
-    for (const part of [differ, lackRights])
-      await withCluster(folder, LONE, (it) => part(redis, it));
+export const trims = (fixture: Fixture): Promise<void> =>
+  withMaster(fixture.folder, { program: latestRedis() }, async (redis) => {
+    for (const part of [differ, lackRights]) await part(redis, await fixture.cluster(LONE));
   });
-  return 'a stream that differs stops the cut-over';
-}

@@ -3,65 +3,66 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { readLog } from '../harness/node-process.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { attempt, BUGGY, boot, clientOf, followingAdvice, kv, nodesOf, STACK } from './lab.ts';
+import type { Site } from '../harness/site.ts';
+import { attempt, BUGGY, followingAdvice, kv, STACK } from './buggy.ts';
 
 const WRITERS = 8;
 const WRITES_BEFORE = 400;
 /** A writer gives up after this time without an answer. */
 const WRITE_TIMEOUT_MS = 5000;
 
-export async function followRunbook(folder: string, flags: readonly string[]): Promise<string> {
-  const old = await boot(join(folder, 'old'), [BUGGY, BUGGY, BUGGY], flags);
-  const { acknowledged, users } = await poison(old).finally(() => old.close());
+export async function followRunbook(fixture: Fixture, flags: readonly string[]): Promise<string> {
+  const site = await fixture.site({ programs: [BUGGY, BUGGY, BUGGY], flags });
+  const old = site.cluster;
+  const { acknowledged, users } = await poison(site);
+  await old.close();
 
   const line = JSON.stringify(failureOf(old, 1));
   const [, directory, entry] = /kv recover (\S+) --skip-entry (\d+:\d+) --to /.exec(line)!;
-  const fresh = await boot(join(folder, 'new'), [BUGGY], [...flags, '--await-restore']);
-  const client = clientOf(fresh);
-  try {
-    const [inspect, recover, restore] = commandsInManual(line, {
-      DIRECTORY: [directory!],
-      OTHER_DIRECTORIES: old.others(1).map((id) => old.directory(id)),
-      'GROUP:INDEX': [entry!],
-      FILE: [join(folder, 'recovered.apexkv')],
-      NEW_NODES: [nodesOf(fresh)],
-    });
-    assert.match(await kv(inspect!), /LSET jobs <1 byte> <5 bytes>/);
-    const report = (await followingAdvice(recover!)).at(-1)!;
-    assert.match(report, /leaving out [\d:]+ LSET jobs/);
-    await kv(restore!);
+  const awaiting = [...flags, '--await-restore'];
+  const { client, nodes } = await fixture.site({ size: 1, programs: [BUGGY], flags: awaiting });
+  const [inspect, recover, restore] = commandsInManual(line, {
+    DIRECTORY: [directory!],
+    OTHER_DIRECTORIES: old.others(1).map((id) => old.directory(id)),
+    'GROUP:INDEX': [entry!],
+    FILE: [join(fixture.folder, 'recovered.apexkv')],
+    NEW_NODES: [nodes],
+  });
+  assert.match(await kv(inspect!), /LSET jobs <1 byte> <5 bytes>/);
+  const report = (await followingAdvice(recover!)).at(-1)!;
+  assert.match(report, /leaving out [\d:]+ LSET jobs/);
+  await kv(restore!);
 
-    assert.deepEqual(await client.call(['MGET', ...acknowledged]), acknowledged);
-    assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first']);
-    assert.deepEqual(await client.call(['ACL', 'LIST']), users);
-    await client.put('after', 'the restore');
+  assert.deepEqual(await client.call(['MGET', ...acknowledged]), acknowledged);
+  assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first']);
+  assert.deepEqual(await client.call(['ACL', 'LIST']), users);
+  await client.put('after', 'the restore');
 
-    const plain = await attempt(['recover', directory!]);
-    assert.equal(plain.status, 1);
-    assert.match(plain.text, new RegExp(`REPLAY_FAILED .*LSET.*--skip-entry ${entry}\\b`));
-    assert.doesNotMatch(plain.text, STACK);
-    const skipped = report.match(/^leaving out/gm)!.length;
-    return `all ${acknowledged.length} acknowledged writes are back; requests left out: ${skipped}`;
-  } finally {
-    await client.close();
-    await fresh.close();
-  }
+  const plain = await attempt(['recover', directory!]);
+  assert.equal(plain.status, 1);
+  assert.match(plain.output, new RegExp(`REPLAY_FAILED .*LSET.*--skip-entry ${entry}\\b`));
+  assert.doesNotMatch(plain.output, STACK);
+  const skipped = report.match(/^leaving out/gm)!.length;
+  return `all ${acknowledged.length} acknowledged writes are back; requests left out: ${skipped}`;
 }
 
 const failureOf = (cluster: Cluster, id: number) =>
   readLog(cluster.logFile(id)).find(({ code }) => code === 'APPLY_FAILED');
 
 /** Sends the fatal command among other clients' writes, and waits until it has stopped each node. */
-async function poison(cluster: Cluster) {
-  const admin = clientOf(cluster);
+async function poison(site: Site) {
+  const { cluster, client: admin } = site;
   await admin.call(['ACL', 'SETUSER', 'ann', 'on', '>her password', '~*', '+@read']);
   await admin.call(['RPUSH', 'jobs', 'first']);
   const users = await admin.call(['ACL', 'LIST']);
   await admin.close();
   const acknowledged: string[] = [];
-  const clients = Array.from({ length: WRITERS }, () => clientOf(cluster, WRITE_TIMEOUT_MS));
+  const clients = Array.from({ length: WRITERS }, () =>
+    site.connect({ timeoutMs: WRITE_TIMEOUT_MS }),
+  );
   let isStopped = false;
   const writers = clients.map(async (client, writer) => {
     for (let turn = 0; !isStopped; turn++) {

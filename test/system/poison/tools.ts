@@ -4,32 +4,28 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBaseName, rangeInName } from '../../../src/backup/manifest.ts';
 import { until } from '../harness/cluster.ts';
-import { CURRENT, NodeProcess } from '../harness/node-process.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { attempt, boot, clientOf, followingAdvice, kv, nodesOf } from './lab.ts';
+import { attempt, followingAdvice, kv } from './buggy.ts';
 
-export async function failInTools(folder: string): Promise<string> {
-  const [archive, file] = [join(folder, 'archive'), join(folder, 'recovered.apexkv')];
-  const directory = await writeAndArchive(join(folder, 'old'), archive);
+export async function failInTools(fixture: Fixture): Promise<void> {
+  const [archive, file] = [
+    join(fixture.folder, 'archive'),
+    join(fixture.folder, 'recovered.apexkv'),
+  ];
+  const directory = await writeAndArchive(fixture, archive);
   const verified = await attempt(['backup', 'verify', archive]);
   assert.notEqual(verified.status, 0);
-  assert.match(verified.text, /fault: entry \d+ of group 0 .*LSET/);
+  assert.match(verified.output, /fault: entry \d+ of group 0 .*LSET/);
 
-  const fresh = await boot(join(folder, 'new'), [CURRENT], ['--await-restore']);
-  const client = clientOf(fresh);
-  try {
-    demandBothNamed(await followingAdvice(['restore', archive, '--nodes', nodesOf(fresh)]));
-    assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
-    await client.call(['FLUSHALL']);
-    demandBothNamed(await followingAdvice(['recover', directory, '--to', file]));
-    await kv(['backup', 'verify', file]);
-    await kv(['restore', file, '--nodes', nodesOf(fresh)]);
-    assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
-  } finally {
-    await client.close();
-    await fresh.close();
-  }
-  return 'restore and recover name both entries, and go on without them';
+  const { client, nodes } = await fixture.site({ size: 1, flags: ['--await-restore'] });
+  demandBothNamed(await followingAdvice(['restore', archive, '--nodes', nodes]));
+  assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
+  await client.call(['FLUSHALL']);
+  demandBothNamed(await followingAdvice(['recover', directory, '--to', file]));
+  await kv(['backup', 'verify', file]);
+  await kv(['restore', file, '--nodes', nodes]);
+  assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
 }
 
 function demandBothNamed([thrown, exhausted, done]: readonly string[]): void {
@@ -39,29 +35,25 @@ function demandBothNamed([thrown, exhausted, done]: readonly string[]): void {
 }
 
 /** Returns the node's directory. The node is killed, so that no last snapshot has the entries. */
-async function writeAndArchive(folder: string, archive: string): Promise<string> {
-  const cluster = await boot(folder, [CURRENT], []);
-  const client = clientOf(cluster);
-  const words = ['backup', 'follow', archive, '--interval', '100ms', '--nodes', nodesOf(cluster)];
-  const follower = new NodeProcess(0, words, { logFile: join(folder, 'follow.log'), folder });
-  try {
-    await until('the archive has a snapshot', PATIENCE_MS, async () => {
-      return (
-        existsSync(archive) &&
-        readdirSync(archive).some((name) => isBaseName(name) && name.endsWith('.apexkv'))
-      );
-    });
-    await client.call(['RPUSH', 'jobs', 'first']);
-    for (const element of ['throw', 'grow']) await client.call(['LSET', 'jobs', 0, element]);
-    await client.call(['RPUSH', 'jobs', 'last']);
-    const { appliedIndex } = (await cluster.health(1))!.groups[0]!;
-    await until('the archive has the writes', PATIENCE_MS, async () => {
-      return readdirSync(archive).some((name) => (rangeInName(name)?.index ?? 0) >= appliedIndex);
-    });
-  } finally {
-    await follower.stop();
-    await client.close();
-    await cluster.close();
-  }
+async function writeAndArchive(fixture: Fixture, archive: string): Promise<string> {
+  const site = await fixture.site({ size: 1 });
+  const { cluster, client } = site;
+  const follower = site.start(['backup', 'follow', archive, '--interval', '100ms']);
+  await until('the archive has a snapshot', PATIENCE_MS, async () => {
+    return (
+      existsSync(archive) &&
+      readdirSync(archive).some((name) => isBaseName(name) && name.endsWith('.apexkv'))
+    );
+  });
+  await client.call(['RPUSH', 'jobs', 'first']);
+  for (const element of ['throw', 'grow']) await client.call(['LSET', 'jobs', 0, element]);
+  await client.call(['RPUSH', 'jobs', 'last']);
+  const { appliedIndex } = (await cluster.health(1))!.groups[0]!;
+  await until('the archive has the writes', PATIENCE_MS, async () => {
+    return readdirSync(archive).some((name) => (rangeInName(name)?.index ?? 0) >= appliedIndex);
+  });
+  await follower.end('SIGTERM');
+  await client.close();
+  await cluster.close();
   return cluster.directory(1);
 }

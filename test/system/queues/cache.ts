@@ -76,7 +76,7 @@ export async function cache(cluster: Cluster, plan: CachePlan): Promise<string> 
   const call = (line: string) => insist(cluster, 1, ...line.split(' '));
   const ofAll = async (field: string): Promise<number> =>
     Math.max(...(await Promise.all(cluster.ids.map((id) => infoOf(cluster, id, field)))));
-  // An earlier part may have caused OOM on purpose, at a node that has not restarted since.
+  // An earlier test may have caused OOM on purpose, at a node that has not restarted since.
   for (const id of cluster.ids) await insist(cluster, id, 'CONFIG', 'RESETSTAT');
   await call('FLUSHALL');
   await setQuota(cluster, `${plan.quotaMib}MiB`);

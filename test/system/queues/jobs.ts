@@ -1,8 +1,7 @@
 /** BullMQ completes every acknowledged job while leaders are killed (test/redis-clients/jobs.mjs). */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { type Cluster, until } from '../harness/cluster.ts';
+import { Started } from '../harness/programs.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
@@ -26,13 +25,12 @@ export async function withJobs(
   disturb: (work: Work) => Promise<void>,
 ): Promise<string> {
   await installPackages();
-  const child = spawn(process.execPath, ['jobs.mjs', `${count}`, ...ports.map(String)], {
-    cwd: CLIENTS,
-    env: { ...process.env, BULL_PREFIX: prefix },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  child.stdin.on('error', () => {});
-  const closed = once(child, 'close');
+  const options = { cwd: CLIENTS, env: { BULL_PREFIX: prefix }, input: null };
+  const program = new Started(
+    [process.execPath, 'jobs.mjs', `${count}`, ...ports.map(String)],
+    options,
+  );
+  const { child } = program;
   let acknowledged = 0;
   let verdict = '';
   createInterface(child.stdout).on('line', (line) => {
@@ -44,11 +42,10 @@ export async function withJobs(
       progress: () => acknowledged / count,
       allow: (share) => child.stdin.write(`${share * count}\n`),
     });
-    await until('all jobs are completed', 5 * PATIENCE_MS, async () => child.exitCode !== null);
+    await until('all jobs are completed', 5 * PATIENCE_MS, async () => !program.isRunning);
   } finally {
-    child.kill('SIGKILL');
-    await closed;
+    await program.kill();
   }
-  demand(child.exitCode === 0, `BullMQ: ${verdict}`);
+  demand(child.exitCode === 0, `BullMQ: ${verdict}\n${program.stderr}`);
   return verdict;
 }

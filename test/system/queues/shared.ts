@@ -1,4 +1,4 @@
-/** What the parts of this test share. */
+/** What the tests of queues share. */
 import type { Address } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';

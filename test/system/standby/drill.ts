@@ -1,11 +1,11 @@
 /** A site is lost and returns, by the manual's commands, under BullMQ with Sentinel, TLS and users. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXIT } from '../../../src/base/exit.ts';
-import { eventually, step } from '../deploy/processes.ts';
 import type { Cluster } from '../harness/cluster.ts';
-import { nodesOf, withCluster } from '../moving/move.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { eventually } from '../harness/repeat.ts';
 import { installPackages } from '../redis/install.ts';
 import { Operator } from './operator.ts';
 import { startPrometheus } from './prometheus.ts';
@@ -34,7 +34,7 @@ async function setUp({ east, operator, shop, observe }: Stage): Promise<void> {
   for (const block of [1, 2, 3]) await operator.follow(`Set up a standby ${block}`);
   await observe(HEALTHY);
   assert.match(await operator.follow('Set up a standby 4'), /; 0 differ/);
-  const follows = new RegExp(`follows .*${nodesOf(east)}.*, with a lag of`);
+  const follows = new RegExp(`follows .*${east.nodes()}.*, with a lag of`);
   assert.match(await operator.follow('Watch a standby 1'), follows);
   assert.match(await operator.type(`kv status ${at('west')}`), follows);
   await shop.start(east);
@@ -50,9 +50,7 @@ async function loseImporter({ east, operator, shop, observe }: Stage): Promise<v
     assert.match(stdout + stderr, /IMPORTER_SILENT/);
     assert.equal(status, EXIT.CLUSTER_UNHEALTHY);
   }
-  const said = operator.said.length;
-  operator.startService();
-  await eventually(async () => assert.match(operator.said.slice(said), /caught up/));
+  await operator.startService().untilSaid(/caught up/);
   await observe(HEALTHY);
   await shop.start(east);
 }
@@ -117,31 +115,22 @@ async function countJobs({ folder, west, operator, shop }: Stage): Promise<void>
   );
 }
 
-export async function drill(folder: string): Promise<void> {
+export async function drill(fixture: Fixture): Promise<void> {
   await installPackages();
-  const file = join(folder, 'admin.password');
-  writeFileSync(file, ADMIN_PASSWORD);
+  const file = fixture.write('admin.password', ADMIN_PASSWORD);
   const flags = ['--admin-password-file', file, '--tag-patterns', 'bull:*:'];
   // Six nodes share one machine, and elections are not what the drill is about.
   flags.push('--election-timeout', '2s');
-  const shape = { size: 3, tls: 'require', flags } as const;
-  await withCluster(folder, { ...shape, groups: 1 }, (east) =>
-    withCluster(folder, { ...shape, groups: 2 }, async (west) => {
-      using operator = new Operator(folder, { east, west }, ADMIN_PASSWORD);
-      using shop = new Shop();
-      using prometheus = await startPrometheus(west, ADMIN_PASSWORD);
-      const observe = (query: string) =>
-        eventually(async () => assert.ok(await prometheus.finds(query), query));
-      const stage = { folder, east, west, operator, shop, observe };
-      try {
-        await step('a standby follows', () => setUp(stage));
-        await step('its importer dies, and an alert fires', () => loseImporter(stage));
-        await step('the site dies, and the standby is promoted', () => loseSite(stage));
-        await step('the site returns, and the clients go back', () => goBack(stage));
-        await step('after a switch-over, every job has run or is saved', () => countJobs(stage));
-      } finally {
-        writeFileSync(join(folder, 'importer.log'), operator.said);
-      }
-    }),
-  );
+  const boot = (groups: string) =>
+    fixture.cluster({ tls: 'require', flags: [...flags, '--groups', groups] });
+  const [east, west] = await Promise.all([boot('1'), boot('2')]);
+  const operator = new Operator(fixture, { east, west }, ADMIN_PASSWORD);
+  const finds = await startPrometheus(fixture, west, ADMIN_PASSWORD);
+  const observe = (query: string) => eventually(async () => assert.ok(await finds(query), query));
+  const stage = { folder: fixture.folder, east, west, operator, shop: new Shop(fixture), observe };
+  await fixture.step('a standby follows', () => setUp(stage));
+  await fixture.step('its importer dies, and an alert fires', () => loseImporter(stage));
+  await fixture.step('the site dies, and the standby is promoted', () => loseSite(stage));
+  await fixture.step('the site returns, and the clients go back', () => goBack(stage));
+  await fixture.step('after a switch-over, every job has run or is saved', () => countJobs(stage));
 }

@@ -3,16 +3,20 @@
  *
  * A folder stands for /etc. In place of systemd, it runs the installed unit's own command line.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { REPOSITORY } from '../deploy/processes.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { type CommandLine, type Ran, run } from '../harness/programs.ts';
+import {
+  type CommandLine,
+  type Ran,
+  REPOSITORY,
+  run,
+  type Started,
+  succeed,
+} from '../harness/programs.ts';
 import { demand } from '../harness/verdict.ts';
-import { nodesOf } from '../moving/move.ts';
 
 const PAGE = readFileSync(join(REPOSITORY, 'docs/operate/standby.md'), 'utf8');
 
@@ -25,17 +29,17 @@ const BLOCKS = new Map<string, string>(
   ),
 );
 
-export class Operator implements Disposable {
+export class Operator {
   readonly unused = new Set(BLOCKS.keys());
-  /** What all importers have said. */
-  said = '';
+  readonly #fixture: Fixture;
   readonly #folder: string;
   readonly #sites: Readonly<Record<string, Cluster>>;
   #exports: string;
-  #importer: ChildProcess | null = null;
-  #ended: Promise<unknown[]> = Promise.resolve([]);
+  #importer: Started | null = null;
 
-  constructor(folder: string, sites: { east: Cluster; west: Cluster }, adminPassword: string) {
+  constructor(fixture: Fixture, sites: { east: Cluster; west: Cluster }, adminPassword: string) {
+    const { folder } = fixture;
+    this.#fixture = fixture;
     this.#folder = folder;
     this.#sites = sites;
     this.#exports = `export PATH="${dirname(LAUNCHER)}:$PATH" APEX_USER=admin APEX_PASSWORD=${adminPassword}\n`;
@@ -59,9 +63,7 @@ export class Operator implements Disposable {
 
   /** Demands status 0, and returns all output. */
   async type(lines: string): Promise<string> {
-    const { status, stdout, stderr } = await this.try(lines);
-    demand(status === 0, `${lines}\nended with ${status}: ${stdout}${stderr}`);
-    return stdout + stderr;
+    return (await succeed(this.#shell(lines), { cwd: this.#folder })).output;
   }
 
   async follow(name: string): Promise<string> {
@@ -73,42 +75,31 @@ export class Operator implements Disposable {
     return output;
   }
 
-  startService(): void {
+  startService(): Started {
     const path = join(this.#folder, 'etc/systemd/system/apex-kv-standby.service');
     const field = (name: string) =>
       new RegExp(`^${name}=(.*)`, 'm').exec(readFileSync(path, 'utf8'))![1]!;
     const setup = `unset APEX_USER APEX_PASSWORD APEX_SOURCE_PASSWORD; set -a; . ${field('EnvironmentFile')}`;
-    this.start(field('ExecStart').replace('/usr/local/bin/', ''), setup);
+    return this.start(field('ExecStart').replace('/usr/local/bin/', ''), setup);
   }
 
   /** Starts an importer. */
-  start(line: string, setup = ''): void {
-    const [program, ...args] = this.#shell(`${setup}\nexec ${line}`);
-    this.#importer = spawn(program, args, {
-      cwd: this.#folder,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    this.#ended = once(this.#importer, 'close');
-    this.#importer.stderr!.on('data', (text) => {
-      this.said += text;
-    });
+  start(line: string, setup = ''): Started {
+    const command = this.#shell(`${setup}\nexec ${line}`);
+    this.#importer = this.#fixture.start(command, { cwd: this.#folder });
+    return this.#importer;
   }
 
   /** Returns the importer's exit status. Without a signal it must end by itself. */
-  async end(signal?: NodeJS.Signals): Promise<unknown> {
-    if (signal !== undefined) this.#importer!.kill(signal);
-    return (await this.#ended)[0];
-  }
-
-  [Symbol.dispose](): void {
-    this.#importer?.kill('SIGKILL');
+  end(signal?: NodeJS.Signals): Promise<number | null> {
+    return signal === undefined ? this.#importer!.ended : this.#importer!.end(signal);
   }
 
   #shell(lines: string): CommandLine {
     const own = lines
       .replace(/^systemctl .*/gm, '')
       .replaceAll('/etc/', `${this.#folder}/etc/`)
-      .replace(/\b(east|west):7001/g, (_, name) => nodesOf(this.#sites[name]!));
+      .replace(/\b(east|west):7001/g, (_, name) => this.#sites[name]!.nodes());
     return ['bash', '-ec', this.#exports + own];
   }
 }

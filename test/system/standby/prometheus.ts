@@ -1,17 +1,16 @@
 /** A real Prometheus with the shipped alerts, which scrapes a closed cluster. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
-import { REPOSITORY } from '../deploy/processes.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import { REPOSITORY } from '../harness/programs.ts';
 
 interface Answer {
   readonly data: { readonly result: readonly unknown[] };
 }
 
-export async function startPrometheus(cluster: Cluster, adminPassword: string) {
+/** Returns a function that tells whether a query has a result. */
+export async function startPrometheus(fixture: Fixture, cluster: Cluster, adminPassword: string) {
   const job = {
     job_name: 'apex-kv-west',
     scheme: 'https',
@@ -24,21 +23,15 @@ export async function startPrometheus(cluster: Cluster, adminPassword: string) {
     rule_files: [join(REPOSITORY, 'deploy/prometheus/alerts.yml')],
     scrape_configs: [job],
   };
-  writeFileSync(join(cluster.folder, 'prometheus.yml'), JSON.stringify(config));
-  const address = `${HOST}:${await freePort(new Set())}`;
+  fixture.write('prometheus.yml', JSON.stringify(config));
+  const address = `${HOST}:${await fixture.port()}`;
   const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=series', '--log.level=error'];
-  const child = spawn('prometheus', [...flags, `--web.listen-address=${address}`], {
-    cwd: cluster.folder,
-    stdio: 'inherit',
+  fixture.start(['prometheus', ...flags, `--web.listen-address=${address}`], {
+    cwd: fixture.folder,
   });
-  await once(child, 'spawn');
-  return {
-    /** Whether the query has a result. */
-    async finds(query: string): Promise<boolean> {
-      const url = `http://${address}/api/v1/query?${new URLSearchParams({ query })}`;
-      const answer = await fetch(url).catch(() => null);
-      return answer?.ok === true && ((await answer.json()) as Answer).data.result.length > 0;
-    },
-    [Symbol.dispose]: () => void child.kill('SIGKILL'),
+  return async (query: string): Promise<boolean> => {
+    const url = `http://${address}/api/v1/query?${new URLSearchParams({ query })}`;
+    const answer = await fetch(url).catch(() => null);
+    return answer?.ok === true && ((await answer.json()) as Answer).data.result.length > 0;
   };
 }

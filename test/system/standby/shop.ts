@@ -1,33 +1,33 @@
 /** Runs test/redis-clients/standby-jobs.mjs at one site after the other, and keeps what it has printed. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { type Cluster, until } from '../harness/cluster.ts';
+import type { Fixture } from '../harness/fixture.ts';
+import type { Started } from '../harness/programs.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { CLIENTS } from '../redis/install.ts';
 
 const NUMBERS_PER_RUN = 1_000_000;
 
-export class Shop implements Disposable {
+export class Shop {
   readonly acknowledged = new Set<number>();
   readonly ran = new Set<number>();
-  #child: ChildProcessWithoutNullStreams | null = null;
-  #ended: Promise<unknown> = Promise.resolve();
+  readonly #fixture: Fixture;
+  #program: Started | null = null;
   #runs = 0;
   #isResting = false;
-  #complaints = '';
+
+  constructor(fixture: Fixture) {
+    this.#fixture = fixture;
+  }
 
   async start({ members, authority }: Cluster): Promise<void> {
     const args = [members.map(({ port }) => port).join(), `${NUMBERS_PER_RUN * this.#runs++}`];
     const login = { APEX_USER: 'shop', APEX_PASSWORD: 'sale', APEX_TLS_CA: authority.ca };
-    const options = { cwd: CLIENTS, env: { ...process.env, ...login } };
-    const child = spawn(process.execPath, ['standby-jobs.mjs', ...args], options);
-    [this.#child, this.#ended, this.#isResting] = [child, once(child, 'close'), false];
-    child.stderr.on('data', (text) => {
-      this.#complaints = (this.#complaints + text).slice(-2000);
-    });
-    createInterface(child.stdout).on('line', (line) => {
+    const options = { cwd: CLIENTS, env: login, input: null };
+    this.#program = this.#fixture.start([process.execPath, 'standby-jobs.mjs', ...args], options);
+    this.#isResting = false;
+    createInterface(this.#program.child.stdout).on('line', (line) => {
       const [word, number] = line.split(' ');
       if (word === 'resting') this.#isResting = true;
       else (word === 'ran' ? this.ran : this.acknowledged).add(Number(number));
@@ -37,24 +37,19 @@ export class Shop implements Disposable {
 
   /** Lets jobs pile up that no worker takes. */
   async rest(): Promise<void> {
-    this.#child!.stdin.write('rest\n');
+    this.#program!.child.stdin.write('rest\n');
     await this.#until('the worker closes', () => this.#isResting);
     await this.#untilMore();
   }
 
   async end(word: 'stop' | 'drain'): Promise<void> {
-    this.#child!.stdin.write(`${word}\n`);
-    await this.#until(`the clients ${word}`, () => this.#child!.exitCode === 0);
-    await this.#ended;
+    this.#program!.child.stdin.write(`${word}\n`);
+    await this.#until(`the clients ${word}`, () => !this.#program!.isRunning);
+    await this.#program!.succeed();
   }
 
   async kill(): Promise<void> {
-    this[Symbol.dispose]();
-    await this.#ended;
-  }
-
-  [Symbol.dispose](): void {
-    this.#child?.kill('SIGKILL');
+    await this.#program!.end('SIGKILL');
   }
 
   #untilMore(): Promise<void> {
@@ -64,7 +59,7 @@ export class Shop implements Disposable {
 
   #until(what: string, isReached: () => boolean): Promise<void> {
     return until(what, PATIENCE_MS, async () => isReached()).catch((error) =>
-      demand(false, `${error.message}\n${this.#complaints}`),
+      demand(false, `${error.message}\n${this.#program!.stderr.slice(-2000)}`),
     );
   }
 }

@@ -28,7 +28,6 @@ const GOSSIP_PORTS = 1_000;
 
 /** A protocol's greeting and frame generators. */
 export interface Protocol {
-  readonly name: string;
   readonly greeting: Uint8Array;
   readonly good: () => Uint8Array;
   /** A random frame with enough of a valid header to pass the first check. */
@@ -53,7 +52,7 @@ export function clientProtocol(bytes: Bytes): Protocol {
     frame.set([0, 0, 0, payload], 8);
     return frame;
   };
-  return { name: 'client', greeting: new Uint8Array(0), good, random };
+  return { greeting: new Uint8Array(0), good, random };
 }
 
 export function peerProtocol(bytes: Bytes, of: Health, to: Health): Protocol {
@@ -83,7 +82,7 @@ export function peerProtocol(bytes: Bytes, of: Health, to: Health): Protocol {
     new DataView(frame.buffer).setUint32(8, frame.length, true);
     return frame;
   };
-  return { name: 'peer', greeting: peerGreeting(nodeId(of.node)), good, random };
+  return { greeting: peerGreeting(nodeId(of.node)), good, random };
 }
 
 export function gossipProtocol(bytes: Bytes, of: Health, to: Health): Protocol {
@@ -105,7 +104,6 @@ export function gossipProtocol(bytes: Bytes, of: Health, to: Health): Protocol {
       updates: [],
     });
   return {
-    name: 'gossip',
     greeting: new Uint8Array(0),
     good,
     random: () => bytes.random(8 * bytes.below(150)),

@@ -38,16 +38,17 @@ function buildSanitizedAddon(): void {
   run('cmake', ['--build', BUILD, '--target', 'apex', '--parallel', '2']);
 }
 
-/** Builds the addon; processes that are started from now on use it. */
-export function useSanitizedAddon(folder: string): void {
+/** Builds the addon, and returns the variables of a node that uses it and reports into `folder`. */
+export function sanitizedEnvironment(folder: string): NodeJS.ProcessEnv {
   buildSanitizedAddon();
   const settings = ['detect_leaks=1', 'exitcode=86', `log_path=${join(folder, REPORT)}`];
-  Object.assign(process.env, {
+  return {
+    ...process.env,
     APEX_ADDON: ADDON,
     LD_PRELOAD: run('g++', ['-print-file-name=libasan.so']).trim(),
     ASAN_OPTIONS: settings.join(':'),
     UBSAN_OPTIONS: 'print_stacktrace=1',
-  });
+  };
 }
 
 function run(program: string, args: readonly string[]): string {
@@ -65,7 +66,6 @@ export async function endClean(clusters: readonly Cluster[], folder: string): Pr
   const found = complaints(folder);
   for (const complaint of found) console.error(complaint);
   demand(found.length === 0, `the sanitizer found ${found.length} problems; see ${folder}`);
-  console.log('sanitizer: no problems');
 }
 
 /** Whether process `pid` loaded this addon. A node also runs without one. */

@@ -1,22 +1,22 @@
 /**
  * Kills the leader while an audited action is under way, for each action and door. Whatever took effect
- * must be in the trail. `--rounds N` repeats it, with one group and with three.
+ * must be in the trail.
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
 import { readTrail } from '../../../src/client/trail.ts';
 import type { Kind } from '../../../src/core/commands/audit/actions.ts';
-import { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key:${n}`);
 const LIBRARY = "#!lua name=lib\nredis.register_function('f', function() end)";
 const DELAYS_MS = [0, 1, 2, 4, 8];
+/** Each round gives each action another delay and another node. */
+const ROUNDS = sized(1, 1, DELAYS_MS.length);
 const TIMEOUT_MS = 60_000;
 
 interface Action {
@@ -88,27 +88,18 @@ async function tryOne(cluster: Cluster, client: ApexClient, action: Action, turn
   return hasRun;
 }
 
-const { values } = parseArgs({ options: { rounds: { type: 'string', default: '1' } } });
 for (const groups of [1, 3]) {
-  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-audit-'));
-  const own = ['--wal-dir', folder, '--groups', `${groups}`];
-  const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
-  const cluster = await Cluster.boot({ name: 'audit', folder, argsOf }, false);
-  const nodes = cluster.ids.map((id) => cluster.address(id));
-  const client = new ApexClient(nodes, { timeoutMs: TIMEOUT_MS, environment: false });
-  const actions = actionsOn(cluster, client).filter(
-    (it) => groups === 1 || it.needs !== 'one group',
-  );
-  try {
-    for (let round = 0; round < Number(values.rounds); round++) {
+  systemTest(`groups-${groups}: each action that took effect is in the trail`, async (fixture) => {
+    const { cluster, client } = await fixture.site({ flags: ['--groups', `${groups}`] });
+    const actions = actionsOn(cluster, client).filter(
+      (it) => groups === 1 || it.needs !== 'one group',
+    );
+    for (let round = 0; round < ROUNDS; round++) {
       for (const [at, action] of actions.entries()) {
-        const hasRun = await tryOne(cluster, client, action, round + at);
-        console.log(`ok  groups ${groups}, ${action.name}: ${hasRun ? 'recorded' : 'no effect'}`);
+        await fixture.step(action.name, async () =>
+          (await tryOne(cluster, client, action, round + at)) ? 'recorded' : 'no effect',
+        );
       }
     }
-  } finally {
-    await client.close();
-    await cluster.close();
-  }
-  rmSync(folder, { recursive: true });
+  });
 }

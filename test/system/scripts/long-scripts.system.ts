@@ -1,11 +1,17 @@
 /** Scripts that take seconds. None may time out, cause an election or run twice, and others get their turns. */
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import { systemTest } from '../harness/fixture.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { Target } from '../heavy/target.ts';
 import { demandSameState, insist } from './agreement.ts';
 
+/** One script reads this many keys, and another removes them. */
+const KEYS = sized(20_000, 200_000);
+/** The length of each pipeline of endless loops. */
+const LOOP_COUNT = sized(4, 4, 20);
 const BATCH = 5_000;
 const NEIGHBOUR_EVERY_MS = 2;
 
@@ -58,19 +64,19 @@ async function beside({ address }: Target, commands: readonly string[][]) {
   return { texts: replies.map(textOf), passed };
 }
 
-async function withoutElection(cluster: Cluster, role: 'leader' | 'follower', size: Size) {
-  await fill(cluster, size.keys);
+async function withoutElection(cluster: Cluster, role: 'leader' | 'follower') {
+  await fill(cluster, KEYS);
   const target = await Target.find(cluster, role);
   for (const [what, words] of [
     ['reading', ['EVAL_RO', READ, '0']],
     ['removing', ['EVAL', REMOVE, '0']],
   ] as const) {
     const { texts } = await target.watch(what, () => beside(target, [[...words]]));
-    demand(texts[0] === `${size.keys}`, `${what} ${size.keys} keys gives ${texts[0]}`);
+    demand(texts[0] === `${KEYS}`, `${what} ${KEYS} keys gives ${texts[0]}`);
   }
   const most: number[] = [];
   for (const [what, source] of Object.entries(LOOPS)) {
-    const pipeline = Array(size.loops).fill(['EVAL', `${source} -- ${role}`, '0']);
+    const pipeline = Array(LOOP_COUNT).fill(['EVAL', `${source} -- ${role}`, '0']);
     const { texts, passed } = await target.watch(`loops ${what}`, () => beside(target, pipeline));
     for (const text of texts) demand(/^ERR SCRIPT_WORK_LIMIT /.test(text!), `a loop gets ${text}`);
     most.push(passed);
@@ -96,19 +102,15 @@ async function killDuring(cluster: Cluster, role: 'leader' | 'follower'): Promis
   return text;
 }
 
-interface Size {
-  readonly keys: number;
-  readonly loops: number;
-}
-
-export async function long(cluster: Cluster, size: Size): Promise<string> {
+systemTest('long: scripts of seconds run once, and cause no election', async (fixture) => {
+  const cluster = await fixture.cluster({ flags: sized(['--script-budget', '2M'], []) });
   // Each node loads its engine now.
   await insist(cluster, 1, 'EVAL', 'return 1', '0');
   const lines = [
-    await withoutElection(cluster, 'leader', size),
-    await withoutElection(cluster, 'follower', size),
+    await withoutElection(cluster, 'leader'),
+    await withoutElection(cluster, 'follower'),
   ];
-  await fill(cluster, size.keys);
+  await fill(cluster, KEYS);
   const reply = await killDuring(cluster, 'follower');
   demand(reply === '1', `after the leader's death, a follower's client gets ${reply}`);
   await killDuring(cluster, 'leader');
@@ -117,9 +119,9 @@ export async function long(cluster: Cluster, size: Size): Promise<string> {
     const runs = textOf(await insist(cluster, id, 'GET', 'runs'));
     const sum = textOf(await insist(cluster, id, 'EVAL_RO', READ, '0'));
     demand(
-      runs === '2' && sum === `${3 * size.keys}`,
+      runs === '2' && sum === `${3 * KEYS}`,
       `node ${id} has ${runs} runs, and the sum ${sum}`,
     );
   }
-  return `${size.keys} keys, ${size.loops} loops, no election. ${lines.join(' ')} Two scripts ran once each, though their leaders were killed`;
-}
+  return `${KEYS} keys, ${LOOP_COUNT} loops, no election. ${lines.join(' ')} Two scripts ran once each, though their leaders were killed`;
+});

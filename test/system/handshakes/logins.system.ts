@@ -1,6 +1,6 @@
 /**
  * Many clients log in at the leader of a closed cluster at the same moment, in both protocols.
- * crowd.ts has the flags. The users are made at a follower, so the leader has seen no password.
+ * The users are made at a follower, so the leader has seen no password.
  *
  * 1. All have the right password. All succeed.
  * 2. Each has another wrong password. The user logs in meanwhile: from another address in the midst
@@ -16,8 +16,10 @@ import { FrameWriter } from '../../../src/core/protocol/frame-writer.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { REPLY, REQUEST } from '../../../src/core/protocol/wire.ts';
 import { deriveHash, newSalt } from '../../../src/runtime/access/hashes.ts';
-import { bootClosed, setUser } from '../harness/closed-cluster.ts';
+import { setUser } from '../harness/closed-cluster.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import type { Login } from '../harness/site.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { ask, atSteadyLeader, onEachNet, secondsSince } from './crowd.ts';
 
@@ -25,11 +27,6 @@ const CROWD = '127.0.0.1';
 const ELSEWHERE = '127.0.0.2';
 const FRAME_TYPE_AT = 4;
 const CLOCK_TICK_MS = 10;
-
-interface Login {
-  readonly user: string;
-  readonly password: string;
-}
 
 class Target {
   readonly #cluster: Cluster;
@@ -124,17 +121,14 @@ async function measureHash(): Promise<number> {
   return (user + system) / 1000;
 }
 
-const hashMs = await measureHash();
-await onEachNet(async (plan, count) => {
-  const cluster = await bootClosed(plan);
+const PLAN = { count: sized(200, 1000), isClosed: true };
+
+onEachNet('a crowd logs in, and its guesses lock no user out', PLAN, async (cluster, count) => {
+  const hashMs = await measureHash();
   const run = (crowd: typeof guesses): Promise<string> =>
     atSteadyLeader(cluster, (leader) => {
       const target = new Target(cluster, leader);
       return crowd(target, count, hashMs).finally(() => target.close());
     });
-  try {
-    return `${await run(rightPasswords)}\n${' '.repeat(8)}${await run(guesses)}`;
-  } finally {
-    await cluster.close();
-  }
+  return `${await run(rightPasswords)}\n${await run(guesses)}`;
 });

@@ -1,5 +1,5 @@
 /**
- * Many clients begin TLS with the leader of three nodes at the same moment. crowd.ts has the flags.
+ * Many clients begin TLS with the leader of three nodes at the same moment.
  *
  * Every client shows a certificate, and must get an answer to its PING.
  */
@@ -7,7 +7,6 @@ import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
 import type { Address } from '../../../src/client/address.ts';
 import type { TestFiles } from '../../../src/runtime/testing/certificates.ts';
-import { Cluster } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
 import { ask, atSteadyLeader, onEachNet, secondsSince } from './crowd.ts';
 
@@ -24,15 +23,14 @@ async function connectAll(address: Address, files: TestFiles, count: number): Pr
   return `${count} handshakes in ${secondsSince(since)} s`;
 }
 
-await onEachNet(async (plan, count) => {
-  const cluster = await Cluster.boot(plan, false);
-  try {
+onEachNet(
+  'handshakes at the same moment cause no election',
+  { count: 1000, tls: 'require' },
+  async (cluster, count) => {
     // A node's certificate names no user, so its holder is an anonymous client.
     const files = await cluster.authority.node('*');
     return await atSteadyLeader(cluster, (leader) =>
       connectAll(cluster.address(leader), files, count),
     );
-  } finally {
-    await cluster.close();
-  }
-});
+  },
+);

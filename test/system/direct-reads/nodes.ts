@@ -1,11 +1,11 @@
-/** The nodes that the parts of this test share, and their counts of direct reads. */
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
+/** The nodes that the tests of direct reads share, and their counts of direct reads. */
 import type { Address } from '../../../src/client/address.ts';
+import { loadAddonWithTls } from '../../../src/runtime/native/load.ts';
 import { exposition } from '../../../src/runtime/testing/exposition.ts';
 import { highestTerm } from '../handshakes/crowd.ts';
-import { Cluster, until } from '../harness/cluster.ts';
-import { demand } from '../harness/verdict.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import type { ClusterOptions, Fixture } from '../harness/fixture.ts';
+import { CheckFailed, demand, Skipped } from '../harness/verdict.ts';
 import { PATIENCE_MS, Wire } from './wire.ts';
 
 export const DIRECT_READS = 'apex_direct_reads_total';
@@ -67,23 +67,46 @@ export class Node {
   }
 }
 
-export interface LabPlan {
-  readonly folder: string;
-  readonly netThread: string;
-  readonly isShort: boolean;
+export interface Plan extends Pick<ClusterOptions, 'env'> {
+  readonly netThread: 'on' | 'off';
   readonly seed: number;
 }
 
-/** A cluster boots when a part first asks for one of its nodes. All accept TLS too. */
-export class Lab {
-  readonly plan: LabPlan;
+/** A busy machine causes elections of its own. A load that stalls the leader causes one each time. */
+const ATTEMPTS = 3;
+
+/** A cluster boots when a test first asks for one of its nodes. All accept TLS too. */
+export class Clusters {
+  readonly seed: number;
+  readonly #fixture: Fixture;
+  readonly #plan: Plan;
   readonly #clusters = new Map<string, Promise<Cluster>>();
-  readonly #taken = new Set<number>();
-  /** The term in which the current part first asked for the leader. */
+  /** The term in which the current test first asked for the leader. */
   #term: number | null = null;
 
-  constructor(plan: LabPlan) {
-    this.plan = plan;
+  /** Throws `Skipped` on a machine without the native reader. */
+  constructor(fixture: Fixture, plan: Plan) {
+    const { reason } = loadAddonWithTls();
+    if (reason !== null) throw new Skipped(reason);
+    this.seed = plan.seed;
+    this.#fixture = fixture;
+    this.#plan = plan;
+  }
+
+  /** After a failure the nodes are replaced. A test that has met an election then runs again. */
+  async run(test: (clusters: Clusters) => Promise<string>): Promise<string> {
+    for (let attempt = 1; ; attempt++) {
+      this.forgetElections();
+      try {
+        return await test(this);
+      } catch (error) {
+        const mayRepeat = error instanceof CheckFailed && attempt < ATTEMPTS;
+        const repeats = mayRepeat && (await this.#hasHadElection());
+        await this.close();
+        if (!repeats) throw error;
+        console.log(`The test runs again, after an election: ${error.message}`);
+      }
+    }
   }
 
   /** Its reads run under the permit. */
@@ -121,18 +144,19 @@ export class Lab {
     return Promise.all([this.lone(), this.leader(), this.follower()]);
   }
 
-  beginPart(): void {
+  forgetElections(): void {
     this.#term = null;
   }
 
-  /** Whether the current part has used the three nodes, and they have had an election since. */
-  async hasHadElection(): Promise<boolean> {
+  /** Whether the current test has used the three nodes, and they have had an election since. */
+  async #hasHadElection(): Promise<boolean> {
     if (this.#term === null) return false;
     return (await highestTerm(await this.#cluster('three', 3))) !== this.#term;
   }
 
   async close(): Promise<void> {
     for (const cluster of await this.booted()) await cluster.close();
+    this.#clusters.clear();
   }
 
   async booted(): Promise<Cluster[]> {
@@ -146,12 +170,9 @@ export class Lab {
   }
 
   async #boot(name: string, size: number, more: readonly string[]): Promise<Cluster> {
-    const { netThread } = this.plan;
-    const folder = mkdtempSync(join(this.plan.folder, `${name}-thread-${netThread}-`));
+    const { netThread, seed: _, ...options } = this.#plan;
     const flags = ['--net', 'native', '--net-thread', netThread, '--durability', 'unsafe', ...more];
-    const argsOf = (own: readonly string[]) => ['serve', ...own, ...flags];
-    const plan = { name, folder, size, argsOf, taken: this.#taken, tls: 'allow' } as const;
-    const cluster = await Cluster.boot(plan, false);
+    const cluster = await this.#fixture.cluster({ ...options, size, flags, tls: 'allow' });
     // Users and collections need a feature level, which a new cluster takes a moment to reach.
     const node = new Node(name, cluster, 1);
     await until(`${name} has hashes`, PATIENCE_MS, () =>

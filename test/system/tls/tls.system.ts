@@ -1,4 +1,7 @@
-/** Follows docs/operate/security.md, from the last release to TLS under a second authority. */
+/**
+ * Follows docs/operate/security.md under load, from a release without TLS to TLS under a second
+ * authority. APEX_NET chooses the net.
+ */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,7 +9,8 @@ import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
 import { exposition } from '../../../src/runtime/testing/exposition.ts';
 import type { TlsMode } from '../../../src/runtime/tls/node-tls.ts';
-import { Cluster, until } from '../harness/cluster.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { type Fixture, systemTest } from '../harness/fixture.ts';
 import { CURRENT, readLog } from '../harness/node-process.ts';
 import { demand } from '../harness/verdict.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
@@ -16,32 +20,27 @@ const PACE_MS = 20;
 const SUSPECTS = 'apex_gossip_members{state="suspect"}';
 const LOOK_EVERY_MS = 300;
 
-export async function switchOver(folder: string): Promise<string> {
-  const released = await unpackRelease(releaseOf('199d320'), folder);
-  const plan = { name: 'switch', folder, tls: 'off' } as const;
-  const cluster = await Cluster.boot(plan, false, [released, released, released]);
+systemTest('switch: a released cluster turns TLS on and changes its authority', async (fixture) => {
+  const released = await unpackRelease(releaseOf('199d320'), fixture.folder);
+  const cluster = await fixture.cluster({ tls: 'off', programs: [released, released, released] });
   const addresses = cluster.ids.map((id) => cluster.address(id));
-  try {
-    const stopPlain = count(new ApexClient(addresses, { timeoutMs: WITHIN_MS }), 'plain');
-    await restartEach(cluster, 'allow');
-    await untilPeersEncrypted(cluster);
-    const stopWatching = watchGossip(cluster);
-    const options = { timeoutMs: WITHIN_MS, tls: { caFile: cluster.authority.ca } };
-    const stopSecure = count(new ApexClient(addresses, options), 'secure');
-    const plain = await stopPlain();
-    await restartEach(cluster, 'require');
-    await changeAuthority(cluster);
-    const secure = await stopSecure();
-    await stopWatching();
-    const refusals = cluster.ids
-      .flatMap((id) => readLog(cluster.logFile(id)))
-      .filter(({ event }) => event === 'tls.refused');
-    demand(refusals.length === 0, `a node refused something: ${refusals[0]?.msg}`);
-    return `${plain} plain and ${secure} encrypted increments are exact; nothing was refused`;
-  } finally {
-    await cluster.close();
-  }
-}
+  const stopPlain = count(fixture, new ApexClient(addresses, { timeoutMs: WITHIN_MS }), 'plain');
+  await restartEach(cluster, 'allow');
+  await untilPeersEncrypted(cluster);
+  const stopWatching = watchGossip(fixture, cluster);
+  const options = { timeoutMs: WITHIN_MS, tls: { caFile: cluster.authority.ca } };
+  const stopSecure = count(fixture, new ApexClient(addresses, options), 'secure');
+  const plain = await stopPlain();
+  await restartEach(cluster, 'require');
+  await changeAuthority(cluster);
+  const secure = await stopSecure();
+  await stopWatching();
+  const refusals = cluster.ids
+    .flatMap((id) => readLog(cluster.logFile(id)))
+    .filter(({ event }) => event === 'tls.refused');
+  demand(refusals.length === 0, `a node refused something: ${refusals[0]?.msg}`);
+  return `${plain} plain and ${secure} encrypted increments are exact; nothing was refused`;
+});
 
 async function restartEach(cluster: Cluster, tls: TlsMode): Promise<void> {
   for (const id of cluster.ids) {
@@ -110,33 +109,20 @@ async function untilAllGossip(cluster: Cluster): Promise<void> {
   );
 }
 
-/** Repeats `step` until the returned function is called, which throws what `step` has thrown. */
-function repeat(everyMs: number, step: () => Promise<void>): () => Promise<void> {
-  let isOver = false;
-  const running = (async () => {
-    while (!isOver) await step().then(() => sleep(everyMs));
-  })();
-  running.catch(() => {});
-  return () => {
-    isOver = true;
-    return running;
-  };
-}
-
-const watchGossip = (cluster: Cluster) =>
-  repeat(LOOK_EVERY_MS, async () => {
+const watchGossip = (fixture: Fixture, cluster: Cluster) =>
+  fixture.repeat(async () => {
     for (const id of cluster.ids) {
       const suspects = (await scrape(cluster, id))(SUSPECTS);
       demand(!(suspects > 0), `node ${id} suspects a peer at ${new Date().toISOString()}`);
     }
-  });
+  }, LOOK_EVERY_MS);
 
-function count(client: ApexClient, key: string): () => Promise<number> {
+function count(fixture: Fixture, client: ApexClient, key: string): () => Promise<number> {
   let calls = 0;
-  const stop = repeat(PACE_MS, async () => {
+  const stop = fixture.repeat(async () => {
     const value = Number(await client.increment(key));
     demand(value === ++calls, `increment ${calls} of ${key} gave ${value}`);
-  });
+  }, PACE_MS);
   return async () => {
     await stop().finally(() => client.close());
     return calls;

@@ -1,0 +1,34 @@
+/** Blocking commands and job queues on three real nodes. */
+import { shared, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
+import { cache } from './cache.ts';
+import { idle } from './idle.ts';
+import { jobs } from './jobs.ts';
+import { moves } from './moves.ts';
+import { quota } from './quota.ts';
+import { replies } from './replies.ts';
+
+const KILLS = sized(2, 5, 20);
+/** A smaller quota than 64 MiB lets too few bytes pass to show that memory stays level. */
+const CACHE_PLAN = sized(
+  { quotaMib: 4, jobs: 200, kills: 1 },
+  { quotaMib: 64, jobs: 2000, kills: 2 },
+  { quotaMib: 64, jobs: 5000, kills: 5 },
+);
+
+const cluster = shared((fixture) => fixture.cluster());
+
+systemTest('replies: blocking commands answer as in Redis', async () => replies(await cluster()));
+systemTest('idle: a thousand waiters add no entry to the log', async () =>
+  idle(await cluster(), sized(2, 15, 60)),
+);
+systemTest('quota: queues drain when the quota is full', async () => quota(await cluster()));
+systemTest('moves: BLMOVE loses no element while leaders are killed', async () =>
+  moves(await cluster(), sized(2000, 20_000, 100_000), KILLS),
+);
+systemTest('jobs: BullMQ completes every job while leaders are killed', async () =>
+  jobs(await cluster(), sized(400, 4000, 20_000), KILLS),
+);
+systemTest('cache: ten quotas pass through a cache prefix, and no job is lost', async () =>
+  cache(await cluster(), CACHE_PLAN),
+);

@@ -1,6 +1,6 @@
 /**
  * Redis' categories of commands. They follow from a row's group and flags, so a new row needs no
- * line here unless Redis calls it fast. `node scripts/redis/main.ts rights` tells.
+ * line here unless Redis calls it fast. `npm run check -- redis --only rights` tells.
  *
  * Apply checks a script's commands by them. So a row of a released level keeps its categories.
  */

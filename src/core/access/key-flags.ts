@@ -1,6 +1,6 @@
 /**
  * Redis' flags for what a command does with each key. Only COMMAND shows them, and rights follow
- * check.ts. `node scripts/redis/main.ts operations` compares them with Valkey's.
+ * check.ts. `npm run check -- redis --only operations` compares them with Valkey's.
  */
 import type { Arguments } from '../commands/arguments.ts';
 import { COMMAND } from '../commands/row.ts';

@@ -10,10 +10,10 @@ import type { Cluster } from '../harness/cluster.ts';
 import { type ClusterOptions, coverageTest, type Fixture, systemTest } from '../harness/fixture.ts';
 import { LAUNCHER, MAIN, type Program } from '../harness/node-process.ts';
 import { type Started, succeed } from '../harness/programs.ts';
-import { connect } from '../harness/redis-server.ts';
+import { ask, connect } from '../harness/redis-server.ts';
 import { eventually } from '../harness/repeat.ts';
 import { changeSettings } from '../harness/settings.ts';
-import { ask, withMaster } from '../moving/following.ts';
+import { withMaster } from '../moving/following.ts';
 import { Monitor, unfired } from './monitor.ts';
 
 const MIB = 2 ** 20;

@@ -40,9 +40,12 @@ const ADDING: Readonly<
 };
 const BYTES_PER_ELEMENT = 64;
 
-/** The group of commands whose type the row's keys get. SORT is a generic command, but refuses a string. */
+/**
+ * The group of commands whose type the row's keys get. SORT is a generic command, but refuses a
+ * string. RESTORE has the most work with a collection.
+ */
 export const dataGroupOf = ({ name, group }: { name: string; group: string }): string =>
-  name.startsWith('sort') ? 'set' : group;
+  /^(sort|restore)/.test(name) ? 'set' : group;
 
 export const isOnCollections = (group: string): boolean => group in ADDING;
 
@@ -85,3 +88,13 @@ export async function forShortKeys(
 
 export const storeShortKeys = (address: Address, count: number): Promise<void> =>
   forShortKeys(address, count, (keys) => [['MSET', ...keys.flatMap((key) => [key, '1'])]]);
+
+/** Gives the first `count` short keys one element each, of the type for this group of commands. */
+export function storeSmallKeys(address: Address, group: string, count: number): Promise<void> {
+  if (!isOnCollections(group)) return storeShortKeys(address, count);
+  const creating = (key: string): Words[] => [
+    ...ADDING[group]!(key, ['1'], 'v'),
+    ...(group === 'stream' ? [['XGROUP', 'CREATE', key, '1', '0']] : []),
+  ];
+  return forShortKeys(address, count, (keys) => keys.flatMap(creating));
+}

@@ -7,7 +7,12 @@
  */
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
-import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { RespConnection } from '../../../src/client/resp-connection.ts';
+import {
+  encodeCommands,
+  type RespReply,
+  type Word,
+} from '../../../src/core/protocol/resp/client.ts';
 import { demand } from '../harness/verdict.ts';
 
 /** Only catches hangs. */
@@ -113,6 +118,12 @@ export function exchange(address: Address, pieces: readonly Uint8Array[]): Promi
     socket.on('error', ({ message }) => end(message));
     socket.on('close', () => end('the node closed the connection'));
   });
+}
+
+/** Returns the replies, on a new connection. */
+export function ask(address: Address, commands: readonly Words[]): Promise<RespReply[]> {
+  const connection = new RespConnection(address, { timeoutMs: SILENCE_MS_MAX });
+  return connection.pipeline(commands).finally(() => connection.close());
 }
 
 /** Fails unless every command succeeds. */

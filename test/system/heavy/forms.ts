@@ -56,7 +56,7 @@ const OPEN_WORDS: Readonly<Record<string, string>> = {
 /** In any unit, as a duration or as a time, it keeps the key alive. */
 const FAR_TIME = '4000000000000';
 
-const fixed = (word: string): Slot => ({ kind: 'fixed', name: word, word, repeats: false });
+export const fixed = (word: string): Slot => ({ kind: 'fixed', name: word, word, repeats: false });
 
 /** The first form has the first choice for each part. Each other one differs in one part. */
 function formsOfSequence(parts: readonly Argument[]): Form[] {
@@ -122,7 +122,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
         slot.kind === 'key' || isKey(at, form.length)
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
-            ? { ...fixed('1'), name: step === 2 ? 'numpairs' : '1' }
+            ? { ...fixed('1'), name: 'numkeys' }
             : widened(name, withoutMember(name, inOwnUnit(name, slot))),
       ),
     );
@@ -136,17 +136,25 @@ export const textOf = (form: Form): string =>
   form.map(({ name, repeats }) => (repeats ? `${name}…` : name)).join(' ');
 
 /** These placeholders hold the number of repetitions. */
-export const COUNTS = ['numfields', 'numids', 'numpairs', 'numvertices'];
+export const COUNTS = ['numfields', 'numids', 'numkeys', 'numvertices'];
 
-/** The command with `times` repetitions. `wordOf` chooses the words in each. */
-export function withRepeats(
-  form: Form,
-  times: number,
-  wordOf: (slot: Slot, time: number) => string,
-): string[] {
-  const group = form.filter(({ repeats }) => repeats);
-  const from = form.indexOf(group[0]!);
-  const words = form.slice(0, from).map((it) => (COUNTS.includes(it.name) ? `${times}` : it.word));
-  for (let time = 0; time < times; time++) for (const slot of group) words.push(wordOf(slot, time));
-  return words.concat(wordsOf(form.slice(from + group.length)));
+export type WordOf = (slot: Slot, time: number) => string;
+
+/** The command with `times` repetitions of each repeated part. `wordOf` chooses the words in each. */
+export function withRepeats(form: Form, times: number, wordOf: WordOf): string[] {
+  // After STREAMS, all keys come before all ids.
+  const hasLists = form.some(({ word }) => word === 'STREAMS');
+  const words: string[] = [];
+  for (let from = 0, to = 1; from < form.length; from = to++) {
+    const { name, word, repeats } = form[from]!;
+    if (!repeats) {
+      words.push(COUNTS.includes(name) ? `${times}` : word);
+      continue;
+    }
+    while (!hasLists && form[to]?.repeats) to++;
+    const part = form.slice(from, to);
+    for (let time = 0; time < times; time++)
+      for (const slot of part) words.push(wordOf(slot, time));
+  }
+  return words;
 }

@@ -1,6 +1,9 @@
 /**
- * The heavy inputs for one row of the table of commands. The node's replies tell what it accepts:
- * an input shrinks until it gets no error.
+ * The heavy inputs for one row of the table of commands.
+ *
+ * 1. The node's replies tell what it accepts: an input shrinks until it gets no error. An error that
+ *    calls the command malformed fails the trial.
+ * 2. A pipeline's length follows from the CPU time that a shorter one has cost the node.
  */
 import { COMMAND, type Command, hasFlag } from '../../../src/core/commands/row.ts';
 import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
@@ -10,135 +13,188 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { demand } from '../harness/verdict.ts';
 import {
   dataGroupOf,
-  flush,
   isOnCollections,
   MIB,
-  scaled,
   shortKey,
   slowPattern,
   storeFor,
-  storeLongKeys,
-  storeShortKeys,
   valueOfSize,
 } from './data.ts';
-import { exchange, type Outcome, repeated, type Words } from './exchange.ts';
-import { type Form, formsOf, keysOf, type Slot, textOf, withRepeats, wordsOf } from './forms.ts';
-import type { Target } from './target.ts';
+import { ask, exchange, type Outcome, repeated, succeed, type Words } from './exchange.ts';
+import {
+  type Form,
+  keysOf,
+  type Slot,
+  textOf,
+  type WordOf,
+  withRepeats,
+  wordsOf,
+} from './forms.ts';
+import { Stock } from './stock.ts';
+import { type TimedNode, TURN_MS_MAX } from './timed-node.ts';
+import { isMalformed, validFormsOf } from './valid-forms.ts';
 
-const INVALID = /syntax|wrong number|unknown|unrecognized|invalid|not an? (integer|valid)/i;
-/** The first stands for CLUSTER's unknown subcommands. Only redis-py gets an answer to the second. */
-const ALWAYS_UNKNOWN = ['cluster', 'sentinel|masters'];
+export const PIPELINE_COMMANDS_MAX = 300;
+/** With the longest keys, so many commands are more input than one turn takes. */
+const FEW_COMMANDS = 40;
 /** A command that the node answers by itself is cheap, so its pipeline is this many times as long. */
 const LOCAL_FACTOR = 30;
 const PIPELINE_BYTES_MAX = 64 * MIB;
-/** The largest stored value can still grow by this much. */
+const PIPELINE_WORK_MS = 2000;
+/** A node that ran a pipeline of this much work without a pause would be well over the limit. */
+const BRIEF_PIPELINE_WORK_MS = 1.5 * TURN_MS_MAX;
+/** The largest stored string can still grow by this much. */
 const ROOM_BYTES = 4096;
-const LISTED_KEYS = 20_000;
 const MULTI = encodeCommands([['MULTI'], ['SET', 'logged', '1']]);
 const EXEC = encodeCommands([['EXEC']]);
+/** A command whose short version is well-formed may get only such errors for its length. */
+const TOO_LONG = /TOO_LARGE|too (many|large|long|big)|at most|exceeds/i;
 
-export interface Sizes {
-  /** The share of the limits on values and commands. */
-  readonly scale: number;
-  /** The commands in a long pipeline. */
-  readonly pipeline: number;
-}
+const sameWord: WordOf = ({ word }) => word;
+const otherKey: WordOf = (slot, time) => (slot.kind === 'key' ? shortKey(time) : slot.word);
+const canDiffer = ({ kind, name, word, repeats }: Slot): boolean =>
+  repeats && kind === 'open' && ['1', '*'].includes(word) && !/^l\w+itude$/.test(name);
+const otherWord: WordOf = (slot, time) => (canDiffer(slot) ? `${time + 1}` : slot.word);
+
+/** The names of the slots that repeat. */
+const repeatedPartOf = (form: Form): string => textOf(form.filter(({ repeats }) => repeats));
+
+/** Which forms get heavy input. A seed chooses among the others. */
+export type Breadth =
+  /** One form. */
+  | 'one'
+  /** Each form gets a pipeline. Of those with the same repeated part, one is filled up. */
+  | 'each'
+  /** Each form gets everything. */
+  | 'all';
 
 export class RowTrial {
   readonly #row: Command<unknown>;
-  readonly #target: Target;
-  readonly #sizes: Sizes;
+  readonly #node: TimedNode;
+  readonly #stock: Stock;
+  readonly #forms: readonly Form[];
+  readonly #group: string;
   readonly #isLocal: boolean;
-  readonly #valueBytes: number;
   /** The forms that end their own connection even with small words. */
   readonly #closing = new Set<Form>();
+  /** The forms that the node refuses even on small values, because of its state. */
+  readonly #refused = new Set<Form>();
 
-  constructor(row: Command<unknown>, target: Target, sizes: Sizes) {
+  constructor(row: Command<unknown>, node: TimedNode) {
     this.#row = row;
-    this.#target = target;
-    this.#sizes = sizes;
+    this.#node = node;
+    this.#stock = new Stock(node);
+    this.#forms = validFormsOf(row, node.address);
+    this.#group = dataGroupOf(row);
     this.#isLocal = hasFlag(row, COMMAND.LOCAL);
-    this.#valueBytes = scaled(VALUE_BYTES_MAX, sizes.scale);
   }
 
-  /** Fails if there is none. */
-  async validForms(): Promise<Form[]> {
-    const valid: Form[] = [];
-    let complaint = 'no form has its arity';
-    for (const form of formsOf(this.#row)) {
-      await storeFor(dataGroupOf(this.#row), this.#target.address, keysOf(form), 1);
-      const { error, lost } = await exchange(this.#target.address, repeated(wordsOf(form), 1));
-      if (lost !== null && this.#isLocal) this.#closing.add(form);
-      const isValid = error === null || !INVALID.test(error);
-      if (isValid || ALWAYS_UNKNOWN.includes(this.#row.name)) valid.push(form);
-      else complaint = `${wordsOf(form).join(' ')} gets ${error}`;
+  /** Sends each form with small words, also with a few repetitions. Fails if one is malformed. */
+  async checkForms(): Promise<void> {
+    const { address } = this.#node;
+    demand(this.#forms.length > 0, 'no form of the row has its arity');
+    const faults: string[] = [];
+    for (const form of this.#forms) {
+      for (const times of repeatedPartOf(form) === '' ? [1] : [1, 3]) {
+        await succeed(address, repeated(['FLUSHDB'], 1));
+        await storeFor(this.#group, address, keysOf(form), 1);
+        const words = times === 1 ? await this.#wordsOf(form) : withRepeats(form, times, sameWord);
+        const { error, lost } = await exchange(address, repeated(words, 1));
+        if (lost !== null && this.#isLocal) this.#closing.add(form);
+        if (error === null) continue;
+        this.#refused.add(form);
+        if (isMalformed(this.#row, error)) faults.push(`${words.join(' ')} gets ${error}`);
+      }
     }
-    demand(valid.length > 0, `no valid command follows from the row: ${complaint}`);
-    return valid;
+    demand(faults.length === 0, `correct these forms in valid-forms.ts:\n${faults.join('\n')}`);
   }
 
-  async run(forms: readonly Form[]): Promise<void> {
-    await this.#sendLongKeys(forms[0]!);
+  async run(breadth: Breadth, seed: number): Promise<void> {
+    await this.checkForms();
+    const first = seed % this.#forms.length;
+    const rotated = [...this.#forms.slice(first), ...this.#forms.slice(0, first)];
+    const forms = breadth === 'one' ? rotated.slice(0, 1) : rotated;
     const enlarged = new Set<string>();
+    const filled = new Set<string>(['']);
+    await this.#sendLongKeys(forms[0]!, breadth === 'each' ? FEW_COMMANDS : PIPELINE_COMMANDS_MAX);
     for (const form of forms) {
-      await this.#sendPipeline(form);
+      const isLong = breadth === 'all' || form === forms[0];
+      await this.#sendPipelines(form, isLong ? PIPELINE_WORK_MS : BRIEF_PIPELINE_WORK_MS);
       for (const slot of form) {
         if (slot.kind !== 'open' || enlarged.has(slot.name)) continue;
         enlarged.add(slot.name);
         await this.#sendLargestWord(form, slot);
       }
-      if (form.some(({ repeats }) => repeats)) await this.#sendMostWords(form);
+      if (filled.has(repeatedPartOf(form))) continue;
+      if (breadth !== 'all') filled.add(repeatedPartOf(form));
+      await this.#sendMostWords(form);
     }
   }
 
-  async #sendLongKeys(form: Form): Promise<void> {
+  async #sendLongKeys(form: Form, times: number): Promise<void> {
     if (keysOf(form).length === 0) return;
     const long = form.map((slot) =>
       slot.kind === 'key' ? { ...slot, word: slot.word.padEnd(KEY_BYTES_MAX, 'a') } : slot,
     );
     await this.#prepare(long, 1);
-    await this.#send(form, 'the longest keys', wordsOf(long), this.#sizes.pipeline);
+    await this.#send(form, 'the longest keys', await this.#wordsOf(long), times);
   }
 
-  /** On the largest value, and if that is refused, also on the largest that is accepted. */
-  async #sendPipeline(form: Form): Promise<void> {
-    const words = wordsOf(form);
-    const times = this.#sizes.pipeline * (this.#isLocal ? LOCAL_FACTOR : 1);
-    let bytes = Math.max(1, this.#valueBytes - ROOM_BYTES);
-    await this.#prepare(form, bytes);
-    const what = (): string => (keysOf(form).length > 0 ? `values of ${bytes} bytes` : 'as it is');
-    let { errorAt } = await this.#send(form, what(), words, times);
-    if (errorAt === 0 && keysOf(form).length > 0) {
-      while (errorAt === 0 && bytes > 1) {
-        bytes >>>= 1;
-        await this.#prepare(form, bytes);
-        ({ errorAt } = await this.#send(form, what(), words, 1));
-      }
-      await this.#send(form, what(), words, times);
+  /** On the largest value that the node accepts, first alone and then in MULTI. */
+  async #sendPipelines(form: Form, workMs: number): Promise<void> {
+    const hasKeys = keysOf(form).length > 0;
+    let bytes = VALUE_BYTES_MAX - (isOnCollections(this.#group) ? 0 : ROOM_BYTES);
+    for (; ; bytes >>>= 1) {
+      await this.#prepare(form, bytes);
+      const words = await this.#wordsOf(form);
+      const what = hasKeys ? `values of ${bytes} bytes` : 'as it is';
+      const timesMax = PIPELINE_COMMANDS_MAX * (this.#isLocal ? LOCAL_FACTOR : 1);
+      const first = await this.#send(form, what, words, 1);
+      const times = await this.#lengthen(form, { what, words, workMs, timesMax }, first.cpuMs);
+      if (first.error !== null && hasKeys && bytes > 1 && !this.#refused.has(form)) continue;
+      // Commands such as EXEC and RESET are not queued.
+      if (hasFlag(this.#row, COMMAND.CONTROL)) return;
+      await this.#prepare(form, bytes);
+      // The row's first form has shown that a long MULTI of costly commands pauses.
+      const isBrief = workMs < PIPELINE_WORK_MS && times < timesMax;
+      await this.#sendInMulti(form, what, words, isBrief ? 1 : times);
+      return;
     }
-    // Commands such as EXEC and RESET are not queued.
-    if (hasFlag(this.#row, COMMAND.CONTROL)) return;
-    if (hasFlag(this.#row, COMMAND.WRITES)) await this.#prepare(form, bytes);
-    await this.#sendInMulti(form, what(), words, times);
+  }
+
+  /**
+   * Sends longer and longer pipelines, until one is about `workMs` of work. One command has cost
+   * `firstMs`. Returns the last length.
+   */
+  async #lengthen(form: Form, pipeline: Pipeline, firstMs: number): Promise<number> {
+    const { what, words, workMs } = pipeline;
+    const bytes = words.reduce((sum, { length }) => sum + length, 0);
+    const timesMax = Math.min(pipeline.timesMax, Math.floor(PIPELINE_BYTES_MAX / bytes));
+    let times = 1;
+    for (let cpuMs = firstMs; times < timesMax && cpuMs < 0.75 * workMs; ) {
+      times = Math.min(timesMax, Math.ceil((times * workMs) / cpuMs));
+      ({ cpuMs } = await this.#send(form, what, words, times));
+    }
+    return times;
   }
 
   /** Tries a value, a pattern, and the last offset in bits and in bytes. */
   async #sendLargestWord(form: Form, slot: Slot): Promise<void> {
-    const bytes = this.#valueBytes;
     const candidates: readonly (readonly [string, Word])[] = [
-      [`${bytes} bytes`, valueOfSize(bytes)],
+      [`${VALUE_BYTES_MAX} bytes`, valueOfSize(VALUE_BYTES_MAX)],
       ['a slow pattern', slowPattern(PATTERN_BYTES_MAX)],
-      ['the last bit', `${8 * bytes - 64}`],
-      ['the last byte', `${bytes - 1}`],
+      ['the last bit', `${8 * VALUE_BYTES_MAX - 64}`],
+      ['the last byte', `${VALUE_BYTES_MAX - 1}`],
     ];
     for (const [text, candidate] of candidates) {
-      const words = form.map((it) => (it === slot ? candidate : it.word));
+      const words = (await this.#wordsOf(form)).with(form.indexOf(slot), candidate);
       const what = `${text} as ${slot.name}`;
       await this.#prepare(form, null);
       if ((await this.#send(form, what, words, 1)).error !== null) continue;
-      await this.#prepare(form, bytes);
-      const times = Math.floor((PIPELINE_BYTES_MAX * this.#sizes.scale) / candidate.length);
-      await this.#send(form, what, words, Math.min(times, this.#sizes.pipeline));
+      await this.#prepare(form, VALUE_BYTES_MAX);
+      const { cpuMs } = await this.#send(form, what, words, 1);
+      const [workMs, timesMax] = [BRIEF_PIPELINE_WORK_MS, PIPELINE_COMMANDS_MAX];
+      await this.#lengthen(form, { what, words, workMs, timesMax }, cpuMs);
       if (!this.#isLocal) await this.#sendInMulti(form, what, words, 1);
       return;
     }
@@ -146,83 +202,110 @@ export class RowTrial {
 
   /** The repeated part fills the command: on the largest value, on missing keys, on stored keys. */
   async #sendMostWords(form: Form): Promise<void> {
-    const distinct = (slot: Slot, time: number): string =>
-      slot.kind === 'key' ? shortKey(time) : slot.word;
-    await this.#prepare(form, this.#valueBytes);
-    await this.#sendLongest(form, 'the same words', ({ word }) => word);
-    if (isOnCollections(dataGroupOf(this.#row))) {
-      const other = (slot: Slot, time: number) => (slot.kind === 'open' ? `${time}` : slot.word);
-      await this.#sendLongest(form, 'other words', other);
+    await this.#prepare(form, VALUE_BYTES_MAX);
+    await this.#sendLongest(form, 'the same words', sameWord);
+    if (!form.some(({ kind, repeats }) => kind === 'key' && repeats)) {
+      if (form.some(canDiffer)) await this.#sendLongest(form, 'other words', otherWord);
+      return;
     }
-    if (!form.some(({ kind, repeats }) => kind === 'key' && repeats)) return;
     await this.#prepare(form, null);
-    const times = await this.#sendLongest(form, 'missing keys', distinct);
-    await this.#target.watch('storing keys', () => storeShortKeys(this.#target.address, times));
-    await this.#sendLongest(form, 'stored keys', distinct, times);
+    const times = await this.#sendLongest(form, 'missing keys', otherKey);
+    await this.#prepare(form, null, times);
+    await this.#sendLongest(form, 'stored keys', otherKey, times);
   }
 
   /** Returns the number of repetitions that was accepted. */
   async #sendLongest(
     form: Form,
     what: string,
-    wordOf: (slot: Slot, time: number) => string,
-    timesMax = this.#timesThatFit(form, wordOf),
+    wordOf: WordOf,
+    timesMax = timesThatFit(form, wordOf),
   ): Promise<number> {
     for (let times = timesMax; times > 1; times >>>= 1) {
       const words = withRepeats(form, times, wordOf);
-      const { error } = await this.#send(form, `${times} times ${what}`, words, 1);
-      if (error === null) return times;
+      const { error, cpuMs } = await this.#send(form, `${times} times ${what}`, words, 1);
+      // Repeating a large value has used up a request's work. Half as often would do just the same.
+      if (wordOf === sameWord && cpuMs > PIPELINE_WORK_MS / 2 && TOO_LONG.test(error ?? '')) break;
+      if (error !== null && TOO_LONG.test(error)) continue;
+      demand(
+        error === null || !isMalformed(this.#row, error),
+        `${textOf(form)} with ${times} times ${what} is malformed: ${error}`,
+      );
+      return times;
     }
     return 1;
   }
 
-  #timesThatFit(form: Form, wordOf: (slot: Slot, time: number) => string): number {
-    const group = form.filter(({ repeats }) => repeats);
-    let left = COMMAND_BYTES_MAX * this.#sizes.scale - encodeCommands([wordsOf(form)]).length - 8;
-    for (let times = 0; ; times++) {
-      for (const slot of group) {
-        const { length } = wordOf(slot, times);
-        left -= `$${length}\r\n\r\n`.length + length;
-      }
-      if (left < 0) return times;
-    }
-  }
-
-  /** Empties the store, and gives the form's keys values of `bytes`. Null: they stay missing. */
-  async #prepare(form: Form, bytes: number | null): Promise<void> {
-    const { address } = this.#target;
-    await this.#target.watch(`${textOf(form)}: storing its keys`, async () => {
-      await flush(address);
-      if (bytes !== null) await storeFor(dataGroupOf(this.#row), address, keysOf(form), bytes);
-      if (!hasFlag(this.#row, COMMAND.SPANS_KEYS)) return;
-      await storeLongKeys(address);
-      await storeShortKeys(address, scaled(LISTED_KEYS, this.#sizes.scale));
+  /** Gives the form's keys values of `bytes`. Null: they stay missing. */
+  #prepare(form: Form, bytes: number | null, smallKeys = 0): Promise<void> {
+    const keys = bytes === null ? [] : keysOf(form);
+    const isListed = hasFlag(this.#row, COMMAND.SPANS_KEYS);
+    return this.#stock.provide({
+      group: this.#group,
+      keys,
+      bytes: bytes ?? 0,
+      smallKeys,
+      isListed,
     });
   }
 
-  #send(form: Form, what: string, words: Words, times: number): Promise<Outcome> {
-    return this.#exchange(
-      form,
-      `${times} × ${textOf(form)}, ${what}`,
-      repeated(words, times),
-      times,
-    );
+  /** A payload has a checksum, so the node makes it from what it holds. */
+  async #wordsOf(form: Form): Promise<Word[]> {
+    const words: Word[] = wordsOf(form);
+    const at = form.findIndex(({ name }) => name === 'serialized-value' || name === 'payload');
+    if (at < 0 || !this.#row.name.includes('restore')) return words;
+    const [key] = keysOf(form);
+    const dump = key === undefined ? ['FUNCTION', 'DUMP'] : ['DUMP', key];
+    const { value } = (await ask(this.#node.address, [dump]))[0]!;
+    return value === null ? words : words.with(at, value);
+  }
+
+  #send(form: Form, what: string, words: Words, times: number): Promise<Cost> {
+    const pieces = repeated(words, times);
+    return this.#exchange(form, `${times} × ${textOf(form)}, ${what}`, pieces, times);
   }
 
   /** The write puts even a read into the log. */
-  #sendInMulti(form: Form, what: string, words: Words, times: number): Promise<Outcome> {
+  #sendInMulti(form: Form, what: string, words: Words, times: number): Promise<Cost> {
     const pieces = [MULTI, ...repeated(words, times), EXEC];
     return this.#exchange(form, `${times} × ${textOf(form)} in MULTI, ${what}`, pieces, times + 3);
   }
 
-  #exchange(form: Form, what: string, pieces: Uint8Array[], replies: number): Promise<Outcome> {
-    return this.#target.watch(what, async () => {
-      const outcome = await exchange(this.#target.address, pieces);
+  #exchange(form: Form, what: string, pieces: Uint8Array[], replies: number): Promise<Cost> {
+    if (hasFlag(this.#row, COMMAND.WRITES)) this.#stock.noteWrite();
+    return this.#node.watch(what, async () => {
+      const before = this.#node.cpuMs;
+      const outcome = await exchange(this.#node.address, pieces);
       demand(outcome.unavailable === null, `${outcome.unavailable}`);
       demand(outcome.lost === null || this.#closing.has(form), `${outcome.lost}`);
       // Only a local command can turn replies off.
       demand(this.#isLocal || outcome.replies === replies, `${outcome.replies} replies`);
-      return outcome;
+      return { ...outcome, cpuMs: this.#node.cpuMs - before };
     });
+  }
+}
+
+interface Cost extends Outcome {
+  /** The CPU time of the node's main thread. */
+  readonly cpuMs: number;
+}
+
+interface Pipeline {
+  readonly what: string;
+  readonly words: Words;
+  readonly workMs: number;
+  readonly timesMax: number;
+}
+
+function timesThatFit(form: Form, wordOf: WordOf): number {
+  const part = form.filter(({ repeats }) => repeats);
+  // The counts of words and of repetitions get more digits.
+  let left = COMMAND_BYTES_MAX - encodeCommands([wordsOf(form)]).length - 16;
+  for (let times = 0; ; times++) {
+    for (const slot of part) {
+      const { length } = wordOf(slot, times);
+      left -= `$${length}\r\n\r\n`.length + length;
+    }
+    if (left < 0) return times;
   }
 }

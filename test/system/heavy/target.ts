@@ -7,9 +7,6 @@ import { SILENCE_MS_MAX } from './exchange.ts';
 export const ROLES = ['leader', 'follower'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** One command's trial can take an hour, so a step that takes this long is shown when it ends. */
-const PROGRESS_MS = 20_000;
-
 export interface Timing {
   readonly what: string;
   readonly ms: number;
@@ -30,15 +27,15 @@ async function settle(cluster: Cluster): Promise<GroupHealth> {
 
 export class Target {
   readonly address: Address;
+  readonly id: number;
   readonly timings: Timing[] = [];
   readonly #cluster: Cluster;
-  readonly #id: number;
   readonly #term: number;
 
   private constructor(cluster: Cluster, id: number, term: number) {
     this.address = cluster.address(id);
     this.#cluster = cluster;
-    this.#id = id;
+    this.id = id;
     this.#term = term;
   }
 
@@ -52,10 +49,10 @@ export class Target {
     try {
       const since = performance.now();
       const result = await action();
-      const ms = performance.now() - since;
-      this.timings.push({ what, ms });
-      if (ms >= PROGRESS_MS) console.log(`        ${what}: ${Math.round(ms / 1000)} s`);
-      const health = await this.#cluster.health(this.#id);
+      this.timings.push({ what, ms: performance.now() - since });
+      // A node without peers cannot lose an election.
+      if (this.#cluster.ids.length === 1) return result;
+      const health = await this.#cluster.health(this.id);
       this.#demandTerm(health?.groups[0] ?? (await settle(this.#cluster)));
       return result;
     } catch (error) {

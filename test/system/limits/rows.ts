@@ -206,12 +206,9 @@ function withTimes(form: Form, pieces: readonly Piece[], times: number): Shape {
   const from = form.findIndex(({ repeats }) => repeats);
   let to = from;
   while (form[to]?.repeats) to++;
-  // A form has the fixed word 1 in place of `numkeys`.
-  const isCount = ({ name }: Slot, at: number): boolean =>
-    COUNTS.includes(name) || (name === '1' && at === from - 1);
   const head = pieces
     .slice(0, from)
-    .map((it, at) => (isCount(form[at]!, at) ? literal(`${times}`) : it));
+    .map((it, at) => (COUNTS.includes(form[at]!.name) ? literal(`${times}`) : it));
   return { head, repeated: pieces.slice(from, to), times, tail: pieces.slice(to), rounds: 1 };
 }
 

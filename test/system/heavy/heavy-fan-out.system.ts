@@ -5,10 +5,11 @@ import type { Address } from '../../../src/client/address.ts';
 import { CHANNEL_BYTES_MAX } from '../../../src/core/commands/publish.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import { shared, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
 import { MIB, scaled, valueOfSize } from './data.ts';
 import { repeated, SILENCE_MS_MAX, succeed, type Words } from './exchange.ts';
-import type { Options } from './options.ts';
 import { longestWaitBeside } from './second-client.ts';
 import { Target } from './target.ts';
 
@@ -27,41 +28,39 @@ interface Case {
 const numbered = (count: number, nameOf: (n: number) => string): string[] =>
   Array.from({ length: count }, (_, n) => nameOf(n));
 
-function casesOf(scale: number): Case[] {
-  const count = (full: number): number => scaled(full, scale);
-  const onChannel = { subscription: ['SUBSCRIBE', 'c'] };
-  return [
-    // A node accepts 10,000 connections.
-    {
-      name: 'crowd',
-      subscribers: count(9_990),
-      ...onChannel,
-      publication: ['PUBLISH', 'c', 'x'],
-      times: 100,
-    },
-    {
-      name: 'large',
-      subscribers: count(50),
-      ...onChannel,
-      publication: ['PUBLISH', 'c', valueOfSize(8 * MIB)],
-      times: 2,
-    },
-    {
-      name: 'patterns',
-      subscribers: 1,
-      subscription: ['PSUBSCRIBE', ...numbered(count(10_000), (n) => `*:${n}:*`)],
-      publication: ['PUBLISH', 'some:7:channel', 'x'],
-      times: 300,
-    },
-    {
-      name: 'slow-patterns',
-      subscribers: 1,
-      subscription: ['PSUBSCRIBE', ...numbered(count(400), (n) => `*${'a'.repeat(1000)}${n}*`)],
-      publication: ['PUBLISH', 'a'.repeat(CHANNEL_BYTES_MAX), 'x'],
-      times: 3,
-    },
-  ];
-}
+const count = (full: number): number => scaled(full, sized(0.1, 1));
+
+const CASES: readonly Case[] = [
+  // A node accepts 10,000 connections.
+  {
+    name: 'crowd',
+    subscribers: count(9_990),
+    subscription: ['SUBSCRIBE', 'c'],
+    publication: ['PUBLISH', 'c', 'x'],
+    times: 100,
+  },
+  {
+    name: 'large',
+    subscribers: count(50),
+    subscription: ['SUBSCRIBE', 'c'],
+    publication: ['PUBLISH', 'c', valueOfSize(8 * MIB)],
+    times: 2,
+  },
+  {
+    name: 'patterns',
+    subscribers: 1,
+    subscription: ['PSUBSCRIBE', ...numbered(count(10_000), (n) => `*:${n}:*`)],
+    publication: ['PUBLISH', 'some:7:channel', 'x'],
+    times: 300,
+  },
+  {
+    name: 'slow-patterns',
+    subscribers: 1,
+    subscription: ['PSUBSCRIBE', ...numbered(count(400), (n) => `*${'a'.repeat(1000)}${n}*`)],
+    publication: ['PUBLISH', 'a'.repeat(CHANNEL_BYTES_MAX), 'x'],
+    times: 3,
+  },
+];
 
 /** Keeps only the end of what it gets. */
 class Sink {
@@ -111,11 +110,11 @@ async function runCase(cluster: Cluster, { subscribers, subscription, publicatio
   }
 }
 
-export async function runFanOut(cluster: Cluster, { scale, only }: Options): Promise<boolean> {
-  for (const heavy of casesOf(scale)) {
-    if (only.length > 0 && !only.includes(heavy.name)) continue;
-    const waitMs = await runCase(cluster, heavy);
-    console.log(`ok      ${heavy.name}: a second client waited at most ${waitMs.toFixed(0)} ms`);
-  }
-  return true;
+const threeNodes = shared((fixture) => fixture.cluster());
+
+for (const heavy of CASES) {
+  systemTest(`${heavy.name}: all get the last message, and the leader stays`, async () => {
+    const waitMs = await runCase(await threeNodes(), heavy);
+    return `a second client waited at most ${waitMs.toFixed(0)} ms`;
+  });
 }

@@ -1,9 +1,11 @@
 /** Ten times as many APPENDs to one key may cost at most twelve times the CPU time. */
 import type { Cluster } from '../harness/cluster.ts';
-import { flush, scaled, valueOfSize } from './data.ts';
+import { systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
+import { demand } from '../harness/verdict.ts';
+import { flush, valueOfSize } from './data.ts';
 import { repeated, succeed } from './exchange.ts';
 import { cpuMs, median } from './figures.ts';
-import type { Options } from './options.ts';
 import { Target } from './target.ts';
 
 /** Ten times as many nearly fill the largest value. */
@@ -12,6 +14,7 @@ const APPEND_BYTES = 400;
 const RATIO_MAX = 12;
 /** One key's time is too short for the kernel's clock ticks. */
 const KEYS = 10;
+const ROUNDS = sized(1, 5);
 
 async function cpuMsPerKey(cluster: Cluster, appends: number): Promise<number> {
   const target = await Target.find(cluster, 'leader');
@@ -27,21 +30,21 @@ async function cpuMsPerKey(cluster: Cluster, appends: number): Promise<number> {
   return (cpuMs(cluster) - before) / KEYS;
 }
 
-export async function runAppends(cluster: Cluster, { scale, rounds }: Options): Promise<boolean> {
-  const appends = scaled(APPENDS, scale);
+systemTest('appends: the CPU time grows with their number, and no faster', async (fixture) => {
+  const cluster = await fixture.cluster();
   const few: number[] = [];
   const many: number[] = [];
   // Compiling the nodes' code would count towards the smaller figure.
-  await cpuMsPerKey(cluster, 10 * appends);
-  for (let round = 1; round <= rounds; round++) {
-    few.push(await cpuMsPerKey(cluster, appends));
-    many.push(await cpuMsPerKey(cluster, 10 * appends));
+  await cpuMsPerKey(cluster, 10 * APPENDS);
+  for (let round = 1; round <= ROUNDS; round++) {
+    few.push(await cpuMsPerKey(cluster, APPENDS));
+    many.push(await cpuMsPerKey(cluster, 10 * APPENDS));
     console.log(`round ${round}: ${few.at(-1)} ms and ${many.at(-1)} ms`);
   }
   const ratio = median(many) / median(few);
-  console.log(
-    `CPU time of all nodes: ${median(few)} ms for ${appends} APPENDs, ${median(many)} ms for ` +
-      `${10 * appends}; ${ratio.toFixed(1)} times, limit ${RATIO_MAX}`,
-  );
-  return ratio <= RATIO_MAX;
-}
+  const summary =
+    `CPU time of all nodes: ${median(few)} ms for ${APPENDS} APPENDs, ${median(many)} ms for ` +
+    `${10 * APPENDS}; ${ratio.toFixed(1)} times, limit ${RATIO_MAX}`;
+  demand(ratio <= RATIO_MAX, summary);
+  return summary;
+});

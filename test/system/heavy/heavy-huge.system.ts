@@ -1,16 +1,17 @@
 /**
- * Collections of ten million elements. Commands that run through one, a snapshot under random
+ * Collections of up to ten million elements. Commands that run through one, a snapshot under random
  * writes, and deleting it must not cost the leader its place.
  */
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
+import { shared, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
 import { demand } from '../harness/verdict.ts';
-import { flush, scaled, shortKey, storeElements } from './data.ts';
+import { flush, shortKey, storeElements } from './data.ts';
 import { exchange, repeated, SILENCE_MS_MAX, succeed, type Words } from './exchange.ts';
-import type { Options } from './options.ts';
 import { Target } from './target.ts';
 
-const ELEMENTS = 10_000_000;
+const ELEMENTS = sized(1_000_000, 1_500_000, 10_000_000);
 const WRITES_PER_BATCH = 2_000;
 /** Large values in a few keys make the log long, so that a snapshot is due. */
 const FILLER = new Uint8Array(64 * 1024);
@@ -76,12 +77,7 @@ async function metric(cluster: Cluster, id: number, name: string): Promise<numbe
 }
 
 /** Returns the number of writes. */
-async function writeUntilSnapshot(
-  cluster: Cluster,
-  target: Target,
-  { write }: Case,
-  count: number,
-) {
+async function writeUntilSnapshot(cluster: Cluster, target: Target, { write }: Case) {
   const leader = await cluster.untilLeader();
   const begin = (await cluster.health(leader))!.groups[0]!.appliedIndex;
   const since = performance.now();
@@ -89,7 +85,7 @@ async function writeUntilSnapshot(
   while (!((await metric(cluster, leader, 'apex_raft_snapshot_index')) > begin)) {
     demand(performance.now() - since < 5 * SILENCE_MS_MAX, 'no snapshot has finished');
     const batch = Array.from({ length: WRITES_PER_BATCH }, () =>
-      write((++writes * 7_919_993) % count),
+      write((++writes * 7_919_993) % ELEMENTS),
     );
     const fillers = repeated(['SET', 'filler', FILLER], FILLERS_PER_BATCH);
     await succeed(target.address, [encodeCommands(batch), ...fillers]);
@@ -97,15 +93,13 @@ async function writeUntilSnapshot(
   return writes;
 }
 
-async function runCase(cluster: Cluster, group: string, count: number): Promise<void> {
+async function runCase(cluster: Cluster, group: string): Promise<string> {
   const target = await Target.find(cluster, 'leader');
   const { address } = target;
   const own = CASES[group]!;
   await flush(address);
-  await target.watch(`${count} elements`, () => storeElements(address, group, KEY, count));
-  const writes = await target.watch('a snapshot', () =>
-    writeUntilSnapshot(cluster, target, own, count),
-  );
+  await target.watch(`${ELEMENTS} elements`, () => storeElements(address, group, KEY, ELEMENTS));
+  const writes = await target.watch('a snapshot', () => writeUntilSnapshot(cluster, target, own));
   for (const words of own.linear) {
     const { error, lost } = await target.watch(words.join(' '), () =>
       exchange(address, repeated(words, 1)),
@@ -123,15 +117,15 @@ async function runCase(cluster: Cluster, group: string, count: number): Promise<
     }),
   );
   await target.settle();
-  console.log(`ok      ${group}, with ${writes} writes until the snapshot`);
   for (const { what, ms } of target.timings)
     console.log(`${(ms / 1000).toFixed(2).padStart(12)} s  ${what}`);
+  return `${writes} writes until the snapshot`;
 }
 
-export async function runHuge(cluster: Cluster, { scale, only }: Options): Promise<boolean> {
-  for (const group of only.length > 0 ? only : Object.keys(CASES)) {
-    demand(group in CASES, `--only: there is no case ${group}`);
-    await runCase(cluster, group, scaled(ELEMENTS, scale));
-  }
-  return true;
+const threeNodes = shared((fixture) => fixture.cluster());
+
+for (const group of Object.keys(CASES)) {
+  systemTest(`${group}: the leader keeps its place`, async () =>
+    runCase(await threeNodes(), group),
+  );
 }

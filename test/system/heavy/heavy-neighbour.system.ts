@@ -7,13 +7,14 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import { shared, systemTest } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { CheckFailed, demand } from '../harness/verdict.ts';
+import { sized } from '../harness/size.ts';
+import { demand } from '../harness/verdict.ts';
 import {
   flush,
   forShortKeys,
   MIB,
-  scaled,
   shortKey,
   store,
   storeLongKeys,
@@ -22,7 +23,6 @@ import {
 } from './data.ts';
 import { repeated, succeed } from './exchange.ts';
 import { median, sampleMemory } from './figures.ts';
-import type { Options } from './options.ts';
 import { longestWaitBeside } from './second-client.ts';
 import { Target } from './target.ts';
 
@@ -41,7 +41,7 @@ interface Case {
   readonly name: string;
   readonly isAtomic: boolean;
   /** Fills the empty store. */
-  prepare(address: Address, scale: number): Promise<Input>;
+  prepare(address: Address): Promise<Input>;
 }
 
 const shortKeys = (length: number): string[] => Array.from({ length }, (_, n) => shortKey(n));
@@ -50,39 +50,39 @@ const CASES: readonly Case[] = [
   {
     name: 'get',
     isAtomic: false,
-    async prepare(address, scale) {
+    async prepare(address) {
       await store(address, ['large'], MIB);
-      return { pieces: repeated(['GET', 'large'], scaled(300, scale)) };
+      return { pieces: repeated(['GET', 'large'], 300) };
     },
   },
   {
     name: 'expire',
     isAtomic: false,
-    async prepare(address, scale) {
+    async prepare(address) {
       await store(address, ['large'], 4 * MIB);
-      return { pieces: repeated(['EXPIRE', 'large', '1000'], scaled(500, scale)) };
+      return { pieces: repeated(['EXPIRE', 'large', '1000'], 500) };
     },
   },
   {
     name: 'append',
     isAtomic: false,
-    prepare: async (_, scale) => ({
-      pieces: repeated(['APPEND', 'large', valueOfSize(400)], scaled(10_000, scale)),
+    prepare: async () => ({
+      pieces: repeated(['APPEND', 'large', valueOfSize(400)], 10_000),
     }),
   },
   {
     name: 'mset',
     isAtomic: true,
-    async prepare(_, scale) {
-      const pairs = shortKeys(scaled(ATOMIC_KEYS, scale)).flatMap((key) => [key, '1']);
+    async prepare() {
+      const pairs = shortKeys(ATOMIC_KEYS).flatMap((key) => [key, '1']);
       return { pieces: repeated(['MSET', ...pairs], 1) };
     },
   },
   {
     name: 'del',
     isAtomic: true,
-    async prepare(address, scale) {
-      const keys = shortKeys(scaled(ATOMIC_KEYS, scale));
+    async prepare(address) {
+      const keys = shortKeys(ATOMIC_KEYS);
       await storeShortKeys(address, keys.length);
       return { pieces: repeated(['DEL', ...keys], 1) };
     },
@@ -99,9 +99,9 @@ const CASES: readonly Case[] = [
 ];
 
 /** Stores the keys twice. The first pass shows how far ahead their common deadline must be. */
-async function prepareExpiry(address: Address, scale: number): Promise<Input> {
+async function prepareExpiry(address: Address): Promise<Input> {
   const storeUntil = (deadline: number): Promise<void> =>
-    forShortKeys(address, scaled(EXPIRED_KEYS, scale), (keys) =>
+    forShortKeys(address, EXPIRED_KEYS, (keys) =>
       keys.map((key) => ['SET', key, '1', 'PXAT', `${deadline}`]),
     );
   const since = Date.now();
@@ -127,11 +127,11 @@ async function longestWaitBesideBench(address: Address, ms: number): Promise<num
   }
 }
 
-async function measureRound(cluster: Cluster, heavy: Case, scale: number, peaks: number[]) {
+async function measureRound(cluster: Cluster, heavy: Case, peaks: number[]) {
   const target = await Target.find(cluster, 'leader');
   const { address } = target;
   await flush(address);
-  const { pieces, sendAt = 0 } = await heavy.prepare(address, scale);
+  const { pieces, sendAt = 0 } = await heavy.prepare(address);
   await target.settle();
   let tookMs = 0;
   const send = async (): Promise<void> => {
@@ -147,41 +147,29 @@ async function measureRound(cluster: Cluster, heavy: Case, scale: number, peaks:
   return { tookMs, besideMs, baselineMs: await longestWaitBesideBench(address, tookMs) };
 }
 
-/** Returns whether the case is within its limit. */
-async function measure(cluster: Cluster, heavy: Case, options: Options): Promise<boolean> {
+async function measure(cluster: Cluster, heavy: Case): Promise<string> {
   const peaks: number[] = [];
   const rounds: Awaited<ReturnType<typeof measureRound>>[] = [];
-  while (rounds.length < options.rounds) {
-    rounds.push(await measureRound(cluster, heavy, options.scale, peaks));
-  }
+  // An atomic command's wait has no limit, so its median need not be steady.
+  const roundsMax = heavy.isAtomic ? sized(1, 1, 5) : sized(1, 5);
+  while (rounds.length < roundsMax) rounds.push(await measureRound(cluster, heavy, peaks));
   const besideMs = median(rounds.map((round) => round.besideMs));
   const baselineMs = median(rounds.map((round) => round.baselineMs));
   const ratio = besideMs / baselineMs;
-  console.log(
-    `${heavy.name.padEnd(10)} takes ${median(rounds.map(({ tookMs }) => tookMs)).toFixed(0)} ms; ` +
-      `longest wait ${besideMs.toFixed(1)} ms, beside kv bench ${baselineMs.toFixed(1)} ms: ` +
-      `${ratio.toFixed(1)} times (${heavy.isAtomic ? 'atomic' : `limit ${RATIO_MAX}`}); ` +
-      `resident at most ${peaks.map((bytes) => Math.round(bytes / MIB)).join(', ')} MiB`,
-  );
-  return heavy.isAtomic || ratio <= RATIO_MAX;
+  const summary =
+    `it takes ${median(rounds.map(({ tookMs }) => tookMs)).toFixed(0)} ms; ` +
+    `longest wait ${besideMs.toFixed(1)} ms, beside kv bench ${baselineMs.toFixed(1)} ms: ` +
+    `${ratio.toFixed(1)} times (${heavy.isAtomic ? 'atomic' : `limit ${RATIO_MAX}`}); ` +
+    `resident at most ${peaks.map((bytes) => Math.round(bytes / MIB)).join(', ')} MiB`;
+  demand(heavy.isAtomic || ratio <= RATIO_MAX, summary);
+  return summary;
 }
 
-export async function runNeighbour(cluster: Cluster, options: Options): Promise<boolean> {
-  const { only } = options;
-  const names = CASES.map(({ name }) => name);
-  demand(
-    only.every((name) => names.includes(name)),
-    `--only: the cases are ${names.join(', ')}`,
-  );
-  let hasPassed = true;
-  for (const heavy of CASES.filter(({ name }) => only.length === 0 || only.includes(name))) {
-    try {
-      if (!(await measure(cluster, heavy, options))) hasPassed = false;
-    } catch (error) {
-      if (!(error instanceof CheckFailed)) throw error;
-      console.log(`${heavy.name.padEnd(10)} FAILED: ${error.message}`);
-      hasPassed = false;
-    }
-  }
-  return hasPassed;
+const threeNodes = shared((fixture) => fixture.cluster());
+
+for (const heavy of CASES) {
+  const claim = heavy.isAtomic
+    ? 'the leader keeps its place'
+    : 'a second client hardly waits longer';
+  systemTest(`${heavy.name}: ${claim}`, async () => measure(await threeNodes(), heavy));
 }

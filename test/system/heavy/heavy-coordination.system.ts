@@ -6,17 +6,20 @@ import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/commands
 import { INDEXES_MAX } from '../../../src/core/commands/ranges/declared.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { PREFIX_BYTES_MAX } from '../../../src/core/protocol/resp/watching.ts';
-import { type Cluster, until } from '../harness/cluster.ts';
-import { CheckFailed, demand } from '../harness/verdict.ts';
+import { until } from '../harness/cluster.ts';
+import { shared, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
+import { demand } from '../harness/verdict.ts';
 import { flush, forShortKeys, scaled, valueOfSize } from './data.ts';
 import { repeated, SILENCE_MS_MAX, succeed, type Words } from './exchange.ts';
-import type { Options } from './options.ts';
 import { longestWaitBeside } from './second-client.ts';
 import { Target } from './target.ts';
 
 const HOUR_MS = 3_600_000;
 /** Ending a full lease counts 768 KiB, and a request may count 128 MiB. */
 const FULL_LEASES_MAX = 170;
+
+const share = (full: number): number => scaled(full, sized(0.1, 1));
 
 const numbered = <Item>(length: number, make: (n: number) => Item): Item[] =>
   Array.from({ length }, (_, n) => make(n));
@@ -25,19 +28,13 @@ const numbered = <Item>(length: number, make: (n: number) => Item): Item[] =>
 class Scene {
   readonly address: Address;
   readonly #target: Target;
-  readonly #scale: number;
   readonly #client: RespConnection;
   readonly #listeners: net.Socket[] = [];
 
-  constructor(target: Target, scale: number) {
+  constructor(target: Target) {
     this.address = target.address;
     this.#target = target;
-    this.#scale = scale;
     this.#client = new RespConnection(target.address, { timeoutMs: SILENCE_MS_MAX });
-  }
-
-  count(full: number): number {
-    return scaled(full, this.#scale);
   }
 
   async ask(...words: string[]): Promise<string> {
@@ -60,7 +57,7 @@ class Scene {
 
   async step(what: string, action: () => Promise<void>): Promise<void> {
     const waitMs = await this.#target.watch(what, () => longestWaitBeside(this.address, action));
-    console.log(`ok      ${what}: a second client waited at most ${waitMs.toFixed(0)} ms`);
+    console.log(`  ${what}: a second client waited at most ${waitMs.toFixed(0)} ms`);
   }
 
   /** Sends the commands in RESP3, and then only reads. Returns a wait for `times` of a text. */
@@ -105,7 +102,7 @@ async function storeLeases(scene: Scene, leases: readonly string[]): Promise<voi
 }
 
 async function leases(scene: Scene): Promise<void> {
-  const names = numbered(scene.count(FULL_LEASES_MAX), (n) => `lease:${n}`);
+  const names = numbered(share(FULL_LEASES_MAX), (n) => `lease:${n}`);
   const together = (commands: Words[]): Words[] => [['MULTI'], ...commands, ['EXEC']];
   const endings: Record<string, Words[]> = {
     expiry: together(names.map((name) => ['PEXPIRE', name, '1'])),
@@ -139,7 +136,7 @@ const untilIndexed = (scene: Scene, prefix: string): Promise<void> =>
   });
 
 async function index(scene: Scene): Promise<void> {
-  const count = scene.count(500_000);
+  const count = share(500_000);
   await scene.store('k/', count);
   await scene.step(`an index of ${count} keys is built`, async () => {
     await scene.send([['INDEX', 'ADD', 'k/']]);
@@ -147,7 +144,7 @@ async function index(scene: Scene): Promise<void> {
   });
   const page = ['RANGE', 'k/', 'LIMIT', '10000', 'WITHCOUNT'];
   await scene.step('a pipeline of the longest pages', () =>
-    succeed(scene.address, repeated(page, scene.count(100))),
+    succeed(scene.address, repeated(page, share(100))),
   );
   await scene.step('they are read in the log', () =>
     scene.send([['MULTI'], ['SET', 'k/', '1'], ...Array(5).fill(page), ['EXEC']]),
@@ -170,7 +167,7 @@ async function nestedIndexes(scene: Scene): Promise<void> {
   await scene.send(prefixes.map((prefix) => ['INDEX', 'ADD', prefix]));
   const longest = prefixes.at(-1)!;
   await untilIndexed(scene, longest);
-  const count = scene.count(2000);
+  const count = share(2000);
   await scene.step(`one MSET of ${count} keys, each in ${INDEXES_MAX} indexes`, () =>
     scene.store(longest, count),
   );
@@ -197,7 +194,7 @@ async function startWatchers(scene: Scene, connections: number, scopes: readonly
 }
 
 async function crowd(scene: Scene): Promise<void> {
-  const scopes = Array(scene.count(1000)).fill(['PREFIX', 'w/']);
+  const scopes = Array(share(1000)).fill(['PREFIX', 'w/']);
   await scene.step(`${50 * scopes.length} watchers of one prefix`, async () => {
     const untilLast = await startWatchers(scene, 50, scopes);
     await scene.store('w/', 100);
@@ -211,7 +208,7 @@ async function crowd(scene: Scene): Promise<void> {
 
 async function nestedWatches(scene: Scene): Promise<void> {
   const longest = 'w'.repeat(PREFIX_BYTES_MAX);
-  const scopes = numbered(scene.count(longest.length), (n) => ['PREFIX', longest.slice(n)]);
+  const scopes = numbered(share(longest.length), (n) => ['PREFIX', longest.slice(n)]);
   await scene.step(`${scopes.length} nested prefixes`, async () => {
     const untilLast = await startWatchers(scene, 1, scopes);
     await scene.store(longest, 200);
@@ -224,7 +221,7 @@ async function nestedWatches(scene: Scene): Promise<void> {
 
 async function oldCursors(scene: Scene): Promise<void> {
   const revision = await scene.ask('LEASE', 'GRANT', 'mark', `${HOUR_MS}`);
-  const count = scene.count(300_000);
+  const count = share(300_000);
   await scene.store('other/', count);
   const keys = numbered(200, (n) => `w/${n}`);
   await scene.send([['MSET', ...keys.flatMap((key) => [key, LAST])]]);
@@ -235,7 +232,7 @@ async function oldCursors(scene: Scene): Promise<void> {
 }
 
 async function tracking(scene: Scene): Promise<void> {
-  const count = scene.count(100_000);
+  const count = share(100_000);
   const keys = numbered(count, (n) => `t/${n.toString(36)}`);
   const modes: Words[][] = [
     ...Array(3).fill([
@@ -255,7 +252,7 @@ async function tracking(scene: Scene): Promise<void> {
 
 async function notifications(scene: Scene): Promise<void> {
   await scene.send([['NOTIFICATIONS', 'SET', 'KEA']]);
-  const count = scene.count(40_000);
+  const count = share(40_000);
   await scene.step(`20 subscribers are notified of ${count} keys`, async () => {
     const waits = numbered(20, () => scene.listen([['PSUBSCRIBE', '__key*']], 'psubscribe', LAST));
     for (const wait of waits) await wait('psubscribe', 1);
@@ -277,27 +274,15 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   notifications,
 };
 
-export async function runCoordination(
-  cluster: Cluster,
-  { scale, only }: Options,
-): Promise<boolean> {
-  const unknown = only.find((name) => !(name in CASES));
-  demand(unknown === undefined, `--only: the cases are ${Object.keys(CASES).join(', ')}`);
-  let failed = 0;
-  for (const name of only.length > 0 ? only : Object.keys(CASES)) {
-    const target = await Target.find(cluster, 'leader');
-    const scene = new Scene(target, scale);
-    try {
-      await flush(target.address);
-      await CASES[name]!(scene);
-      await target.settle();
-    } catch (error) {
-      if (!(error instanceof CheckFailed)) throw error;
-      failed++;
-      console.log(`FAILED  ${name}: ${error.message}`);
-    } finally {
-      scene.close();
-    }
-  }
-  return failed === 0;
+const threeNodes = shared((fixture) => fixture.cluster());
+
+for (const [name, run] of Object.entries(CASES)) {
+  systemTest(`${name}: the leader keeps its place`, async (fixture) => {
+    const target = await Target.find(await threeNodes(), 'leader');
+    const scene = new Scene(target);
+    fixture.defer(() => scene.close());
+    await flush(target.address);
+    await run(scene);
+    await target.settle();
+  });
 }

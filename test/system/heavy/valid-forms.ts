@@ -1,0 +1,92 @@
+/**
+ * The forms of a row that the node accepts as well-formed. A row's syntax does not say everything,
+ * such as that one option needs another. A malformed command is cheap, so it would pass any trial.
+ */
+import { type Address, addressText } from '../../../src/client/address.ts';
+import type { Command } from '../../../src/core/commands/row.ts';
+import { type Form, fixed, formsOf, type Slot, textOf } from './forms.ts';
+
+/**
+ * Replacements in the text of a form (`textOf`). `name=word` gives a placeholder another word, and
+ * an ellipsis marks what repeats.
+ */
+const CORRECTIONS: readonly (readonly [RegExp, string])[] = [
+  [/^(INCREX key) ENX/, '$1 EX 1000000 ENX'],
+  [/^(BITOP NOT destkey key)…/, '$1'],
+  [/^(BITOP (DIFF1?|ANDOR) destkey)/, '$1 key'],
+  [/^(BITFIELD.*) (normal|string)…/, '$1 i64…'],
+  [/^(ZADD key INCR) .*/, '$1 score member'],
+  [/^(ZRANGE.*) 0 -1 BYLEX/, '$1 - + BYLEX'],
+  [/^(ZRANGE(STORE)? .* 0 -1) LIMIT/, '$1 BYSCORE LIMIT'],
+  [/^(ZRANGE.*) 0 -1 BYSCORE/, '$1 -inf +inf BYSCORE'],
+  [/WEIGHTS…/, 'WEIGHTS'],
+  [/^(X.*) threshold LIMIT/, '$1 ~ threshold LIMIT'],
+  [/^XCFGSET key$/, '$& IDMP-MAXSIZE 1'],
+  [/^((EVAL|FCALL).*) 0 key…/, '$1 numkeys=1 key…'],
+  [/^(FUNCTION LOAD.*) \S+$/, '$1 library'],
+  [/^(ACL SETUSER default) rule…/, '$1 rule=on…'],
+  [/^ACL CAT category/, '$&=read'],
+  [/ MGET$/, '$& key'],
+  [/^(ETCDAUTH ADDUSER) default/, '$1 heavy'],
+  [/^MEMBER FORGET id store/, `$&=${'1'.repeat(32)}`],
+  [/^AUDIT NOTE kind/, '$&=users'],
+  [/^(EVICTION GET) .*/, '$1 maxmemory'],
+  [/^(EVICTION SET) .*/, '$1 maxmemory… 0…'],
+  [/^(SETTINGS GET) .*/, '$1 cluster-name'],
+  [/^(SETTINGS SET) .*/, '$1 cluster-name… value…'],
+  [/^(CLIENT .*TYPE) (i64|string)/, '$1 normal'],
+  [/^CLIENT .*FLAGS flags/, '$&=P'],
+  [/^CLIENT TRACKING .*prefix…/, '$& BCAST'],
+  [/^CROSSSLOT START \S+/, '$&=1'],
+];
+
+const LIBRARY = "#!lua name=heavy\nredis.register_function('1', function() return 1 end)";
+
+/** With these errors the node refuses a well-formed command, because of its state. */
+const REFUSALS = [
+  /^(BUSYKEY|BUSYGROUP|NOLEASE|NOINDEX|NOTBUSY) /,
+  /LFU maxmemory policy|Idle time is not tracked|cluster support disabled|No samples available/,
+  /index out of range|smaller than the target stream top item|No such message in stream/,
+  /not found$|does not exist$|already exists$|No such client|no such group|is not a member/,
+  /cannot be removed|has the address|is named twice|duplicate parameter|overlaps with/,
+  /only a leader|only an importer|has one group|adopts no libraries|^ERR RESTORING /,
+  /without MULTI|without any password|in tracking mode|needs RESP3/,
+];
+
+/** The first stands for CLUSTER's unknown subcommands. Only redis-py gets an answer to the second. */
+const ALWAYS_UNKNOWN = ['cluster', 'sentinel|masters'];
+
+/** Whether a short command's error shows a mistake in its words. Any error that is not listed does. */
+export function isMalformed({ name, group }: Command<unknown>, error: string): boolean {
+  // The keys of these commands hold strings.
+  if (group === 'lease' && error.startsWith('WRONGTYPE')) return false;
+  return !ALWAYS_UNKNOWN.includes(name) && !REFUSALS.some((refusal) => refusal.test(error));
+}
+
+function corrected(form: Form): Form {
+  const before = textOf(form);
+  const after = CORRECTIONS.reduce((text, [from, to]) => text.replace(from, to), before);
+  if (after === before) return form;
+  const unused = [...form];
+  return after.split(' ').map((text) => {
+    const [, name, word, ellipsis] = /^(.[^=…]*)(?:=([^…]+))?(…)?$/.exec(text)!;
+    const isNamed = (slot: Slot): boolean => slot.name === name;
+    const at = unused.findIndex(isNamed);
+    const slot = at >= 0 ? unused.splice(at, 1)[0]! : (form.find(isNamed) ?? fixed(name!));
+    return { ...slot, word: word ?? slot.word, repeats: ellipsis !== undefined };
+  });
+}
+
+/** A member gets the address of the node itself, so no command adds one or makes the node dial. */
+function completed(form: Form, own: Address): Form {
+  return form.map((slot) => {
+    if (slot.name === 'library' && form[1]!.word === 'LOAD') return { ...slot, word: LIBRARY };
+    const isMember = slot.name === 'address' && form[0]!.word === 'MEMBER';
+    return isMember ? { ...slot, kind: 'fixed', word: addressText(own) } : slot;
+  });
+}
+
+export function validFormsOf(row: Command<unknown>, own: Address): Form[] {
+  const forms = formsOf(row).map((form) => completed(corrected(form), own));
+  return [...new Map(forms.map((form) => [textOf(form), form])).values()];
+}

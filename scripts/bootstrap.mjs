@@ -5,29 +5,42 @@
 //    run nodes, if the machine's Node is new enough.
 // 3. Finds a Node that runs TypeScript directly (24 or newer): the one from the npm package `node`,
 //    or else the current one.
-// 4. Runs the real script with that Node and exits with its code.
+// 4. Builds the native helper, the dashboard and the bundle at the same time, each if it is outdated.
+// 5. Runs the real script with that Node and exits with its code.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { buildDashboardOrWarn } from './dashboard.mjs';
-import { isNewEnough, linkLauncher, NODE_MAJOR_MIN, newEnoughNode } from './install.mjs';
-import { buildNative } from './native.mjs';
+import {
+  CALLER_BUILDS,
+  isNewEnough,
+  linkLauncher,
+  NODE_MAJOR_MIN,
+  newEnoughNode,
+} from './install.mjs';
+import { buildNative, buildNativeOrWarn } from './native.mjs';
+import { runStep } from './step.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const binFolder = join(root, 'node_modules', '.bin');
 
-/** Runs `script` (a path below the repository) under a new enough Node; never returns. */
-export function runScript(script, args, { needsDevPackages = false } = {}) {
+/** Runs `script` (a path below the repository) under a new enough Node, and exits with it. */
+export async function runScript(script, args, { needsDevPackages = false } = {}) {
   // The package `node` is a dev package too, and NODE_ENV=production makes npm omit those.
-  if (!isInstalled(needsDevPackages || !isNewEnough(process.execPath))) npm('ci', '--include=dev');
+  const mustInstall = !isInstalled(needsDevPackages || !isNewEnough(process.execPath));
+  if (mustInstall) npm('ci', '--include=dev');
   const node = newEnoughNode() ?? rebuiltNode();
   if (node === null) fail(`no Node ${NODE_MAJOR_MIN} or newer here; ${remedy}`);
   linkLauncher();
-  // The code that loads the addon reports a failed build.
-  buildNative();
-  buildDashboardOrWarn(node);
+  await Promise.all([
+    // After the install has warned once, only the code that loads the addon reports a failed build.
+    mustInstall ? buildNativeOrWarn() : buildNative(),
+    buildDashboardOrWarn(node),
+    // Without a bundle, the launcher runs the sources.
+    runStep('/bin/sh', ['scripts/package/bundle.sh', root, node]),
+  ]);
 
   const path = [binFolder, process.env.PATH ?? ''].join(delimiter);
   const child = spawn(node, [join(root, script), ...args], {
@@ -88,7 +101,7 @@ function npm(...args) {
     // Standard output belongs to the script that follows.
     stdio: ['ignore', 2, 2],
     // node_modules/.bin may hold the very binary that is about to be replaced.
-    env: { ...process.env, PATH: pathWithoutBin() },
+    env: { ...process.env, PATH: pathWithoutBin(), [CALLER_BUILDS]: '1' },
   });
   if (done.error !== undefined) fail(`npm does not start: ${done.error.message}`);
   if (done.status !== 0) fail(`npm ${args.join(' ')} failed`);

@@ -15,6 +15,8 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** bin/kv and `engines` in package.json have the same number. */
 export const NODE_MAJOR_MIN = 24;
+/** bootstrap.mjs sets this variable for the `npm ci` that it runs, because it builds afterwards. */
+export const CALLER_BUILDS = 'APEX_CALLER_BUILDS';
 const packagedNode = join(root, 'node_modules', '.bin', 'node');
 
 /** Replaces an older ./build/kv by a rename, because a shell may be reading it. */
@@ -54,6 +56,7 @@ function unlinkBrokenNode() {
 if (realpathSync(process.argv[1]) === fileURLToPath(import.meta.url)) {
   const node = newEnoughNode();
   linkLauncher();
-  buildNativeOrWarn();
-  if (node !== null) buildDashboardOrWarn(node);
+  if (process.env[CALLER_BUILDS] === undefined) {
+    await Promise.all([buildNativeOrWarn(), node !== null && buildDashboardOrWarn(node)]);
+  }
 }

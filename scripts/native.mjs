@@ -6,44 +6,44 @@
 //    and the addon is never older than its sources.
 //
 // This file runs on Node 20 and imports nothing that has to be installed first.
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+
+import { runStep } from './step.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(root, 'native');
 const build = join(source, 'build');
 const logFile = join(build, 'build.log');
+/** A compiler needs several hundred megabytes, and a container may see all cores of its host. */
+const jobs = Math.min(availableParallelism(), 4);
 
 /** Returns null on success, or the reason why there is no addon. */
-export function buildNative() {
+export async function buildNative() {
   if (!existsSync(join(source, 'CMakeLists.txt'))) return 'there is no native/ here';
-  if (run('cmake', ['--version']).error !== undefined) return 'cmake is not installed';
+  if ((await runStep('cmake', ['--version'])) !== null) return 'cmake is not installed';
   mkdirSync(build, { recursive: true });
   const steps = [
     ['cmake', ['-S', source, '-B', build]],
-    ['cmake', ['--build', build, '--target', 'apex', '--parallel', '2']],
+    ['cmake', ['--build', build, '--target', 'apex', '--parallel', `${jobs}`]],
   ];
   // A failed configure step leaves CMakeCache.txt, but not this file.
   if (existsSync(join(build, 'cmake_install.cmake'))) steps.shift();
   for (const [program, args] of steps) {
-    const { status, stdout, stderr } = run(program, args);
-    if (status === 0) continue;
-    writeFileSync(logFile, `${stdout}${stderr}`);
+    const failure = await runStep(program, args);
+    if (failure === null) continue;
+    writeFileSync(logFile, failure);
     return `the build failed (${logFile})`;
   }
   return null;
 }
 
 /** Builds, and prints one line on failure. */
-export function buildNativeOrWarn() {
-  const reason = buildNative();
+export async function buildNativeOrWarn() {
+  const reason = await buildNative();
   if (reason !== null) {
     process.stderr.write(`apex-kv: no native helper: ${reason}; the plain ports run\n`);
   }
-}
-
-function run(program, args) {
-  return spawnSync(program, args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 26 });
 }

@@ -1,4 +1,4 @@
 // `npm pack` runs this first (package.json, prepack).
 import { runScript } from './bootstrap.mjs';
 
-runScript('scripts/package/prepack.ts', [], { needsDevPackages: true });
+await runScript('scripts/package/prepack.ts', [], { needsDevPackages: true });

@@ -1,4 +1,4 @@
 // The first step of scripts/dev-run.sh: installs missing packages and checks that `kv` runs.
 import { runScript } from './bootstrap.mjs';
 
-runScript('src/main.ts', ['--version']);
+await runScript('src/main.ts', ['--version']);

@@ -1,4 +1,4 @@
 // The first step of scripts/release.sh.
 import { runScript } from './bootstrap.mjs';
 
-runScript('scripts/package/release.ts', process.argv.slice(2), { needsDevPackages: true });
+await runScript('scripts/package/release.ts', process.argv.slice(2), { needsDevPackages: true });

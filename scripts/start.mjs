@@ -1,4 +1,4 @@
 // `npm start`: three nodes on this machine, in the foreground.
 import { runScript } from './bootstrap.mjs';
 
-runScript('scripts/cluster/main.ts', process.argv.slice(2));
+await runScript('scripts/cluster/main.ts', process.argv.slice(2));

@@ -1,4 +1,4 @@
 // `npm test` and the other lists of checks. checks/main.ts describes the arguments.
 import { runScript } from './bootstrap.mjs';
 
-runScript('scripts/checks/main.ts', process.argv.slice(2), { needsDevPackages: true });
+await runScript('scripts/checks/main.ts', process.argv.slice(2), { needsDevPackages: true });

@@ -10,6 +10,7 @@
 # | APEX_SANITIZE=address, thread | ASan with UBSan, or TSan: give each a build folder of its own |
 # | APEX_FUZZ | the fuzz targets too; needs clang |
 # | APEX_ADDON=OFF | the libraries and their tests only: needs no Node headers |
+# | CMAKE_UNITY_BUILD=OFF | each file is compiled alone, as an editor or clang-tidy needs it |
 cmake_minimum_required(VERSION 3.18)
 project(apex_native LANGUAGES CXX)
 
@@ -21,6 +22,12 @@ option(APEX_FUZZ "Build the fuzz targets (clang)" OFF)
 option(APEX_ADDON "Build the Node addon" ON)
 option(APEX_TESTS "Build the tests" ON)
 set(APEX_SANITIZE "" CACHE STRING "address, thread or nothing")
+# Each library is compiled as one file, so the standard headers are parsed once for it. That halves
+# the build's time. Two files of one library must not use the same name for private things.
+option(CMAKE_UNITY_BUILD "Compile each library as one file" ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+# A static library does not wait for the libraries that it uses, so all compile at the same time.
+set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -32,7 +39,6 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 
-# Programs get -fPIC too, so that they can share a precompiled header with the libraries.
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -fno-exceptions -fno-rtti -fPIC)
 if(APEX_WERROR)
   add_compile_options(-Werror)
@@ -50,10 +56,10 @@ endif()
 if(APEX_SANITIZE AND NOT APEX_FUZZ)
   # Instrumented code compiles twice as fast this way.
   add_compile_options(-O1)
-  # The addon's leak reports are sorted by their frames' full names. Others need only line numbers.
-  if(NOT APEX_ADDON)
-    add_compile_options(-g1)
-  endif()
+endif()
+# The addon's leak reports are sorted by their frames' full names. Others need only line numbers.
+if(APEX_SANITIZE AND NOT APEX_ADDON)
+  add_compile_options(-g1)
 endif()
 if(APEX_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
@@ -67,6 +73,24 @@ include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 # These tests start no thread, so TSan has nothing to find in them.
 set(APEX_ONE_THREAD base/crc32c base/wyhash load/draws load/histogram load/replies net/delimiter)
 
+# These tests cover code in headers, so a plain build optimizes them as it does the addon.
+set(APEX_HEADER_TESTS base/block_queue base/queues load/draws load/histogram)
+
+# A test's own code compiles twice as fast without optimization. Its libraries stay optimized.
+# Parsing the standard headers would take half of the rest, so the first test precompiles them.
+function(apex_compile_quickly target)
+  target_compile_options(${target} PRIVATE -O0)
+  get_property(first GLOBAL PROPERTY APEX_PRECOMPILED_BY)
+  if(first)
+    target_precompile_headers(${target} REUSE_FROM ${first})
+    return()
+  endif()
+  set_property(GLOBAL PROPERTY APEX_PRECOMPILED_BY ${target})
+  target_precompile_headers(${target} PRIVATE <algorithm> <array> <atomic> <chrono>
+                            <condition_variable> <deque> <filesystem> <functional> <iostream> <map>
+                            <memory> <mutex> <random> <string> <thread> <unordered_map> <vector>)
+endfunction()
+
 # One test program: apex_test(base crc32c) builds base/crc32c_test.cc. Exit code 0 is a pass,
 # and 77 says that the machine lacks something that the test needs.
 function(apex_test folder name)
@@ -78,6 +102,9 @@ function(apex_test folder name)
     target_link_libraries(${folder}_${name}_test PRIVATE apex_${folder})
     if(APEX_SANITIZE)
       target_compile_options(${folder}_${name}_test PRIVATE -g1)
+    endif()
+    if(APEX_SANITIZE OR NOT ${folder}/${name} IN_LIST APEX_HEADER_TESTS)
+      apex_compile_quickly(${folder}_${name}_test)
     endif()
     add_test(NAME ${folder}/${name} COMMAND ${folder}_${name}_test)
     set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
@@ -101,16 +128,4 @@ include(disk/sources.cmake)
 include(load/sources.cmake)
 if(APEX_ADDON)
   include(addon/sources.cmake)
-endif()
-
-# Parsing the standard headers takes half of the time. A plain build still finds a missing include.
-if(APEX_SANITIZE AND NOT APEX_FUZZ)
-  target_precompile_headers(apex_base PRIVATE <algorithm> <array> <atomic> <chrono>
-                            <condition_variable> <deque> <filesystem> <functional> <iostream> <map>
-                            <memory> <mutex> <random> <string> <thread> <unordered_map> <vector>)
-  get_directory_property(targets BUILDSYSTEM_TARGETS)
-  list(REMOVE_ITEM targets apex_base)
-  foreach(target IN LISTS targets)
-    target_precompile_headers(${target} REUSE_FROM apex_base)
-  endforeach()
 endif()

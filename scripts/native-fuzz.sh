@@ -5,14 +5,15 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../native"
 command -v clang++ >/dev/null || { echo 'native-fuzz.sh: clang++ is not installed' >&2; exit 1; }
 
-cmake -S . -B build/fuzz -DCMAKE_CXX_COMPILER=clang++ -DAPEX_FUZZ=ON -DAPEX_SANITIZE=address -DAPEX_ADDON=OFF
+cmake -S . -B build/fuzz -DCMAKE_CXX_COMPILER=clang++ -DAPEX_FUZZ=ON -DAPEX_SANITIZE=address \
+  -DAPEX_ADDON=OFF -DAPEX_TESTS=OFF
+cmake --build build/fuzz --parallel 2
 cd build/fuzz
 for source in ../../fuzz/*_fuzz.cc; do
   name=$(basename "$source" _fuzz.cc)
   options=(-max_total_time="${1:-60}" -verbosity=0 -print_final_stats=1)
   # Each operation of this target goes to a real disk.
   [ "$name" != operations ] || options+=(-max_len=256)
-  cmake --build . --parallel 2 --target "${name}_fuzz"
   mkdir -p "corpus/$name"
   "./${name}_fuzz" "${options[@]}" "corpus/$name" "../../fuzz/corpus/$name"
 done

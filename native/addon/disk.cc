@@ -192,7 +192,7 @@ void deliver_rows(DiskBinding& binding, std::size_t count, napi_value files) {
   }
 }
 
-void on_wake(uv_async_t* handle) {
+void on_disk_wake(uv_async_t* handle) {
   auto& binding = *static_cast<DiskBinding*>(handle->data);
   if (binding.is_closed) return;
   const napi_env env = binding.env;
@@ -201,25 +201,25 @@ void on_wake(uv_async_t* handle) {
     napi_handle_scope scope = nullptr;
     if (napi_open_handle_scope(env, &scope) != napi_ok) return;
     napi_value files = nullptr;
-    must(napi_create_array(env, &files), "on_wake");
+    must(napi_create_array(env, &files), "on_disk_wake");
     Span rows;
     std::size_t length = 0;
     void* data = nullptr;
     must(napi_get_typedarray_info(env, value_of(env, binding.results), nullptr, &length, &data,
                                   nullptr, nullptr),
-         "on_wake");
+         "on_disk_wake");
     rows.data = static_cast<std::uint8_t*>(data);
     rows.size = length * sizeof(double);
     const std::size_t count = fill_rows(env, completed, rows, files);
     deliver_rows(binding, count, files);
-    must(napi_close_handle_scope(env, scope), "on_wake");
+    must(napi_close_handle_scope(env, scope), "on_disk_wake");
     if (binding.is_closed) break;
   }
   while (completed != nullptr) completed.reset(static_cast<Operation*>(completed->next));
 }
 
 // Stops threads and wake-ups. The binding is deleted once libuv has closed the handle.
-void close_binding(DiskBinding& binding) {
+void close_disk_binding(DiskBinding& binding) {
   if (binding.is_closed) return;
   binding.is_closed = true;
   binding.disk->stop();
@@ -230,9 +230,9 @@ void close_binding(DiskBinding& binding) {
   });
 }
 
-DiskBinding& binding_of(napi_env env, napi_value handle) {
+DiskBinding& disk_binding_of(napi_env env, napi_value handle) {
   void* data = nullptr;
-  must(napi_get_value_external(env, handle, &data), "binding_of");
+  must(napi_get_value_external(env, handle, &data), "disk_binding_of");
   return *static_cast<DiskBinding*>(data);
 }
 
@@ -245,7 +245,7 @@ napi_value disk_open(napi_env env, napi_callback_info info) {
                                          [opened] { uv_async_send(&opened->wake); });
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "diskOpen");
-  if (const int error = uv_async_init(loop, &binding->wake, on_wake); error != 0) {
+  if (const int error = uv_async_init(loop, &binding->wake, on_disk_wake); error != 0) {
     return number(env, -error);
   }
   binding->wake.data = opened;
@@ -258,13 +258,13 @@ napi_value disk_open(napi_env env, napi_callback_info info) {
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_binding(*static_cast<DiskBinding*>(data));
+             close_disk_binding(*static_cast<DiskBinding*>(data));
            },
            opened, &binding->cleanup),
        "diskOpen");
   binding.release();
   if (const int error = opened->disk->start(); error != 0) {
-    close_binding(*opened);
+    close_disk_binding(*opened);
     return number(env, error);
   }
   napi_value handle = nullptr;
@@ -274,7 +274,7 @@ napi_value disk_open(napi_env env, napi_callback_info info) {
 
 napi_value disk_submit(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "diskSubmit");
-  DiskBinding& binding = binding_of(env, arguments[0]);
+  DiskBinding& binding = disk_binding_of(env, arguments[0]);
   std::vector<std::unique_ptr<Operation>> operations;
   Cursor cursor(env, arguments[1]);
   while (cursor.has_more()) operations.push_back(read_operation(cursor));
@@ -286,26 +286,26 @@ napi_value disk_submit(napi_env env, napi_callback_info info) {
 
 napi_value disk_free_bytes(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskFreeBytes");
-  return number(env, static_cast<double>(binding_of(env, arguments[0]).disk->free_bytes()));
+  return number(env, static_cast<double>(disk_binding_of(env, arguments[0]).disk->free_bytes()));
 }
 
 napi_value disk_direct_writes(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskDirectWrites");
-  return number(env, static_cast<double>(binding_of(env, arguments[0]).disk->direct_writes()));
+  return number(env, static_cast<double>(disk_binding_of(env, arguments[0]).disk->direct_writes()));
 }
 
 napi_value disk_is_up(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskIsUp");
-  return number(env, binding_of(env, arguments[0]).disk->is_up() ? 1 : 0);
+  return number(env, disk_binding_of(env, arguments[0]).disk->is_up() ? 1 : 0);
 }
 
 napi_value disk_close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskClose");
-  DiskBinding& binding = binding_of(env, arguments[0]);
+  DiskBinding& binding = disk_binding_of(env, arguments[0]);
   must(napi_delete_reference(env, binding.results), "diskClose");
   must(napi_delete_reference(env, binding.deliver), "diskClose");
   must(napi_async_destroy(env, binding.context), "diskClose");
-  close_binding(binding);
+  close_disk_binding(binding);
   return nullptr;
 }
 

@@ -96,7 +96,7 @@ std::vector<load::Share> shares_of(napi_env env, Numbers rows, napi_value hosts,
   return shares;
 }
 
-void on_wake(uv_async_t* handle) {
+void on_load_wake(uv_async_t* handle) {
   auto& binding = *static_cast<LoadBinding*>(handle->data);
   if (binding.is_closed) return;
   napi_env env = binding.env;
@@ -104,20 +104,20 @@ void on_wake(uv_async_t* handle) {
   if (napi_open_handle_scope(env, &scope) != napi_ok) return;
   napi_value function = nullptr;
   napi_value global = nullptr;
-  must(napi_get_reference_value(env, binding.on_end, &function), "on_wake");
-  must(napi_get_global(env, &global), "on_wake");
+  must(napi_get_reference_value(env, binding.on_end, &function), "on_load_wake");
+  must(napi_get_global(env, &global), "on_load_wake");
   const napi_status status =
       napi_make_callback(env, binding.context, global, function, 0, nullptr, nullptr);
   if (status == napi_pending_exception) {
     napi_value error = nullptr;
-    must(napi_get_and_clear_last_exception(env, &error), "on_wake");
+    must(napi_get_and_clear_last_exception(env, &error), "on_load_wake");
     napi_fatal_exception(env, error);
   }
   napi_close_handle_scope(env, scope);
 }
 
 // Stops the threads. The binding is deleted once libuv has closed the handle.
-void close_binding(LoadBinding& binding) {
+void close_load_binding(LoadBinding& binding) {
   if (binding.is_closed) return;
   binding.is_closed = true;
   binding.load->stop();
@@ -128,9 +128,9 @@ void close_binding(LoadBinding& binding) {
   });
 }
 
-LoadBinding& binding_of(napi_env env, napi_value handle) {
+LoadBinding& load_binding_of(napi_env env, napi_value handle) {
   void* data = nullptr;
-  must(napi_get_value_external(env, handle, &data), "binding_of");
+  must(napi_get_value_external(env, handle, &data), "load_binding_of");
   auto& binding = *static_cast<LoadBinding*>(data);
   if (binding.is_closed) die("load", "used after it was closed");
   return binding;
@@ -159,7 +159,7 @@ napi_value load_start(napi_env env, napi_callback_info info) {
       [opened] { uv_async_send(&opened->wake); });
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "loadStart");
-  if (const int error = uv_async_init(loop, &binding->wake, on_wake); error != 0) {
+  if (const int error = uv_async_init(loop, &binding->wake, on_load_wake); error != 0) {
     return number(env, -error);
   }
   binding->wake.data = opened;
@@ -170,13 +170,13 @@ napi_value load_start(napi_env env, napi_callback_info info) {
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_binding(*static_cast<LoadBinding*>(data));
+             close_load_binding(*static_cast<LoadBinding*>(data));
            },
            opened, &binding->cleanup),
        "loadStart");
   (void)binding.release();
   if (const int error = opened->load->start(); error != 0) {
-    close_binding(*opened);
+    close_load_binding(*opened);
     return number(env, -error);
   }
   napi_value handle = nullptr;
@@ -186,14 +186,14 @@ napi_value load_start(napi_env env, napi_callback_info info) {
 
 napi_value load_answered(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "loadAnswered");
-  return number(env, static_cast<double>(binding_of(env, arguments[0]).load->answered()));
+  return number(env, static_cast<double>(load_binding_of(env, arguments[0]).load->answered()));
 }
 
 napi_value load_latencies(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "loadLatencies");
   Numbers into = numbers_of(env, arguments[1]);
   if (into.count != load::kBuckets) die("loadLatencies", "wrong result length");
-  const load::Histogram latencies = binding_of(env, arguments[0]).load->latencies();
+  const load::Histogram latencies = load_binding_of(env, arguments[0]).load->latencies();
   for (const std::uint64_t count : latencies.counts) *into.data++ = static_cast<double>(count);
   return nullptr;
 }
@@ -215,7 +215,7 @@ void fill(const load::Result& result, double* into) {
 
 napi_value load_read(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "loadRead");
-  const load::Result& result = binding_of(env, arguments[0]).load->result();
+  const load::Result& result = load_binding_of(env, arguments[0]).load->result();
   const Numbers into = numbers_of(env, arguments[1]);
   if (into.count != kResultNumbers) die("loadRead", "wrong result length");
   fill(result, into.data);
@@ -235,10 +235,10 @@ napi_value load_read(napi_env env, napi_callback_info info) {
 
 napi_value load_close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "loadClose");
-  LoadBinding& binding = binding_of(env, arguments[0]);
+  LoadBinding& binding = load_binding_of(env, arguments[0]);
   must(napi_delete_reference(env, binding.on_end), "loadClose");
   must(napi_async_destroy(env, binding.context), "loadClose");
-  close_binding(binding);
+  close_load_binding(binding);
   return nullptr;
 }
 

@@ -47,15 +47,15 @@ Item* items_of(napi_env env, napi_value value, std::size_t* count) {
   return static_cast<Item*>(data);
 }
 
-NetBinding& binding_of(napi_env env, napi_value value) {
+NetBinding& net_binding_of(napi_env env, napi_value value) {
   void* data = nullptr;
-  must(napi_get_value_external(env, value, &data), "binding_of");
+  must(napi_get_value_external(env, value, &data), "net_binding_of");
   return *static_cast<NetBinding*>(data);
 }
 
 // Aborts if the poller was closed.
 net::Net& poller_of(napi_env env, napi_value value) {
-  NetBinding& binding = binding_of(env, value);
+  NetBinding& binding = net_binding_of(env, value);
   if (binding.poller == nullptr) die("net", "used after it was closed");
   return *binding.poller;
 }
@@ -97,7 +97,7 @@ void closed(uv_handle_t* handle) {
   napi_remove_async_cleanup_hook(binding->cleanup);
 }
 
-void close_binding(NetBinding& binding) {
+void close_net_binding(NetBinding& binding) {
   if (binding.is_closing) return;
   binding.is_closing = true;
   uv_poll_stop(&binding.watcher);
@@ -177,7 +177,7 @@ napi_value open(napi_env env, napi_callback_info info) {
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_binding(*static_cast<NetBinding*>(data));
+             close_net_binding(*static_cast<NetBinding*>(data));
            },
            binding.get(), &binding->cleanup),
        "net.open");
@@ -190,7 +190,7 @@ napi_value open(napi_env env, napi_callback_info info) {
 // Destroys the poller. The caller must drop the handle.
 napi_value close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.close");
-  close_binding(binding_of(env, arguments[0]));
+  close_net_binding(net_binding_of(env, arguments[0]));
   return nullptr;
 }
 
@@ -273,7 +273,7 @@ napi_value set_tls(napi_env env, napi_callback_info info) {
 // openReader(poller, shared): `shared` is a Float64Array with the layout of reader::Shared.
 napi_value open_reader(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "net.openReader");
-  NetBinding& binding = binding_of(env, arguments[0]);
+  NetBinding& binding = net_binding_of(env, arguments[0]);
   std::size_t count = 0;
   auto* const shared = items_of<reader::Shared>(env, arguments[1], &count);
   if (count * sizeof(double) != sizeof *shared) die("net.openReader", "wrong table length");
@@ -288,14 +288,14 @@ napi_value open_reader(napi_env env, napi_callback_info info) {
 // awaitReader(poller)
 napi_value await_reader(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.awaitReader");
-  binding_of(env, arguments[0]).shared->await_reader();
+  net_binding_of(env, arguments[0]).shared->await_reader();
   return nullptr;
 }
 
 // takeReadCounts(poller) → an ArrayBuffer of doubles (reader/counts.h)
 napi_value take_read_counts(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.takeReadCounts");
-  const std::vector<double> numbers = binding_of(env, arguments[0]).reader->counts().take();
+  const std::vector<double> numbers = net_binding_of(env, arguments[0]).reader->counts().take();
   void* data = nullptr;
   napi_value buffer = nullptr;
   must(napi_create_arraybuffer(env, numbers.size() * sizeof(double), &data, &buffer),
@@ -326,7 +326,7 @@ napi_value release(napi_env env, napi_callback_info info) {
 // shutDown(poller, flush)
 napi_value shut_down(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "net.shutDown");
-  binding_of(env, arguments[0]).is_ending = true;
+  net_binding_of(env, arguments[0]).is_ending = true;
   poller_of(env, arguments[0]).shut_down(is_true(env, arguments[1]));
   return nullptr;
 }

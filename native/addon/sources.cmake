@@ -20,18 +20,20 @@ if(NOT APEX_NODE_HEADERS OR NOT EXISTS ${APEX_NODE_HEADERS}/uv.h)
                       "or say -DAPEX_NODE_HEADERS=FOLDER, or -DAPEX_ADDON=OFF")
 endif()
 
-add_library(apex MODULE addon/addon.cc addon/base.cc addon/disk.cc addon/load.cc addon/net.cc
-            addon/tls.cc)
-target_include_directories(apex SYSTEM PRIVATE ${APEX_NODE_HEADERS})
-target_compile_definitions(apex PRIVATE NAPI_VERSION=8)
+# The bindings are a target of their own, so that they compile while the libraries do.
+add_library(apex_bindings OBJECT addon/addon.cc addon/base.cc addon/disk.cc addon/load.cc
+            addon/net.cc addon/tls.cc)
+target_include_directories(apex_bindings SYSTEM PRIVATE ${APEX_NODE_HEADERS})
+target_compile_definitions(apex_bindings PRIVATE NAPI_VERSION=8)
+
+add_library(apex MODULE $<TARGET_OBJECTS:apex_bindings>)
 target_link_libraries(apex PRIVATE apex_base apex_disk apex_load apex_net)
 set_target_properties(apex PROPERTIES PREFIX "" SUFFIX ".node"
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # The packages' helper: the same objects, with the C++ library inside and without symbols.
 if(NOT APEX_SANITIZE)
-  add_library(apex_portable MODULE EXCLUDE_FROM_ALL $<TARGET_OBJECTS:apex>)
-  add_dependencies(apex_portable apex)
+  add_library(apex_portable MODULE EXCLUDE_FROM_ALL $<TARGET_OBJECTS:apex_bindings>)
   target_link_libraries(apex_portable PRIVATE apex_base apex_disk apex_load apex_net)
   target_link_options(apex_portable PRIVATE -s -static-libstdc++
                       -Wl,--exclude-libs,ALL,--gc-sections)

@@ -7,7 +7,7 @@ namespace apex::load {
 
 namespace {
 
-constexpr uint32_t kSeedWord = 0x6b65'7973;
+constexpr uint32_t kKeySeedWord = 0x6b65'7973;
 constexpr double kTwo32 = 4294967296.0;
 
 // x to the power of 100, in the order of multiplications that keys.ts has.
@@ -21,7 +21,7 @@ double power_of_100(double x) {
 }  // namespace
 
 KeyDraw::KeyDraw(uint32_t keys, uint32_t seed, const Zipf* zipf)
-    : prng_({seed, keys, kSeedWord, 1}),
+    : prng_({seed, keys, kKeySeedWord, 1}),
       keys_(keys),
       is_zipfian_(zipf != nullptr),
       zipf_(zipf != nullptr ? *zipf : Zipf{}) {}

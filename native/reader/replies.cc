@@ -19,7 +19,7 @@ constexpr size_t kResultBytes = 20;
 
 // An upper bound on the bytes that a reply puts around one value, including the reply's header.
 constexpr size_t kFramingBytesMax = 64;
-constexpr size_t kDigitsMax = 10;
+constexpr size_t kUint32DigitsMax = 10;
 
 // A lease's record has its deadline on a clock that only the core knows.
 bool is_lease(const base::Record& record) {
@@ -252,7 +252,8 @@ void Replies::put_frame(uint16_t node, const Read& read, const base::Record* rec
 void Replies::put_line(char kind, uint32_t number) {
   char* const line = reinterpret_cast<char*>(bytes_.get() + size_);
   line[0] = kind;
-  size_ += static_cast<size_t>(std::to_chars(line + 1, line + 1 + kDigitsMax, number).ptr - line);
+  const char* const end = std::to_chars(line + 1, line + 1 + kUint32DigitsMax, number).ptr;
+  size_ += static_cast<size_t>(end - line);
   put("\r\n");
 }
 

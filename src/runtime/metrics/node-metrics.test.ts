@@ -121,7 +121,7 @@ A series exists from boot, with these exceptions: \`apex_peer_\` exists for each
 \`etcd_\` and \`grpc_\` appear [once etcd's API is in use](../operate/etcd.md#monitoring).
 
 The node that replies counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
-are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](../operate/backup.md#archive-every-write) has series of its own.
+are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](backups.md#archives) has series of its own.
 
 The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
 \`apex_request_duration_seconds\` names the [request](../internals/protocol/wire.md):

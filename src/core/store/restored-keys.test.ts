@@ -1,10 +1,11 @@
 /**
  * RESTORE with payloads that nobody vouches for. Their checksums are right, so the reader sees them.
  *
- * RDB_FUZZ_ROUNDS and RDB_FUZZ_SEED make a longer run of the first test.
+ * RDB_FUZZ_ROUNDS or APEX_TEST_SECONDS makes the first test longer.
  */
 import { expect, test } from 'vitest';
 import { framed, payloadOf } from '../../../sim/check/reference/payloads.ts';
+import { Search } from '../../../sim/cli/testing/search.ts';
 import { SAMPLES } from '../../../sim/run/calls/samples.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
@@ -80,13 +81,18 @@ function seedsFrom(replica: Replica): { body: Uint8Array; version: number }[] {
 }
 
 test('a mutated payload is refused and changes nothing, or gives a sound value', () => {
-  const prng = newPrng([Number(RDB_FUZZ_SEED)]);
+  const search = new Search({
+    seed: Number(RDB_FUZZ_SEED),
+    runs: Number(RDB_FUZZ_ROUNDS),
+    share: 1,
+  });
+  const prng = newPrng([search.seed]);
   const replica = started();
   const seeds = seedsFrom(replica);
   const originals = seeds.length;
   const pick = () => seeds[nextBelow(prng, nextBelow(prng, 2) === 0 ? originals : seeds.length)]!;
   let accepted = 0;
-  for (let round = 0; round < Number(RDB_FUZZ_ROUNDS); round++) {
+  for (const round of search.runs()) {
     const seed = pick();
     let { body } = seed;
     for (let left = 1 + nextBelow(prng, 2); left > 0; left--)
@@ -108,7 +114,7 @@ test('a mutated payload is refused and changes nothing, or gives a sound value',
     expect(replica.one(call(...USES)).status).toBe(STATUS.VALUE);
     if (accepted % 50 === 0) checkWholeStore(replica.state);
   }
-  expect(accepted).toBeGreaterThan(Number(RDB_FUZZ_ROUNDS) / 20);
+  expect(accepted).toBeGreaterThan(search.count / 20);
 });
 
 const MANY = numbers(3000);

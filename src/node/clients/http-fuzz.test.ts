@@ -1,8 +1,9 @@
 /**
  * Mutated input never throws, breaks an invariant, or leaves a call or a counter behind.
- * APEX_FUZZ_RUNS makes the run longer.
+ * APEX_FUZZ_RUNS or APEX_TEST_SECONDS makes the run longer.
  */
 import { expect, test } from 'vitest';
+import { Search } from '../../../sim/cli/testing/search.ts';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { Arena } from '../../core/arena.ts';
@@ -83,7 +84,8 @@ test.each([
   ['HTTP/2', grpcInput],
   ['HTTP/1.1', gatewayInput],
 ])('mutated streams of %s', (_, inputOf) => {
-  const random = new Mutator(70);
+  const search = new Search({ seed: 70, runs: RUNS, share: 1 / 6 });
+  const random = new Mutator(search.seed);
   const bench = new HttpBench({ partialTotalBytesMax: 100_000, openWorkMax: 3000 });
   const known = new Set<Call>();
   let messages = 0;
@@ -95,7 +97,7 @@ test.each([
     if (random.below(3) > 0) call.send(new Uint8Array(0));
     if (random.below(3) > 0) call.end(OK);
   };
-  for (let run = 0; run < RUNS; run++) {
+  for (const run of search.runs()) {
     const socket = bench.connect();
     const input = random.mutate(inputOf(random));
     for (let at = 0, size = 0; at < input.length; at += size) {
@@ -111,5 +113,5 @@ test.each([
       expect.fail(`run ${run} leaves something`);
     known.clear();
   }
-  expect(messages).toBeGreaterThan(RUNS / 2);
+  expect(messages).toBeGreaterThan(search.count / 2);
 });

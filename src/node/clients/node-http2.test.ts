@@ -4,6 +4,7 @@ import { type ClientHttp2Session, connect, constants, type Settings } from 'node
 import { Duplex } from 'node:stream';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Search } from '../../../sim/cli/testing/search.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { METHOD } from '../../core/protocol/grpc/methods.ts';
@@ -138,7 +139,11 @@ test('concurrent calls keep their headers and messages, however the bytes are cu
     expect([bench.connections.intake.openWork, bench.connections.http.queuedBytes]).toEqual([0, 0]);
     session.destroy();
   });
-  await fc.assert(property, { seed: 70, numRuns: Number(APEX_FUZZ_RUNS) });
+  // With its own limit of time, fast-check would let a call that hangs pass as an interruption.
+  const search = new Search({ seed: 70, runs: 1, share: 1 / 2 });
+  for (const run of search.runs()) {
+    await fc.assert(property, { seed: search.seed + run, numRuns: Number(APEX_FUZZ_RUNS) });
+  }
 });
 
 test('the largest messages pass both windows of the node, and a larger one is refused', async () => {

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { Search } from '../../../sim/cli/testing/search.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { META, metaChecksum } from '../../core/etcd/file/format.ts';
@@ -63,10 +64,11 @@ describe.each([
   });
 
   test('is refused or gives valid keys, whatever changes behind its checksums', () => {
-    const prng = newPrng([revision, file.length]);
+    const search = new Search({ seed: revision, runs: Number(APEX_FUZZ_RUNS), share: 1 / 3 });
+    const prng = newPrng([search.seed, file.length]);
     const below = (bound: number): number => nextBelow(prng, bound);
     let refused = 0;
-    for (let run = 0; run < Number(APEX_FUZZ_RUNS); run++) {
+    for (const run of search.runs()) {
       const copy = Buffer.from(file);
       for (let left = 1 + below(6); left > 0; left--) {
         // Heads and elements are at the start of a page.
@@ -87,7 +89,7 @@ describe.each([
       }
     }
     expect(refused).toBeGreaterThan(0);
-    expect(refused).toBeLessThan(Number(APEX_FUZZ_RUNS));
+    expect(refused).toBeLessThan(search.count);
   });
 });
 

@@ -1,5 +1,6 @@
 /** The table's codecs: objects, protobuf and JSON. */
 import { expect, test } from 'vitest';
+import { Search } from '../../../../sim/cli/testing/search.ts';
 import { concatBytes, fromHex, toHex } from '../../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
@@ -110,9 +111,10 @@ test('packed lists are read, and the last member of a oneof counts', () => {
 });
 
 test('mutated protobuf and JSON never throw, and what JSON gives is valid protobuf', () => {
-  const random = new Mutator(71);
+  const search = new Search({ seed: 71, runs: 200 * Number(APEX_FUZZ_RUNS), share: 1 / 2 });
+  const random = new Mutator(search.seed);
   let refused = 0;
-  for (let run = 0; run < 200 * Number(APEX_FUZZ_RUNS); run++) {
+  for (const run of search.runs()) {
     const name = random.pick(NAMES);
     const bytes = encodeMessage(name, randomMessage(random, name));
     if (decodeMessage(name, random.mutate(bytes)) === null) refused++;

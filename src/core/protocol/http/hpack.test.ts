@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Search } from '../../../../sim/cli/testing/search.ts';
 import { fromHex } from '../../../base/bytes.ts';
 import { Mutator } from '../testing/mutator.ts';
 import { encodeHeaders, HeaderDecoder, type HeaderField, TABLE_BYTES_MAX } from './hpack.ts';
@@ -68,10 +69,11 @@ test.each([0, 126, 127, 128, 254, 255, 3000])('a literal of %d bytes is read bac
 });
 
 test('mutated blocks never throw, and the table stays within its size', () => {
-  const random = new Mutator(70);
+  const search = new Search({ seed: 70, runs: 1000 * Number(APEX_FUZZ_RUNS), share: 1 / 2 });
+  const random = new Mutator(search.seed);
   let decoder = new HeaderDecoder();
   let [accepted, largest] = [0, 0];
-  for (let run = 0; run < 1000 * Number(APEX_FUZZ_RUNS); run++) {
+  for (const _ of search.runs()) {
     const isAccepted = decode(decoder, random.mutate(random.pick(REQUESTS))) !== null;
     largest = Math.max(largest, decoder.tableBytes);
     if (isAccepted) accepted++;

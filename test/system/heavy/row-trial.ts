@@ -48,7 +48,9 @@ const ROOM_BYTES = 4096;
 const MULTI = encodeCommands([['MULTI'], ['SET', 'logged', '1']]);
 const EXEC = encodeCommands([['EXEC']]);
 /** A command whose short version is well-formed may get only such errors for its length. */
-const TOO_LONG = /TOO_LARGE|too (many|large|long|big)|at most|exceeds/i;
+const TOO_LONG = /TOO_LARGE|WORK_LIMIT|too (many|large|long|big)|at most|exceeds/i;
+/** A command that needs its key gets such an error while the key is missing. */
+const MISSING_KEY = /^NOGROUP|no such key|key to exist/i;
 
 const sameWord: WordOf = ({ word }) => word;
 const otherKey: WordOf = (slot, time) => (slot.kind === 'key' ? shortKey(time) : slot.word);
@@ -190,7 +192,12 @@ export class RowTrial {
       const words = (await this.#wordsOf(form)).with(form.indexOf(slot), candidate);
       const what = `${text} as ${slot.name}`;
       await this.#prepare(form, null);
-      if ((await this.#send(form, what, words, 1)).error !== null) continue;
+      let { error } = await this.#send(form, what, words, 1);
+      if (MISSING_KEY.test(error ?? '')) {
+        await this.#prepare(form, 1);
+        ({ error } = await this.#send(form, what, words, 1));
+      }
+      if (error !== null) continue;
       await this.#prepare(form, VALUE_BYTES_MAX);
       const { cpuMs } = await this.#send(form, what, words, 1);
       const [workMs, timesMax] = [BRIEF_PIPELINE_WORK_MS, PIPELINE_COMMANDS_MAX];
@@ -227,6 +234,8 @@ export class RowTrial {
       // Repeating a large value has used up a request's work. Half as often would do just the same.
       if (wordOf === sameWord && cpuMs > PIPELINE_WORK_MS / 2 && TOO_LONG.test(error ?? '')) break;
       if (error !== null && TOO_LONG.test(error)) continue;
+      // The first key has ended it. An eighth as many stored keys are still too much work.
+      if (wordOf === otherKey && MISSING_KEY.test(error ?? '')) return times >>> 3;
       demand(
         error === null || !isMalformed(this.#row, error),
         `${textOf(form)} with ${times} times ${what} is malformed: ${error}`,

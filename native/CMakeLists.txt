@@ -73,7 +73,7 @@ include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 # These tests start no thread, so TSan has nothing to find in them.
 set(APEX_ONE_THREAD base/crc32c base/wyhash load/draws load/histogram load/replies net/delimiter)
 
-# These tests cover code in headers, so a plain build optimizes them as it does the addon.
+# These tests cover code in headers, so they are optimized as the libraries are.
 set(APEX_HEADER_TESTS base/block_queue base/queues load/draws load/histogram)
 
 # A test's own code compiles twice as fast without optimization. Its libraries stay optimized.
@@ -103,7 +103,7 @@ function(apex_test folder name)
     if(APEX_SANITIZE)
       target_compile_options(${folder}_${name}_test PRIVATE -g1)
     endif()
-    if(APEX_SANITIZE OR NOT ${folder}/${name} IN_LIST APEX_HEADER_TESTS)
+    if(NOT ${folder}/${name} IN_LIST APEX_HEADER_TESTS)
       apex_compile_quickly(${folder}_${name}_test)
     endif()
     add_test(NAME ${folder}/${name} COMMAND ${folder}_${name}_test)

@@ -1,4 +1,4 @@
-// The first code that runs in the single executable (docs/internals/adr/0051-static-launcher.md).
+// The first code that runs in the single executable (docs/internals/adr/0019-packages.md).
 //
 // The kernel has mapped Node, but no dynamic loader, because the file names none. This maps one and
 // jumps to it, as the kernel would have.

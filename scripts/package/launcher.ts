@@ -1,6 +1,6 @@
 /**
  * Makes a dynamically linked program static, by appending the launcher (native/launcher) and the
- * libraries as one more segment (docs/internals/adr/0051-static-launcher.md).
+ * libraries as one more segment (docs/internals/adr/0019-packages.md).
  *
  *   the program │ new program headers │ launcher │ cargo │ loader │ libraries…
  *

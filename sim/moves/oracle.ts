@@ -20,7 +20,7 @@ export interface Cast {
   readonly keys: readonly string[];
   /** The latest token of each lock. It outlasts a leg. */
   readonly tokens: Map<string, number>;
-  /** Below level 6 a takeover has no condition, and ADR 0090 names what can go wrong then. */
+  /** Below level 6 a takeover has no condition, and ADR 0076 names what can go wrong then. */
   readonly hasLevel6: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The world of moves (ADR 0090). A seed is several short moves, each between new clusters of its own
+ * The world of moves (ADR 0076). A seed is several short moves, each between new clusters of its own
  * shapes. A move may go back and forth in up to three legs (leg.ts), which oracle.ts judges.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';

@@ -1,4 +1,4 @@
-/** Time without a leader does not count against a lease (ADR 0049). */
+/** Time without a leader does not count against a lease (ADR 0039). */
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { startScenario } from './directed.ts';

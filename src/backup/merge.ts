@@ -1,10 +1,10 @@
 /**
- * Merges a group's small log files into large ones (ADR 0046).
+ * Merges a group's small log files into large ones (ADR 0035).
  *
  * 1. The files of a *window* of time become one when the window has ended.
  * 2. The files between two snapshots become one when the log has reached the later snapshot.
  * 3. No file spans a hole or a change of the offset to the clocks, and a large file stays as it is.
- * 4. Encrypted chunks are copied as they are, and no file spans a change of the keys (ADR 0102).
+ * 4. Encrypted chunks are copied as they are, and no file spans a change of the keys (ADR 0035).
  */
 import { entryIndex, entryStamp } from '../core/entry.ts';
 import { type Archive, inOrder, type LogFile } from './archive.ts';

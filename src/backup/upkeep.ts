@@ -1,5 +1,5 @@
 /**
- * Prunes an archive and merges its log files, in rounds (ADR 0046).
+ * Prunes an archive and merges its log files, in rounds (ADR 0035).
  *
  * 1. A round starts from the stored head and from listings, one group at a time. So it also finishes
  *    the work of a run that crashed, of an older version, or of a second archiver.

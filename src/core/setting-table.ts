@@ -1,5 +1,5 @@
 /**
- * The cluster's settings, one row each (ADR 0079). `kv config`, the flags of `kv serve`, HTTP,
+ * The cluster's settings, one row each (ADR 0052). `kv config`, the flags of `kv serve`, HTTP,
  * CONFIG, restores, standbys, the dashboard and the manual all read this table.
  *
  * A new setting is a row with the store `named`, an unused field and the open feature level. Code

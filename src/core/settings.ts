@@ -24,7 +24,7 @@
  *    there, so it can differ from the default only at feature level 4. The same holds for read
  *    leases, which are the highest bit of the durability's byte.
  * 6. `awaitsRestore` needs level 5 and never changes. It is bit 15 of the level, so that earlier
- *    versions find such data too new, and not damaged (ADR 0047).
+ *    versions find such data too new, and not damaged (ADR 0035).
  * 7. All later settings are stored by named-settings.ts. They come last, so that earlier
  *    versions still find the level in the 64 bytes.
  *

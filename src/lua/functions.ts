@@ -1,5 +1,5 @@
 /**
- * Loads a library of functions into the sandbox. See ADR 0061.
+ * Loads a library of functions into the sandbox. See ADR 0029.
  *
  * The library's code runs once, and the image of memory after it is where every call starts. While
  * it runs, its only global is a small table `redis`. The same table of globals is filled afterwards,

@@ -1,5 +1,5 @@
 /**
- * Lets a script stop inside `redis.call`, and go on later. See ADR 0060.
+ * Lets a script stop inside `redis.call`, and go on later. See ADR 0029.
  *
  * Lua keeps its calls in its own memory. The C stack only says where they return to:
  *

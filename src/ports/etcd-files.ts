@@ -1,5 +1,5 @@
 /**
- * The port that writes etcd's snapshot files away from the node's thread (ADR 0100).
+ * The port that writes etcd's snapshot files away from the node's thread (ADR 0066).
  *
  * `begin` and `supply` are each answered by one event. The port takes over the memory that they pass.
  * Types only.

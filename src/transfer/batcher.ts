@@ -1,6 +1,6 @@
 /**
  * Gathers commands into batches, and sends each as one transaction. Importers, restores and uploads
- * of large keys all write through it, each with a gate of its own (ADR 0089).
+ * of large keys all write through it, each with a gate of its own (ADR 0073).
  *
  * 1. A *unit* is one or more commands that must stay in one transaction. Units are numbered from 0.
  * 2. A few full batches may be in flight. A batch that is not full waits for them, and grows meanwhile.

@@ -1,5 +1,5 @@
 /**
- * The parts of what a cluster holds for its users (ADR 0089).
+ * The parts of what a cluster holds for its users (ADR 0073).
  *
  * Each tool that copies or compares a cluster has a table of `Carriers`, and walks it. So a new part
  * does not compile until every tool carries it, or says that it does not.

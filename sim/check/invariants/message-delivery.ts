@@ -9,7 +9,7 @@
  *    The leader itself may have been paused.
  *
  * Where peers need certificates, a node may drop the messages of a removed id that has no vote in any
- * of its groups, unless the node knows that the feature level is below 6 (ADR 0103).
+ * of its groups, unless the node knows that the feature level is below 6 (ADR 0027).
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
 import { isVoter } from '../../../src/core/members.ts';

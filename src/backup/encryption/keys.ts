@@ -1,5 +1,5 @@
 /**
- * The keys of `--encrypt-to` and `--identity`. Only this file calls age's library (ADR 0102).
+ * The keys of `--encrypt-to` and `--identity`. Only this file calls age's library (ADR 0035).
  *
  * In age's terms, a *recipient* is a public key and an *identity* is a private one. No message quotes
  * a line of a key file or an error of the library, because either may contain a private key.

@@ -1,4 +1,4 @@
-/** Replays one entry in a tool, and names the entry if apply fails on it (ADR 0077). */
+/** Replays one entry in a tool, and names the entry if apply fails on it (ADR 0035). */
 import { getHeapStatistics } from 'node:v8';
 import { entryCount, entryIndex, entryStamp } from '../../core/entry.ts';
 import { describeEntry, type EntryRequest, requestsOf } from '../../core/entry-summary.ts';

@@ -1,5 +1,5 @@
 /**
- * What the operator leaves out of a replay: `--skip-entry` and `--before-entry` (ADR 0077).
+ * What the operator leaves out of a replay: `--skip-entry` and `--before-entry` (ADR 0035).
  *
  * 1. A skipped entry is still applied, with a placeholder for each skipped request. So its index,
  *    its time and its other requests count.

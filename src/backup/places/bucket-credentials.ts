@@ -1,5 +1,5 @@
 /**
- * Where the credentials for S3 come from (ADR 0045).
+ * Where the credentials for S3 come from (ADR 0035).
  *
  * The library's own search ends at a metadata address, so it is not used. We choose one of its
  * providers. `container` and `instance` run only if the user names them, also behind a profile.

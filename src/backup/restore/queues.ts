@@ -1,5 +1,5 @@
 /**
- * What a restore of some keys says about queues that producers have created again (ADR 0091).
+ * What a restore of some keys says about queues that producers have created again (ADR 0073).
  *
  * Two generations of a queue cannot be merged key by key: after a flush, BullMQ numbers its jobs from
  * 1 again. So the old generation goes into another database, where a worker drains it.

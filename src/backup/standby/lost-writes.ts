@@ -1,5 +1,5 @@
 /**
- * Finds the writes that a former source has, and that its standby never got (ADR 0092).
+ * Finds the writes that a former source has, and that its standby never got (ADR 0076).
  *
  * The log may be gone, so revisions tell them. A key is lost if it is newer than the position at which
  * the standby opened. A removal is lost if the standby still has the key as the importer wrote it.

@@ -1,5 +1,5 @@
 /**
- * The users of a standby (ADR 0089).
+ * The users of a standby (ADR 0076).
  *
  * 1. The source's users wait in a record until the standby opens. They then replace their namesakes.
  * 2. Opening removes nobody. So a user that the source removes is removed from the standby at once.

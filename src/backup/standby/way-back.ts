@@ -1,5 +1,5 @@
 /**
- * Makes a former source the standby of the cluster that has taken over from it (ADR 0092).
+ * Makes a former source the standby of the cluster that has taken over from it (ADR 0076).
  *
  * 1. If the old cluster takes writes, the operator confirms that its clients have moved.
  * 2. The switch-over machine seals the old cluster, has its lost writes saved, and lets it follow.

@@ -1,5 +1,5 @@
 /**
- * Asks before going back empties a site that takes writes (ADR 0092).
+ * Asks before going back empties a site that takes writes (ADR 0076).
  *
  * A rehearsal leaves the same records as a disaster, and a site in use may be idle just now. So the
  * figures only help the operator, who always decides.

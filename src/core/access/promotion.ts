@@ -1,5 +1,5 @@
 /**
- * The users that a promotion sets, from feature level 6 on. Apply runs this code (ADR 0089).
+ * The users that a promotion sets, from feature level 6 on. Apply runs this code (ADR 0076).
  *
  * The source's user replaces the standby's user of the same name. But the standby's operators may not
  * know the passwords of a site that is gone, so an admin keeps its own beside those of the source.

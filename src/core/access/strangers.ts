@@ -1,6 +1,6 @@
 /**
  * A *stranger* is a connection that has not logged in, although it must. With the setting
- * `sentinel-without-login` it may find the master and hear of a switch (ADR 0095).
+ * `sentinel-without-login` it may find the master and hear of a switch (ADR 0023).
  *
  * 1. It may send the commands with the trait `findsMaster`.
  * 2. It may subscribe only to the names below. So it holds little memory, and a program that has

@@ -1,5 +1,5 @@
 /**
- * The CERTIFICATE commands, on the catalog's record of revoked certificates (ADR 0103). The node that
+ * The CERTIFICATE commands, on the catalog's record of revoked certificates (ADR 0027). The node that
  * receives REVOKE has checked that the members can do without the key. FORCE affects only that check.
  */
 import {

@@ -1,5 +1,5 @@
 /**
- * Removes the expired fields of a hash at the start of an entry (ADR 0062).
+ * Removes the expired fields of a hash at the start of an entry (ADR 0032).
  *
  * The head of the hash's record has its next deadline, so the expiry heap finds it like an expired
  * key. If it has a field left, it is stored again instead of being removed.

@@ -1,6 +1,6 @@
 /**
  * The time in which leases run: log time, without the time in which the group had no leader
- * (ADR 0049). Below feature level 5 the two are equal.
+ * (ADR 0039). Below feature level 5 the two are equal.
  *
  * 1. A new term stops this clock. It runs again after the first entry with a later stamp that is not
  *    the term's no-op, whose stamp may be old.

@@ -4,7 +4,7 @@
  * The store decides that, not the node. A new leader takes requests before it has applied its log,
  * so only the log's order shows whether a restore had begun.
  *
- * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0047).
+ * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0035).
  */
 
 import { latin1 } from '../commands/arguments.ts';

@@ -23,7 +23,7 @@ export interface KnownRevision {
 }
 
 /**
- * The same for etcd's keys (ADR 0097). It follows the clock, so a second restore lies above the first.
+ * The same for etcd's keys (ADR 0066). It follows the clock, so a second restore lies above the first.
  * A revision can be ahead of that, after a move from etcd or a restore by an earlier version.
  */
 export function etcdRevisionAt(now: number, known: readonly KnownRevision[]): number {

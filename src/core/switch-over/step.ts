@@ -1,5 +1,5 @@
 /**
- * The switch-over machine moves the right to take writes between two clusters (ADR 0090).
+ * The switch-over machine moves the right to take writes between two clusters (ADR 0076).
  *
  * A run carries out one order of an operator or an importer. Runs share only the record `follow` of each
  * group (core/commands/follow/phases.ts). Any run may die at any point, and any number may overlap.

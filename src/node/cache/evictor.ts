@@ -1,5 +1,5 @@
 /**
- * A leader keeps its group within `maxmemory` and the quota (ADR 0093). It evicts a little more than
+ * A leader keeps its group within `maxmemory` and the quota (ADR 0068). It evicts a little more than
  * the excess, so that few writes need an eviction.
  *
  * 1. Apply lets a group exceed its share of `maxmemory`, the *target*. So only applied writes count

@@ -1,6 +1,6 @@
 /**
  * The directory tells Redis clients about the other nodes: where they are, which one is the master,
- * and who is connected there (ADR 0069). None of it is replicated, and nothing else depends on it.
+ * and who is connected there (ADR 0023). None of it is replicated, and nothing else depends on it.
  *
  *   topology.ts: master and replicas      cards.ts: what each node tells the others of itself
  *   polls.ts: CLIENT LIST and KILL        step.ts: messages, timers, and a change of the master

@@ -1,5 +1,5 @@
 /**
- * Maintenance.Snapshot: streams this node's keys and leases as etcd's snapshot file (ADR 0100).
+ * Maintenance.Snapshot: streams this node's keys and leases as etcd's snapshot file (ADR 0066).
  *
  *   catch up → list → the port writes a part → send it → the client reads → fetch the next values
  *                               ▲──────────────────────────────────────────────────────┘

@@ -1,5 +1,5 @@
 /**
- * The barrier: "this node has all that the group had committed" (ADR 0054).
+ * The barrier: "this node has all that the group had committed" (ADR 0041).
  *
  *   a round begins → question → the leader confirms an index → answer → the entries through it arrive
  *

@@ -1,5 +1,5 @@
 /**
- * Feeds: what the entries of a group did, and how far this node has followed that (ADR 0040, 0054).
+ * Feeds: what the entries of a group did, and how far this node has followed that (ADR 0040, 0041).
  *
  * Subscribers, watchers and waiters live on their client's node. They need two things of a group,
  * whether or not the node holds its replica.

@@ -1,5 +1,5 @@
 /**
- * Transfers leadership so that Redis clients see no error (ADR 0050).
+ * Transfers leadership so that Redis clients see no error (ADR 0083).
  *
  * 1. Their new requests wait from the start: here (routing/route-requests.ts), or at the node that forwards
  *    them (forwarding/leader.ts).

@@ -1,5 +1,5 @@
 /**
- * Where peers need certificates, a node refuses the ids that its record has as removed (ADR 0103).
+ * Where peers need certificates, a node refuses the ids that its record has as removed (ADR 0027).
  *
  * 1. It takes no frame from such an id, and its host refuses the id's connections.
  * 2. It still sends the record to the id's last address, so that the node learns of its removal.

@@ -1,4 +1,4 @@
-/** Keeps an admin from revoking a certificate that the members need (ADR 0103). */
+/** Keeps an admin from revoking a certificate that the members need (ADR 0027). */
 import type { Refusal } from '../../core/protocol/logins.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { NodeState } from '../state.ts';

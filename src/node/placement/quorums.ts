@@ -1,5 +1,5 @@
 /**
- * Finds the groups that have no quorum, so that their requests fail at once (ADR 0050). Replies keep
+ * Finds the groups that have no quorum, so that their requests fail at once (ADR 0083). Replies keep
  * their order, so a request that waits also holds up its connection's requests to other groups.
  *
  * A quorum is lost if both hold:

@@ -1,5 +1,5 @@
 /**
- * Every group needs the libraries, and all must end with the same ones. See ADR 0061.
+ * Every group needs the libraries, and all must end with the same ones. See ADR 0029.
  *
  * 1. A change runs in group 0, which orders all changes. The same request asks for all its libraries.
  * 2. The client's node gives those to the other groups, and answers when all have them. It does so

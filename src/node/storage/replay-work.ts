@@ -1,5 +1,5 @@
 /**
- * Bounds the work that a start repeats (ADR 0078). The log holds requests and not their effects, so
+ * Bounds the work that a start repeats (ADR 0021). The log holds requests and not their effects, so
  * a few bytes can stand for seconds of work: a script, SORT with STORE, or a range in etcd's Txn.
  *
  * 1. Work is what the store counts for the turn's budget (core/budget.ts), so it covers every command

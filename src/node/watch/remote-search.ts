@@ -1,5 +1,5 @@
 /**
- * One shared pass over a leader's history, for many watchers that need a backfill (ADR 0096).
+ * One shared pass over a leader's history, for many watchers that need a backfill (ADR 0037).
  *
  * It fetches the changed keys under the watchers' common prefix, without values. Each watcher gets a
  * trail of revisions, and its backfill then asks only for those. If the pass fails, the trails end

@@ -1,5 +1,5 @@
 /**
- * Finds the changes of all watchers that are behind, in shared passes over a history (ADR 0096).
+ * Finds the changes of all watchers that are behind, in shared passes over a history (ADR 0037).
  * Native watches and etcd's watchers each have one search.
  *
  *   waiting ── a pass begins ──► ahead ── the pass reaches it ──► joined ──► released with a trail

@@ -1,5 +1,5 @@
 /**
- * Guides a watcher that is behind past the changes of other keys (ADR 0096).
+ * Guides a watcher that is behind past the changes of other keys (ADR 0037).
  *
  * A search (search.ts) fills a trail with the places of the watcher's changes. Beyond the trail's end
  * the watcher reads every change itself, but only while enough of them are its own. So its reads are

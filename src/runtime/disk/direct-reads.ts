@@ -1,5 +1,5 @@
 /**
- * Reads past the page cache: what the disk itself holds (ADR 0009).
+ * Reads past the page cache: what the disk itself holds (ADR 0004).
  *
  * 1. O_DIRECT needs offset, length and memory aligned. An ordinary ArrayBuffer comes from malloc and is
  *    not. V8 maps a resizable one as whole pages. WebAssembly.Memory is aligned too, but reserves

@@ -1,5 +1,5 @@
 /**
- * After each turn, makes the net refuse the revoked certificates and the removed nodes (ADR 0103).
+ * After each turn, makes the net refuse the revoked certificates and the removed nodes (ADR 0027).
  *
  * A restarted node applies its log only once it has found a leader, and it must know before that which
  * peers to refuse. So the host keeps a copy of the revoked keys in `revoked.json`.

@@ -1,5 +1,5 @@
 /**
- * /api/v1/memory: what fills the store, one range of hashes at a time (ADR 0072).
+ * /api/v1/memory: what fills the store, one range of hashes at a time (ADR 0020).
  *
  * 1. A node keeps nothing between two pages, so the work ends when the caller stops asking.
  * 2. One replica of each group walks the range: a follower, if one answers. It may lag a little.

@@ -1,5 +1,5 @@
 /**
- * Makes the target's keys equal to those of an etcd that is being written to (ADR 0099).
+ * Makes the target's keys equal to those of an etcd that is being written to (ADR 0073).
  *
  * 1. Each page is read at the source's present revision, so a compaction cannot take it away.
  * 2. Events are written only between two pages. So a page is never older than an event before it.

@@ -1,5 +1,5 @@
 /**
- * An etcd as a feed of the importer's loop (ADR 0099).
+ * An etcd as a feed of the importer's loop (ADR 0073).
  *
  * 1. Changes are stored before their mark. Each names a key's whole state, so it may be repeated.
  * 2. An importer begins with a copy, which writes only the differences. After an outage it resumes

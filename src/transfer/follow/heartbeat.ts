@@ -1,5 +1,5 @@
 /**
- * Tells the target every second that its importer runs, and how far it is behind (ADR 0092).
+ * Tells the target every second that its importer runs, and how far it is behind (ADR 0076).
  *
  * The importer starts the heartbeat only once it has closed the target. An importer that fails at
  * every start, or that names another source, must look dead.

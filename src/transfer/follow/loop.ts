@@ -1,5 +1,5 @@
 /**
- * The loop of an importer that follows a source, whatever its kind (ADR 0089).
+ * The loop of an importer that follows a source, whatever its kind (ADR 0073).
  *
  * 1. An attempt reaches the source, closes the target, brings it up to date, and then streams changes.
  * 2. A failure before the target was first closed ends the importer, because it is often a wrong flag.

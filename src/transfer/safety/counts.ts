@@ -1,5 +1,5 @@
 /**
- * Checks a copy by the numbers of keys that both sides report (ADR 0091).
+ * Checks a copy by the numbers of keys that both sides report (ADR 0073).
  *
  * The two sides cannot be counted at one moment. So a round counts the source, lets the target catch
  * up, counts the target, and counts the source again. The target's count must lie between the two.

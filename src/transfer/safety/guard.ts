@@ -1,5 +1,5 @@
 /**
- * The guard before every step that deletes a target's data (ADR 0091). The step says why the data
+ * The guard before every step that deletes a target's data (ADR 0073). The step says why the data
  * will not be missed, and the guard checks that claim against what the target holds now.
  */
 import { EXIT } from '../../base/exit.ts';

@@ -1,4 +1,4 @@
-/** What a tool checks before it reports success. No check relies on what the copy has read (ADR 0091). */
+/** What a tool checks before it reports success. No check relies on what the copy has read (ADR 0073). */
 import { EXIT } from '../../base/exit.ts';
 import { ETCD } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';

@@ -1,6 +1,6 @@
 /**
  * The names of the keys that a tool has written into an open cluster, to ask for them at the end
- * (ADR 0091). A cluster that evicts acknowledges every write, and drops earlier keys to make room.
+ * (ADR 0073). A cluster that evicts acknowledges every write, and drops earlier keys to make room.
  *
  * The names go to a scratch file, page by page, so their number is not bounded by memory.
  */

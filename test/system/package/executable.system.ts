@@ -1,6 +1,6 @@
 /**
  * Checks that a single executable needs no library of the system
- * (docs/internals/adr/0051-static-launcher.md).
+ * (docs/internals/adr/0019-packages.md).
  *
  * - APEX_TEST_KV names the executable. The default is dist/kv.
  * - APEX_TEST_EMULATOR names a program that runs it, such as qemu. Then only one test runs.

@@ -1,5 +1,5 @@
 /**
- * The fields of a hash in which some have deadlines (ADR 0062). Those have a cell in two more sequences.
+ * The fields of a hash in which some have deadlines (ADR 0032). Those have a cell in two more sequences.
  *
  *   0  field → value          1  field → deadline          2  deadline, field → nothing
  *

@@ -1,5 +1,5 @@
 /**
- * What a collection counts towards the quota (ADR 0088). These rules are replicated behaviour.
+ * What a collection counts towards the quota (ADR 0032). These rules are replicated behaviour.
  *
  * 1. The *flat bytes* of a cell are its key, its value and 24 more. Records and pages store their
  *    sums at every feature level, and up to level 5 the quota counts them.

@@ -1,5 +1,5 @@
 /**
- * An importer's changes to the users and settings of its standby (ADR 0089).
+ * An importer's changes to the users and settings of its standby (ADR 0076).
  *
  * A command on the catalog must be sent alone, so it cannot come after FOLLOW APPLY. These name the
  * attempt themselves, so that a late one cannot change a cluster that has been promoted since.

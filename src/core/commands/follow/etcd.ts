@@ -1,6 +1,6 @@
 /**
  * The commands with which an importer keeps etcd's keys equal to those of another cluster (ADR 0076),
- * or to those of an etcd (ADR 0099).
+ * or to those of an etcd (ADR 0073).
  *
  * These keys change outside the draft, so a change cannot share a transaction with the position. Instead
  * it names the state that a key has afterwards, and so it may be repeated.

@@ -1,5 +1,5 @@
 /**
- * The importer's heartbeat, and the step that turns a former source into a standby (ADR 0092).
+ * The importer's heartbeat, and the step that turns a former source into a standby (ADR 0076).
  *
  * Both times of a report are by the clocks of the cluster that stores it. So its nodes can tell the
  * report's age, whatever the clocks of the importer and the source say.

@@ -1,4 +1,4 @@
-/** FCALL and FUNCTION. See ADR 0061. */
+/** FCALL and FUNCTION. See ADR 0029. */
 
 import { WORK } from '../../budget.ts';
 import { LEVEL_5 } from '../../settings.ts';

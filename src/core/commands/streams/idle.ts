@@ -3,7 +3,7 @@
  * release, and then those that were delivered longest ago. It passes over deleted entries.
  *
  * It reads all pending entries of the group. An index by time would cost every delivery a third cell,
- * also in groups that never claim (ADR 0094).
+ * also in groups that never claim (ADR 0032).
  */
 import { WORK } from '../../budget.ts';
 import type { KeySpace } from '../key-space.ts';

@@ -1,5 +1,5 @@
 /**
- * Writes etcd's snapshot file from a listing, part by part (ADR 0100).
+ * Writes etcd's snapshot file from a listing, part by part (ADR 0066).
  *
  * 1. The file has its versions in the order of their mod revisions. Each part names the versions that
  *    the next one needs, so the writer never holds more values than those of one part.

@@ -1,5 +1,5 @@
 /**
- * The one figure that says how close a group is to refusing writes (ADR 0093). Metrics, alerts,
+ * The one figure that says how close a group is to refusing writes (ADR 0068). Metrics, alerts,
  * `kv status`, `kv doctor` and the dashboard all take it from here. Apply never reads it.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Tracks how often and how recently keys were used, by their hash. The counts are local to a
- * replica (ADR 0093).
+ * replica (ADR 0068).
  *
  * 1. Under LRU a key's rank is the time of its last use, and nothing else. *Ticks* order the uses within
  *    one second. They advance as keys are used.

@@ -1,5 +1,5 @@
 /**
- * Trims the pages that were written below feature level 6, a few in each entry (ADR 0088). Pages are
+ * Trims the pages that were written below feature level 6, a few in each entry (ADR 0032). Pages are
  * in the digest, so this is replicated work.
  *
  * The pass visits table PAGES in the order of its hashes, which no change to a tree disturbs. That

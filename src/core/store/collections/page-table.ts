@@ -8,7 +8,7 @@
  * 3. While a page is open, the place of its CRC tells which request has saved all of it.
  * 4. A freed record stays until `removeFreed`. During a request, only `withRoom` moves a record.
  * 5. The work that is counted before `seal` depends only on the request and on the replicated state.
- * 6. From feature level 6 on, `seal` trims a page to about the size of its cells (ADR 0088). The work
+ * 6. From feature level 6 on, `seal` trims a page to about the size of its cells (ADR 0032). The work
  *    that is counted does not depend on that size.
  */
 import { assert } from '../../../base/assert.ts';

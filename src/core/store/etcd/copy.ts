@@ -1,5 +1,5 @@
 /**
- * etcd's keys in a group that copies an etcd, or one of its snapshots (ADR 0099).
+ * etcd's keys in a group that copies an etcd, or one of its snapshots (ADR 0073).
  *
  * 1. The group has the source's revision, unless its own was higher before. It has no history.
  * 2. The group is compacted past that revision. A watch from the next one misses nothing. A watch

@@ -1,6 +1,6 @@
 /**
  * The keys and leases of one revision, for a reader that takes long: it lists their addresses first,
- * and fetches the versions later, in the order of their mod revisions (ADR 0100).
+ * and fetches the versions later, in the order of their mod revisions (ADR 0066).
  *
  * 1. Compaction is replicated, so one node cannot delay it. If it passes the revision during the
  *    listing, the listing starts again.

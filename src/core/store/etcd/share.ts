@@ -1,5 +1,5 @@
 /**
- * How etcd's keys share a group's room with other keys, from feature level 6 on (ADR 0097).
+ * How etcd's keys share a group's room with other keys, from feature level 6 on (ADR 0066).
  *
  * 1. History does not count against other keys, so it neither refuses nor evicts one. The entries that
  *    take its room compact it (compaction.ts).

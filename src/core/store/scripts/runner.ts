@@ -1,10 +1,10 @@
 /**
- * Runs and loads the scripts of one request. See ADR 0030.
+ * Runs and loads the scripts of one request. See ADR 0029.
  *
  * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
  * script nor the commands before it have changed anything.
  *
- * A long script runs in slices (ADR 0060). Its own fuel says where a slice ends, and the turn's budget
+ * A long script runs in slices (ADR 0029). Its own fuel says where a slice ends, and the turn's budget
  * only whether the next one follows at once.
  *
  * A pipeline can put many runs of one endless script into an entry, and each would take seconds. So once

@@ -1,5 +1,5 @@
 /**
- * CLIENT PAUSE holds the commands of this node's Redis clients (ADR 0095).
+ * CLIENT PAUSE holds the commands of this node's Redis clients (ADR 0023).
  *
  * A held command is *postponed*: it has no request yet, and so no timeout. Its connection keeps its
  * words and parses nothing more. Afterwards the command runs from its start, with a new check of rights.

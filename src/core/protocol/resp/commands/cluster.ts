@@ -1,5 +1,5 @@
 /**
- * With the setting cluster-mode, the cluster looks like a Redis Cluster of one shard (ADR 0069). So a
+ * With the setting cluster-mode, the cluster looks like a Redis Cluster of one shard (ADR 0023). So a
  * client that asks every master sees each key once. Any node serves any key, and none says MOVED.
  */
 import { error, literal, OK, type Reply, refusal } from '../../../commands/replies.ts';

@@ -1,5 +1,5 @@
 /**
- * Every node answers as a Sentinel that watches this cluster under any name (ADR 0069).
+ * Every node answers as a Sentinel that watches this cluster under any name (ADR 0023).
  *
  * Only MASTERS needs care. redis-py finds its master with nothing else, while StackExchange.Redis and
  * RedisInsight take a server that answers it for a Sentinel without keys. Both name their connections.

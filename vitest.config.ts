@@ -60,7 +60,7 @@ const SLOW = [
 
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
 const TOOLS = [
-  'bench/{memory,path,cost/limits,latency/latency}.test.ts',
+  'bench/{memory/memory,path/path,cost/limits,compare/latency}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
   'test/{purity,walls}.test.ts',
   'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',

@@ -3,9 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { diskUsage } from './disk-usage.ts';
-import { selfTimes } from './profile.ts';
-import { median, tableOf } from './table.ts';
+import { tableOf } from './driver/table.ts';
+import { diskUsage } from './memory/disk-usage.ts';
+import { selfTimes } from './node/cpu-profile.ts';
+import { directShareOf } from './redis/valkey.ts';
 
 test('self times are summed by function, without the idle loop, the greatest first', () => {
   const frame = (functionName: string, url: string, lineNumber: number) => ({
@@ -27,14 +28,6 @@ test('self times are summed by function, without the idle loop, the greatest fir
     { name: 'locate', where: 'src/core/store/table/table.ts:60', share: 0.75 },
     { name: 'write', where: '', share: 0.25 },
   ]);
-});
-
-test.each([
-  [[3, 1, 2], 2],
-  [[4, 1, 2, 3], 2.5],
-  [[], 0],
-])('the median of %j is %d', (values, expected) => {
-  expect(median(values)).toBe(expected);
 });
 
 test('a table aligns its first column left and the others right', () => {
@@ -59,4 +52,15 @@ test('log and snapshots are counted separately, and other files are ignored', ()
     writeFileSync(join(directory, name), new Uint8Array(bytes));
   }
   expect(diskUsage(directory)).toEqual({ logBytes: 15, snapshotBytes: 3 });
+});
+
+test('the share without a turn counts all reasons, and only what came between two scrapes', () => {
+  const metrics = (direct: number, ...turns: number[]) =>
+    [
+      '# TYPE apex_direct_reads_total counter',
+      `apex_direct_reads_total ${direct}`,
+      ...turns.map((count, at) => `apex_turn_reads_total{reason="r${at}"} ${count}`),
+    ].join('\n');
+  expect(directShareOf(metrics(10, 500), metrics(100, 504, 6))).toBe(0.9);
+  expect(directShareOf('apex_keys 1', 'apex_keys 2')).toBeNull();
 });

@@ -7,14 +7,14 @@
  *
  * Our cluster has three nodes, and all requests go to its followers. Under Zipf its leader is then killed.
  */
-import { join } from 'node:path';
 import type { RespConnection } from '../../src/client/resp-connection.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { KEY_OVERHEAD_BYTES } from '../../src/core/types.ts';
-import { Cluster } from '../../test/system/harness/cluster.ts';
-import { connect } from '../../test/system/harness/redis-server.ts';
-import { spawnRedis } from '../compare/redis.ts';
-import { HOST } from '../ports.ts';
+import type { Cluster } from '../../test/system/harness/cluster.ts';
+import { say } from '../driver/benchmark.ts';
+import { addressOf, call, connect, start } from '../driver/contestant.ts';
+import { nodes } from '../driver/nodes.ts';
+import { redis } from '../driver/redis.ts';
 import { LOADS, type Load, type Phases, phasesOf } from './loads.ts';
 
 const BATCH = 100;
@@ -52,12 +52,6 @@ export interface HitRow {
 
 const nameOf = (key: number): string => `key:${`${key}`.padStart(10, '0')}`;
 
-async function call(connection: RespConnection, ...words: string[]): Promise<string> {
-  const reply = await connection.call(...words);
-  if (reply.kind === '-') throw new Error(`${words[0]} failed: ${textOf(reply)}`);
-  return textOf(reply)!;
-}
-
 async function setAll(connection: RespConnection, names: readonly string[]): Promise<void> {
   const replies = await connection.pipeline(names.map((name) => ['SET', name, VALUE, ...EXPIRY]));
   const failed = replies.find(({ kind }) => kind === '-');
@@ -92,9 +86,9 @@ function exactLru({ warming, measured }: Phases, size: number): number {
   return (100 * measured.filter(isHit).length) / measured.length;
 }
 
-async function playValkey(server: string, folder: string, { policy, phases, size }: Trial) {
-  const { daemon, port } = await spawnRedis(server, folder, ['--appendonly', 'no']);
-  const connection = connect({ host: HOST, port });
+async function playValkey(program: string, { policy, phases, size }: Trial) {
+  await using server = await start(redis('Valkey', { program, settings: { appendonly: 'no' } }));
+  const connection = connect(addressOf(server));
   try {
     await play(
       [connection],
@@ -108,7 +102,6 @@ async function playValkey(server: string, folder: string, { policy, phases, size
     return { valkey, valkeyKeys: Number(await call(connection, 'DBSIZE')) };
   } finally {
     connection.close();
-    await daemon.stop();
   }
 }
 
@@ -138,23 +131,18 @@ async function playOurs(cluster: Cluster, { policy, load, phases, size }: Trial)
   }
 }
 
-export async function measureHits(plan: HitPlan, folder: string): Promise<HitRow[]> {
+export async function measureHits(plan: HitPlan): Promise<HitRow[]> {
   const rows: HitRow[] = [];
-  const cluster = await Cluster.boot({ name: 'cache', folder: join(folder, 'ours') }, false);
-  try {
-    for (const policy of plan.policies) {
-      for (const load of LOADS) {
-        const trial = { policy, load, phases: phasesOf(load, plan.keys), size: plan.keys };
-        const theirs = await playValkey(plan.server, join(folder, 'valkey'), trial);
-        const size = theirs.valkeyKeys;
-        const ours = await playOurs(cluster, { ...trial, size });
-        const ratios = `${ours.ours.toFixed(1)} %, Valkey ${theirs.valkey.toFixed(1)} %`;
-        process.stderr.write(`${policy}, ${load}: ${ratios}\n`);
-        rows.push({ policy, load, ...theirs, ...ours, exactLru: exactLru(trial.phases, size) });
-      }
+  await using three = await start(nodes('cache', { size: 3 }));
+  for (const policy of plan.policies) {
+    for (const load of LOADS) {
+      const trial = { policy, load, phases: phasesOf(load, plan.keys), size: plan.keys };
+      const theirs = await playValkey(plan.server, trial);
+      const size = theirs.valkeyKeys;
+      const ours = await playOurs(three.cluster, { ...trial, size });
+      say(`${policy}, ${load}: ${ours.ours.toFixed(1)} %, Valkey ${theirs.valkey.toFixed(1)} %`);
+      rows.push({ policy, load, ...theirs, ...ours, exactLru: exactLru(trial.phases, size) });
     }
-    return rows;
-  } finally {
-    await cluster.close();
   }
+  return rows;
 }

@@ -1,20 +1,22 @@
 /** `npm run bench -- cache`: its two parts, their tables and their limits. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { machineAt, machineLine } from '../machine.ts';
-import { tableOf } from '../table.ts';
-import { type HitPlan, type HitRow, measureHits } from './hit-ratios.ts';
-import { measureRates, type RatePlan, type RateRow } from './set-rates.ts';
+import { defineBenchmark, joinReports, type Report } from '../driver/benchmark.ts';
+import * as flag from '../driver/flags.ts';
+import { installed } from '../driver/redis.ts';
+import { tableOf } from '../driver/table.ts';
+import { type HitRow, measureHits, POLICIES } from './hit-ratios.ts';
+import { measureRates } from './set-rates.ts';
 
-export const CACHE_PARTS = ['hits', 'rates'] as const;
+/** Points below Valkey, and points that a failover may cost. */
+const LIMITS = { behind: 2, failover: 5 } as const;
 
-/** Points below Valkey, points that a failover may cost, and the share of an empty node's rate. */
-const LIMITS = { behind: 2, failover: 5, rate: 0.7 } as const;
-
-interface CachePlan extends RatePlan, HitPlan {
-  readonly only: readonly (typeof CACHE_PARTS)[number][];
-}
+const FLAGS = {
+  only: flag.names(['hits', 'rates']),
+  keys: flag.integer('hits: the keys that fit', 2000, [1000, 1_000_000]),
+  policies: flag.names(POLICIES, POLICIES, 'hits: some of'),
+  ops: flag.integer('rates: requests in a run', 300_000, [1000, 5_000_000]),
+  rounds: flag.rounds(5),
+  server: flag.SERVER,
+};
 
 const hitsTable = (rows: readonly HitRow[]): string =>
   tableOf([
@@ -25,28 +27,19 @@ const hitsTable = (rows: readonly HitRow[]): string =>
     ]),
   ]);
 
-const ratesTable = (rows: readonly RateRow[]): string =>
-  tableOf([
-    ['SETs/s', 'empty', 'full cache', 'ratio'],
-    ...rows.map(({ pipeline, empty, full, ratio }) => [
-      `50 × ${pipeline}`,
-      ...[empty.toFixed(0), full.toFixed(0), ratio.toFixed(2)],
-    ]),
-  ]);
-
 const holds = ({ valkey, ours, afterFailover }: HitRow): boolean =>
   ours >= valkey - LIMITS.behind && (afterFailover ?? ours) >= ours - LIMITS.failover;
 
-export async function runCache(plan: CachePlan) {
-  const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));
-  try {
-    const hits = plan.only.includes('hits') ? await measureHits(plan, folder) : [];
-    const rates = plan.only.includes('rates') ? await measureRates(plan, folder) : [];
-    const tables = [hits.length > 0 && hitsTable(hits), rates.length > 0 && ratesTable(rates)];
-    const text = [machineLine(machineAt(tmpdir())), ...tables.filter(Boolean)].join('\n');
-    const isPassed = hits.every(holds) && rates.every(({ ratio }) => ratio >= LIMITS.rate);
-    return { text, isPassed, hits, rates };
-  } finally {
-    await rm(folder, { recursive: true });
-  }
-}
+const reportOfHits = (rows: readonly HitRow[]): Report => ({
+  text: hitsTable(rows),
+  json: rows,
+  isPassed: rows.every(holds),
+});
+
+export const benchmark = defineBenchmark(FLAGS, async (flags) => {
+  installed(flags.server);
+  return joinReports({
+    hits: flags.only.includes('hits') && reportOfHits(await measureHits(flags)),
+    rates: flags.only.includes('rates') && (await measureRates(flags)),
+  });
+});

@@ -1,7 +1,7 @@
 /** Which rounds of a comparison count, and their result. */
 import { describe, expect, test } from 'vitest';
 import { busyOf, surroundingsOf } from './surroundings.ts';
-import { disturbanceOf, type Figures, isFinished, type Round, verdictOf } from './verdict.ts';
+import { disturbanceOf, type Figures, type Round, verdictOf } from './verdict.ts';
 
 const CALM = { stealShare: 0.01, foreignShare: 0.02 };
 const FIGURES: Figures = {
@@ -67,13 +67,6 @@ describe('the verdict', () => {
     const { ratios, discarded } = verdictOf([good(), bad, good()], 2);
     expect(ratios['get.redis']).toBe(1.5);
     expect(discarded).toBe(1);
-  });
-
-  test('rounds go on until there are enough good ones, or three times as many in all', () => {
-    expect(isFinished([good(), bad], 2)).toBe(false);
-    expect(isFinished([good(), bad, good()], 2)).toBe(true);
-    expect(isFinished([bad, bad, bad, bad, bad], 2)).toBe(false);
-    expect(isFinished([bad, bad, bad, bad, bad, bad], 2)).toBe(true);
   });
 
   test('too few good rounds are inconclusive but still reported', () => {

@@ -3,11 +3,11 @@
  *
  * 1. A ratio compares runs of the same round, which had similar conditions.
  * 2. A disturbed round is discarded whole, with its reason, regardless of its figures.
- * 3. At most three times the wanted number of rounds run. Too few good ones are inconclusive.
+ * 3. Too few good rounds are inconclusive.
  *
- * This file is pure. rounds.ts does the measuring.
+ * This file is pure. throughput.ts does the measuring.
  */
-import { median } from '../table.ts';
+import { ratioOf } from '../driver/rounds.ts';
 
 /** Requests per second by `server.operation`, as in `three.get`; null: not measured. */
 export type Figures = Readonly<Record<string, number | null>>;
@@ -51,12 +51,11 @@ export const RATIOS: readonly (readonly [string, string, string])[] = [
   ['durable.strict', 'three.put', 'three.put-strict'],
 ];
 
-export const STEAL_SHARE_MAX = 0.05;
+const STEAL_SHARE_MAX = 0.05;
 /** Kernel threads count as foreign, because their work cannot be attributed to a process. */
-export const FOREIGN_SHARE_MAX = 0.2;
+const FOREIGN_SHARE_MAX = 0.2;
 /** Below this rate, with 512 requests in flight, something is starving etcd. */
-export const ETCD_PUTS_MIN = 4000;
-const ROUNDS_FACTOR_MAX = 3;
+const ETCD_PUTS_MIN = 4000;
 
 /** Why a round does not count; null: it does. */
 export function disturbanceOf(figures: Figures, surroundings: Surroundings): string | null {
@@ -70,35 +69,18 @@ export function disturbanceOf(figures: Figures, surroundings: Surroundings): str
 
 const percent = (share: number): string => `${Math.round(100 * share)} % of the machine`;
 
-export function isFinished(rounds: readonly Round[], wanted: number): boolean {
-  return goodOf(rounds).length >= wanted || rounds.length >= wanted * ROUNDS_FACTOR_MAX;
-}
-
 export function verdictOf(rounds: readonly Round[], wanted: number): Verdict {
-  const good = goodOf(rounds);
-  const series = RATIOS.map(([name, above, below]) => {
-    const each = good.map(({ figures }) => ratio(figures, above, below));
-    return [name, each.filter((one) => one !== null)] as const;
-  });
+  const good = rounds.filter(({ disturbance }) => disturbance === null);
+  const rates = (name: string) => good.map(({ figures }) => figures[name]);
+  const all = RATIOS.map(
+    ([name, above, below]) => [name, ratioOf(rates(above), rates(below))] as const,
+  );
   return {
     isConclusive: good.length >= wanted,
-    ratios: Object.fromEntries(
-      series.map(([name, each]) => [name, each.length === 0 ? null : median(each)]),
+    ratios: Object.fromEntries(all.map(([name, it]) => [name, it?.median ?? null])),
+    spread: Object.fromEntries(
+      all.map(([name, it]) => [name, it && { lowest: it.lowest, highest: it.highest }]),
     ),
-    spread: Object.fromEntries(series.map(([name, each]) => [name, spreadOf(each)])),
     discarded: rounds.length - good.length,
   };
-}
-
-const goodOf = (rounds: readonly Round[]): readonly Round[] =>
-  rounds.filter(({ disturbance }) => disturbance === null);
-
-function ratio(figures: Figures, above: string, below: string): number | null {
-  const [left, right] = [figures[above] ?? null, figures[below] ?? null];
-  return left === null || right === null || right === 0 ? null : left / right;
-}
-
-function spreadOf(values: readonly number[]): Spread | null {
-  if (values.length === 0) return null;
-  return { lowest: Math.min(...values), highest: Math.max(...values) };
 }

@@ -1,6 +1,6 @@
 /** The committed table of costs (limits.json), and the check against it. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { rounded } from '../table.ts';
+import { rounded } from '../driver/table.ts';
 import { type Cost, labelOf, totalOf } from './run.ts';
 
 export interface Limits {

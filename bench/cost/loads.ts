@@ -1,5 +1,5 @@
 /** The loads of `npm run bench -- cost`. All are in RESP, on keys and elements that exist. */
-import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from '../lock-script.ts';
+import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from '../redis/lock-script.ts';
 import { CONNECTIONS, type Exchange } from './world.ts';
 
 const PIPELINE = 16;

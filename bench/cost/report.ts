@@ -1,5 +1,5 @@
 /** What `npm run bench -- cost` prints. */
-import { tableOf } from '../table.ts';
+import { tableOf } from '../driver/table.ts';
 import type { Counts } from './counters.ts';
 import { type Cost, labelOf, totalOf } from './run.ts';
 

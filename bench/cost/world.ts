@@ -13,10 +13,10 @@ import { join } from 'node:path';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Recorder } from '../../src/runtime/daemon.ts';
-import { HOST } from '../ports.ts';
 import { HeldDisks } from './held-disks.ts';
 import { VirtualTime } from './virtual-time.ts';
 
+const HOST = '127.0.0.1';
 export const CONNECTIONS = 25;
 /** Long enough for the election, and for the cluster to raise its feature level. */
 const BOOT_MS = 5000;

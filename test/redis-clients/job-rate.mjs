@@ -1,5 +1,5 @@
 // `node job-rate.mjs PORT COUNT` adds BullMQ jobs while a worker completes them, and prints the jobs
-// a second. bench/collections.ts runs it.
+// a second. bench/redis/collections.ts runs it.
 import { Queue, Worker } from 'bullmq';
 
 const AT_ONCE = 50;

@@ -17,8 +17,6 @@ import { RandomCommands } from './random-commands.ts';
 import { contentOf, RandomValues, VALUE_TYPES } from './random-values.ts';
 
 const STRICT = ['--sanitize-dump-payload', 'yes'];
-/** From so many values on, those at the limits go too. */
-const WITH_LARGEST = 1000;
 const ITEMS_PER_COMMAND = 50_000;
 
 type Commands = readonly (readonly Word[])[];
@@ -61,33 +59,40 @@ async function thereAndBack([first, second]: Sides, commands: Commands): Promise
   assert.deepEqual(await contentOf(first, 'back'), wanted);
 }
 
-async function exchange(sides: Sides, values: RandomValues, count: number): Promise<void> {
-  const both = [sides, [sides[1], sides[0]] as const];
-  for (let n = 0; n < count; n++) {
-    const type = VALUE_TYPES[(n >>> 1) % VALUE_TYPES.length]!;
-    await thereAndBack(both[n % 2]!, values.commands('k', type)).catch((error) => {
-      throw new Error(`value ${n}, a ${type}: ${error.message}`);
-    });
-  }
-  for (const commands of count < WITH_LARGEST ? [] : largest()) {
-    for (const order of both) await thereAndBack(order, commands);
-  }
-}
+type Exchange = (orders: readonly [Sides, Sides], program: string, at: number) => Promise<void>;
 
 export async function dumps(cluster: Cluster, seed: number, count: number): Promise<string> {
+  const servers = await withEachServer(cluster, async (orders, program, at) => {
+    const draw = new RandomCommands(seed + at, FEATURE_LEVEL_MAX);
+    const values = new RandomValues(draw, program !== referenceValkey());
+    for (let n = 0; n < count; n++) {
+      const type = VALUE_TYPES[(n >>> 1) % VALUE_TYPES.length]!;
+      await thereAndBack(orders[n % 2]!, values.commands('k', type)).catch((error) => {
+        throw new Error(`value ${n}, a ${type}: ${error.message}`);
+      });
+    }
+  });
+  return `seed ${seed}: ${count} values go to and from each of ${servers} servers`;
+}
+
+export async function largestDumps(cluster: Cluster): Promise<void> {
+  await withEachServer(cluster, async (orders) => {
+    for (const commands of largest()) {
+      for (const order of orders) await thereAndBack(order, commands);
+    }
+  });
+}
+
+/** Returns the number of servers. */
+async function withEachServer(cluster: Cluster, exchange: Exchange): Promise<number> {
   const { OTHER_REDIS } = process.env;
   const programs = [referenceRedis(), referenceValkey(), ...(OTHER_REDIS ? [OTHER_REDIS] : [])];
   for (const [at, program] of programs.entries()) {
-    const use = async (address: Address): Promise<string> => {
+    const use = async (address: Address): Promise<void> => {
       const sides = [connect(address), connect(cluster.address(cluster.ids.at(-1)!))] as const;
-      const values = new RandomValues(
-        new RandomCommands(seed + at, FEATURE_LEVEL_MAX),
-        program !== referenceValkey(),
-      );
       try {
-        await exchange(sides, values, count);
+        await exchange([sides, [sides[1], sides[0]]], program, at);
         await sides[1].call('FLUSHALL');
-        return '';
       } catch (error) {
         throw new Error(`${program}: ${(error as Error).message.slice(0, 3000)}`);
       } finally {
@@ -96,6 +101,5 @@ export async function dumps(cluster: Cluster, seed: number, count: number): Prom
     };
     await withRedis(STRICT, use, program);
   }
-  const more = count < WITH_LARGEST ? '' : ', and the largest ones,';
-  return `seed ${seed}: ${count} values${more} go to and from each of ${programs.length} servers`;
+  return programs.length;
 }

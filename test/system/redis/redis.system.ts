@@ -18,7 +18,7 @@ import { chooseSeed, SEARCH_SECONDS, sized } from '../harness/size.ts';
 import { RELEASES, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
-import { dumps } from './dumps.ts';
+import { dumps, largestDumps } from './dumps.ts';
 import { exporter } from './exporter.ts';
 import { failover } from './failover.ts';
 import { behindHaproxy } from './haproxy.ts';
@@ -148,6 +148,11 @@ function searches(): void {
 
 function onSharedCluster(): void {
   searches();
+  systemTest(
+    'dumps-largest: the largest values pass through DUMP and RESTORE',
+    async () => largestDumps(await newest()),
+    { from: 'full' },
+  );
   systemTest('stream-state: streams keep their state to and from Redis 8', async ({ folder }) =>
     streamState(await newest(), folder),
   );

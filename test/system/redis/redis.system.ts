@@ -4,8 +4,8 @@
  *
  * A search divides its time among the tests that draw commands. Each goes from seed to seed.
  */
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
+
+import { after, describe } from 'node:test';
 import {
   COMMANDS_LEVEL,
   FEATURE_LEVEL_MAX,
@@ -15,7 +15,7 @@ import {
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
 import { chooseSeed, SEARCH_SECONDS, sized } from '../harness/size.ts';
-import { RELEASES, unpackReleasedData } from '../integration/released.ts';
+import { RELEASES, type Release, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
 import { dumps, largestDumps } from './dumps.ts';
@@ -58,12 +58,11 @@ const newest = shared((fixture) => fixture.cluster({ flags: ['--durability', 'un
 const installed = shared(({ folder }) => install(folder));
 
 /** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
-async function clusterAt(level: number, fixture: Fixture): Promise<Cluster> {
-  if (level === FEATURE_LEVEL_MAX) return await newest();
-  const folder = mkdtempSync(join(fixture.folder, `level-${level}-`));
-  await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, folder);
+async function openReleased(release: Release, fixture: Fixture): Promise<Cluster> {
+  const { folder } = fixture;
+  await unpackReleasedData(release, folder);
   const site = await fixture.site({ folder });
-  if (level >= LEVEL_5) {
+  if (release.featureLevel >= LEVEL_5) {
     // The reference neither evicts nor syncs. OBJECT FREQ and WAITAOF show these settings.
     await site.kv(['config', 'set', 'maxmemory-policy', 'noeviction']);
     await site.kv(['config', 'set', 'durability', 'unsafe']);
@@ -92,19 +91,43 @@ function search(
   });
 }
 
-function differentialAt(level: number): void {
-  const commands = level === FEATURE_LEVEL_MAX ? COMMANDS : COMMANDS / 2;
-  search(
-    `differential: random commands get the replies of Redis 7.2 at level ${level}`,
-    (cluster, seed) => differential(cluster, { seed, level, commands }),
-    { share: DIFFERENTIAL_SHARE, boot: (fixture) => clusterAt(level, fixture) },
+function atEachLevel(): void {
+  const opened: Cluster[] = [];
+  const clusterAt = new Map([[FEATURE_LEVEL_MAX, newest]]);
+  for (const release of RELEASES.filter((it) => it.hasRedisProtocol)) {
+    const open = async (fixture: Fixture): Promise<Cluster> => {
+      const cluster = await openReleased(release, fixture);
+      opened.push(cluster);
+      return cluster;
+    };
+    clusterAt.set(release.featureLevel, shared(open));
+  }
+  after(() => Promise.all(opened.map((cluster) => cluster.close())));
+
+  const differentials = [...clusterAt].map(([level, boot]) => () => {
+    const commands = level === FEATURE_LEVEL_MAX ? COMMANDS : COMMANDS / 2;
+    search(
+      `differential: random commands get the replies of Redis 7.2 at level ${level}`,
+      (cluster, seed) => differential(cluster, { seed, level, commands }),
+      { share: DIFFERENTIAL_SHARE, boot },
+    );
+  });
+  // Each level mostly waits for round trips, so they run together.
+  sideBySide(...differentials);
+  systemTest(
+    'import-collections: kv import copies collections, unless the level is too low',
+    async () => {
+      const refused = await importBelowLevel(await clusterAt.get(TRANSACTIONS_LEVEL)!());
+      return `${await importCollections(await newest())}; ${refused}`;
+    },
+    WITH_REDIS,
+  );
+  systemTest("import-fields: kv import copies the deadlines of hashes' fields", async () =>
+    importFields(await newest(), await clusterAt.get(COMMANDS_LEVEL)!()),
   );
 }
 
 function searches(): void {
-  const released = RELEASES.filter((it) => it.hasRedisProtocol).map((it) => it.featureLevel);
-  // Each level mostly waits for round trips, so they run together.
-  sideBySide(...[FEATURE_LEVEL_MAX, ...released].map((level) => () => differentialAt(level)));
   const whole = { commands: COMMANDS, level: FEATURE_LEVEL_MAX };
   search('valkey: the commands that Redis 7.2 lacks get the replies of Valkey', (cluster, seed) =>
     differential(cluster, { ...whole, seed }, 'Valkey'),
@@ -147,6 +170,7 @@ function searches(): void {
 }
 
 function onSharedCluster(): void {
+  describe('feature levels', atEachLevel);
   searches();
   systemTest(
     'dumps-largest: the largest values pass through DUMP and RESTORE',
@@ -166,17 +190,6 @@ function onSharedCluster(): void {
     'import: kv import copies the keys of a Redis',
     async () => importFromRedis(await newest()),
     WITH_REDIS,
-  );
-  systemTest(
-    'import-collections: kv import copies collections, unless the level is too low',
-    async (fixture) => {
-      const refused = await importBelowLevel(await clusterAt(TRANSACTIONS_LEVEL, fixture));
-      return `${await importCollections(await newest())}; ${refused}`;
-    },
-    WITH_REDIS,
-  );
-  systemTest("import-fields: kv import copies the deadlines of hashes' fields", async (fixture) =>
-    importFields(await newest(), await clusterAt(COMMANDS_LEVEL, fixture)),
   );
   systemTest(
     'import-setups: kv import copes with other clocks, logins, TLS and a Redis Cluster',

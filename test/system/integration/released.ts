@@ -13,8 +13,8 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Program } from '../harness/node-process.ts';
-import { run } from '../harness/run.ts';
-import { demand, Skipped } from '../harness/verdict.ts';
+import { output, REPOSITORY, run, succeed } from '../harness/programs.ts';
+import { Skipped } from '../harness/verdict.ts';
 
 export interface Release {
   readonly commit: string;
@@ -37,28 +37,27 @@ export const releaseOf = (commit: string): Release => RELEASES.find((it) => it.c
 export const releasedFile = ({ commit }: Release, name: string): string =>
   fileURLToPath(new URL(`testdata/${commit}-${name}`, import.meta.url));
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** The keys and values in the data of every release, in base64. */
 const KEYS = fileURLToPath(new URL('testdata/released-keys.json.xz', import.meta.url));
 
-const BUNDLER = join(ROOT, 'scripts/package/bundle.ts');
-const BUNDLES = join(ROOT, 'build/releases');
+const BUNDLER = join(REPOSITORY, 'scripts/package/bundle.ts');
+const BUNDLES = join(REPOSITORY, 'build/releases');
 
 /**
  * Puts the release's sources into `folder`/release, and returns their bundle, which starts faster.
  * The release runs with today's packages, and without its native helper.
  */
 export async function unpackRelease({ commit }: Release, folder: string): Promise<Program> {
-  const found = await run('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]);
+  const found = await run(['git', '-C', REPOSITORY, 'cat-file', '-e', `${commit}^{commit}`]);
   if (found.status !== 0) {
     throw new Skipped(`this clone lacks commit ${commit}; git fetch --unshallow brings it`);
   }
   const sources = join(folder, 'release');
   const archive = `${sources}.tar`;
   mkdirSync(sources);
-  await succeed('git', ['-C', ROOT, 'archive', '-o', archive, commit]);
-  await succeed('tar', ['-xf', archive, '-C', sources]);
-  symlinkSync(join(ROOT, 'node_modules'), join(sources, 'node_modules'));
+  await succeed(['git', '-C', REPOSITORY, 'archive', '-o', archive, commit]);
+  await succeed(['tar', '-xf', archive, '-C', sources]);
+  symlinkSync(join(REPOSITORY, 'node_modules'), join(sources, 'node_modules'));
   const bundle = join(sources, 'bundle');
   await addBundle(commit, bundle);
   return [process.execPath, join(bundle, 'kv.js')];
@@ -72,7 +71,7 @@ async function addBundle(commit: string, bundle: string): Promise<void> {
 
   const code = `process.chdir(process.argv[1]);
     await (await import(process.argv[2])).bundleRelease('${basename(bundle)}')`;
-  await succeed(process.execPath, ['-e', code, dirname(bundle), BUNDLER]);
+  await succeed([process.execPath, '-e', code, dirname(bundle), BUNDLER]);
   // The cached folder appears whole. Of two processes that build at once, the first one fills it.
   mkdirSync(BUNDLES, { recursive: true });
   const draft = mkdtempSync(`${cached}.`);
@@ -91,19 +90,13 @@ export async function unpackReleasedData(
   name = 'data',
 ): Promise<void> {
   const data = releasedFile(release, `${name}.tar.xz`);
-  await succeed('tar', ['-xJf', data, '--no-same-owner', '--strip-components=1', '-C', folder]);
+  await succeed(['tar', '-xJf', data, '--no-same-owner', '--strip-components=1', '-C', folder]);
 }
 
 export async function releasedKeys(): Promise<[key: Buffer, value: Buffer][]> {
-  const keys: Record<string, string> = JSON.parse(await succeed('xz', ['-dc', KEYS]));
+  const keys: Record<string, string> = JSON.parse(await output(['xz', '-dc', KEYS]));
   return Object.entries(keys).map(([key, value]) => [
     Buffer.from(key, 'base64'),
     Buffer.from(value, 'base64'),
   ]);
-}
-
-async function succeed(file: string, args: readonly string[]): Promise<string> {
-  const { status, out, complaints } = await run(file, args);
-  demand(status === 0, `${file} ${args.join(' ')} failed: ${complaints}`);
-  return out;
 }

@@ -3,9 +3,7 @@ import { join } from 'node:path';
 
 import { defaultExclude, defineConfig } from 'vitest/config';
 
-import { mutantPlugin } from './sim/cli/mutant-plugin.ts';
-
-const { MUTANT } = process.env;
+const { MUTANT = '' } = process.env;
 
 const ALL = ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'];
 /** These open no socket, start no process and mock no module. */
@@ -68,27 +66,25 @@ const TOOLS = [
 
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
 const TOUCHES_PROCESS =
-  /\bvi\.(mock|doMock|stub|useFake)|\bprocess\.(exitCode|on\b|once|memoryUsage)|\bsetDefault|backup-stage\.ts/;
+  /\bvi\.(mock|doMock|stubGlobal)|\bprocess\.(on\b|once|memoryUsage)|\bsetDefault/;
 
-/** These get a new process each. It costs over a second to load a node's sources again. */
+/** These get a new process each, which loads and optimizes the sources again. */
 const ISOLATED = [
-  // Their helpers have hooks and change the environment, and the S3 library has caches.
-  'src/backup/**/*.test.ts',
+  // They test how the S3 library finds its credentials, and it has caches.
+  'src/backup/places/bucket*.test.ts',
   'src/runtime/memory/*.test.ts',
+  // It replaces functions of `node:fs` before the disk loads.
+  'src/runtime/disk/plain-disk.test.ts',
   ...globSync(ALL, { cwd: import.meta.dirname, exclude: ['**/node_modules/**'] }).filter((file) =>
     TOUCHES_PROCESS.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   ),
 ];
 const ELSEWHERE = [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS];
 
-/** For the processes that tests start. bin/kv uses the same folder. */
-const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };
-
 const SHARED_WORKERS = {
   // A worker loads and optimizes the sources once, for all of its files.
   isolate: false,
-  // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
-  experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
+  setupFiles: ['test/testing/shared-worker.ts'],
 };
 
 const FOR_MACHINES = {
@@ -102,9 +98,13 @@ const FOR_MACHINES = {
 };
 
 export default defineConfig({
-  // MUTANT=id injects a known bug into the tests (docs/internals/simulator.md).
-  plugins: [mutantPlugin(MUTANT)],
   test: {
+    // Node loads the sources itself, because Vite makes each use of an import a call.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    // For the workers, and the processes that tests start. bin/kv uses the same folder.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') },
+    // MUTANT=id injects a known bug into the tests (docs/internals/simulator.md).
+    provide: { mutant: MUTANT },
     // Threads would share their descriptors. While one starts a program, the child holds a copy
     // of each. A port that another test has just closed would still accept connections.
     pool: 'forks',
@@ -132,13 +132,22 @@ export default defineConfig({
           name: 'runtime',
           include: ALL,
           exclude: [...ELSEWHERE, ...ISOLATED],
-          env,
           ...SHARED_WORKERS,
         },
       },
-      { extends: true, test: { name: 'isolated', include: ISOLATED, exclude: ELSEWHERE, env } },
-      { extends: true, test: { name: 'slow', include: SLOW, env } },
-      { extends: true, test: { name: 'tools', include: TOOLS, env } },
+      {
+        extends: true,
+        test: {
+          name: 'isolated',
+          include: ISOLATED,
+          exclude: ELSEWHERE,
+          setupFiles: ['test/testing/mutant.ts'],
+          // `vi.mock` needs Vitest's hooks in Node's loader.
+          experimental: { nodeLoader: true },
+        },
+      },
+      { extends: true, test: { name: 'slow', include: SLOW, ...SHARED_WORKERS } },
+      { extends: true, test: { name: 'tools', include: TOOLS, ...SHARED_WORKERS } },
     ],
   },
 });

@@ -14,9 +14,9 @@ import { OPERATION, STATUS } from '../src/core/types.ts';
 import { copySettings } from '../src/node/placement/settings.ts';
 
 vi.mock('../src/node/placement/settings.ts', { spy: true });
-vi.mock('../src/core/commands/strings/lcs.ts', async (original) => {
-  const { LCS_COMMANDS } = await original<typeof import('../src/core/commands/strings/lcs.ts')>();
-  return { LCS_COMMANDS: LCS_COMMANDS.map((row) => ({ ...row, level: 5 })) };
+await vi.hoisted(async () => {
+  const { LCS_COMMANDS } = await import('../src/core/commands/strings/lcs.ts');
+  for (const row of LCS_COMMANDS) Object.assign(row, { level: 5 });
 });
 
 const UNKNOWN = 'LCZ';

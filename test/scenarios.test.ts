@@ -2,10 +2,10 @@
  * Checks the index of directed scenarios: its tests and mutants exist, and a sample of the tests
  * fails under its mutant. `npm run scenarios:mutants` tries them all.
  */
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { literalOf, ROOT, readIndex } from '../scripts/scenarios/index.ts';
-import { runScenarios } from '../scripts/scenarios/run.ts';
 import { findMutant } from '../sim/mutants/catalogue.ts';
 
 /** Rows that the index must have, whatever else it has. */
@@ -46,8 +46,15 @@ describe.each(scenarios)('$id: $title', ({ file, title, mutant }) => {
   });
 });
 
-test.each(SAMPLE)('%s passes, and fails under its bug', (id) => {
-  const rows = scenarios.filter((row) => row.id === id).slice(0, 1);
-  expect(runScenarios(rows, null)).toEqual(['passes']);
-  expect(runScenarios(rows, rows[0]!.mutant)).toEqual(['fails']);
+test('each scenario of the sample passes, and fails under its bug', () => {
+  const { status, stdout } = spawnSync(process.execPath, ['scripts/scenarios/main.ts', ...SAMPLE], {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
+  for (const id of SAMPLE) {
+    const { mutant } = scenarios.find((row) => row.id === id)!;
+    expect(stdout).toContain(`${id}  without a mutant: passes`);
+    expect(stdout).toContain(`${id}  under ${mutant}: fails`);
+  }
+  expect(status).toBe(0);
 });

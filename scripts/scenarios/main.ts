@@ -3,8 +3,12 @@
  * fails under the mutant that sim/scenarios/index.tsv names. Exits with 0 if all do.
  */
 import process from 'node:process';
+import type { Vitest } from 'vitest/node';
 import { readIndex, type Scenario } from './index.ts';
-import { runScenarios } from './run.ts';
+import { runScenarios, startVitest } from './run.ts';
+
+/** The time budget assumes two cores (docs/internals/hacking.md). */
+const JOBS = 2;
 
 const wanted = new Set(process.argv.slice(2).map((id) => id.toLowerCase()));
 const isWanted = ({ id, mutant }: Scenario): boolean =>
@@ -14,9 +18,10 @@ const { scenarios, absences } = readIndex();
 const rows = scenarios.filter(isWanted);
 const complaints: string[] = [];
 
-function expectOutcome(group: readonly Scenario[], mutant: string | null): void {
+async function expectOutcome(vitest: Vitest, mutant: string | null): Promise<void> {
+  const group = rows.filter((row) => mutant === null || row.mutant === mutant);
   const wish = mutant === null ? 'passes' : 'fails';
-  const outcomes = runScenarios(group, mutant);
+  const outcomes = await runScenarios(vitest, group, mutant);
   for (const [at, outcome] of outcomes.entries()) {
     const { id, title } = group[at]!;
     const where = mutant === null ? 'without a mutant' : `under ${mutant}`;
@@ -26,13 +31,16 @@ function expectOutcome(group: readonly Scenario[], mutant: string | null): void 
   }
 }
 
-expectOutcome(rows, null);
-for (const mutant of [...new Set(rows.map((row) => row.mutant))].sort()) {
-  expectOutcome(
-    rows.filter((row) => row.mutant === mutant),
-    mutant,
-  );
+/** The jobs share this iterator, so each run is taken once. */
+const runs = [null, ...new Set(rows.map((row) => row.mutant).sort())].values();
+
+async function runJob(): Promise<void> {
+  const vitest = await startVitest();
+  for (const mutant of runs) await expectOutcome(vitest, mutant);
+  await vitest.close();
 }
+
+await Promise.all(Array.from({ length: JOBS }, runJob));
 const ids = new Set(rows.map(({ id }) => id));
 process.stdout.write(`\n${ids.size} rows, ${rows.length} tests, ${absences.length} do not apply\n`);
 for (const complaint of complaints) process.stdout.write(`BAD  ${complaint}\n`);

@@ -1,79 +1,77 @@
-/** Runs scenario tests in a separate process, with or without a mutant. */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/**
+ * Runs scenario tests, with or without a mutant.
+ *
+ * Starting Vitest costs more than most scenarios, so one instance serves many runs. Each run gets a
+ * new worker, which loads the sources with that run's mutant (test/testing/mutant.ts).
+ */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { createVitest, type TestModule, type Vitest } from 'vitest/node';
 import { literalOf, ROOT, type Scenario } from './index.ts';
 
-/** A mutant can make a test hang. The run without one has all scenarios, and needs longer. */
+/** A mutant can make a test hang. A run without one has many scenarios, and needs longer. */
 const WALL_MS_MAX = 300_000;
-const VITEST = fileURLToPath(new URL('node_modules/vitest/vitest.mjs', ROOT));
+const FOLDER = fileURLToPath(ROOT);
 
 /** The outcome of a scenario's tests; `missing`: no test has that title. */
 export type Outcome = 'passes' | 'fails' | 'missing' | 'endless';
 
-interface Result {
-  readonly file: string;
-  readonly name: string;
-  readonly hasPassed: boolean;
-}
+/** It uses one core. The caller closes it. */
+export const startVitest = (): Promise<Vitest> =>
+  createVitest({
+    root: FOLDER,
+    project: ['machines', 'long'],
+    watch: false,
+    maxWorkers: 1,
+    reporters: [{}],
+  });
 
-/** Outcomes in the order of `scenarios`. */
-export function runScenarios(scenarios: readonly Scenario[], mutant: string | null): Outcome[] {
-  const results = runTests(scenarios, mutant);
-  if (results === null) return scenarios.map(() => 'endless');
+/** Outcomes in the order of `scenarios`. An instance of Vitest does one run at a time. */
+export async function runScenarios(
+  vitest: Vitest,
+  scenarios: readonly Scenario[],
+  mutant: string | null,
+): Promise<Outcome[]> {
+  const modules = await runTests(vitest, scenarios, mutant);
+  if (modules === null) return scenarios.map(() => 'endless');
   return scenarios.map(({ file, title }) => {
-    const own = results.filter((it) => it.file === file && it.name.includes(literalOf(title)));
-    if (own.length === 0) return 'missing';
-    return own.every(({ hasPassed }) => hasPassed) ? 'passes' : 'fails';
+    const states = modules
+      .filter(({ moduleId }) => moduleId === join(FOLDER, file))
+      .flatMap(({ children }) => [...children.allTests()])
+      .filter(({ fullName }) => fullName.includes(literalOf(title)))
+      .map((test) => test.result().state);
+    if (states.includes('failed')) return 'fails';
+    return states.includes('passed') ? 'passes' : 'missing';
   });
 }
 
 /** Returns null on timeout. */
-function runTests(scenarios: readonly Scenario[], mutant: string | null): Result[] | null {
-  const folder = mkdtempSync(join(tmpdir(), 'scenarios-'));
-  const report = join(folder, 'report.json');
-  const files = [...new Set(scenarios.map(({ file }) => file))];
-  const pattern = scenarios.map(({ title }) => escaped(literalOf(title))).join('|');
-  const reporting = ['--reporter=json', `--outputFile=${report}`];
-  const { error } = spawnSync(
-    process.execPath,
-    [VITEST, 'run', ...files, '-t', pattern, ...reporting],
-    {
-      cwd: fileURLToPath(ROOT),
-      env: { ...process.env, MUTANT: mutant ?? '' },
-      stdio: 'ignore',
-      timeout: mutant === null ? 10 * WALL_MS_MAX : WALL_MS_MAX,
-      killSignal: 'SIGKILL',
-    },
+async function runTests(
+  vitest: Vitest,
+  scenarios: readonly Scenario[],
+  mutant: string | null,
+): Promise<TestModule[] | null> {
+  const files = new Set(scenarios.map(({ file }) => join(FOLDER, file)));
+  const all = await vitest.globTestSpecifications();
+  for (const project of vitest.projects) project.provide('mutant', mutant ?? '');
+  vitest.setGlobalTestNamePattern(
+    scenarios.map(({ title }) => escaped(literalOf(title))).join('|'),
   );
+  let isLate = false;
+  const giveUp = (): void => {
+    isLate = true;
+    // The first call asks the worker to stop. A second one ends a worker that is stuck in a loop.
+    void vitest.cancelCurrentRun('keyboard-input');
+    void vitest.cancelCurrentRun('keyboard-input');
+  };
+  const timer = setTimeout(giveUp, mutant === null ? 10 * WALL_MS_MAX : WALL_MS_MAX);
   try {
-    return error === undefined ? readReport(report) : null;
+    const wanted = all.filter(({ moduleId }) => files.has(moduleId));
+    const { testModules } = await vitest.runTestSpecifications(wanted);
+    return isLate ? null : testModules;
   } finally {
-    rmSync(folder, { recursive: true });
+    clearTimeout(timer);
   }
 }
 
 const escaped = (text: string): string => text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
-
-interface VitestReport {
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
-  }[];
-}
-
-function readReport(report: string): Result[] {
-  const root = fileURLToPath(ROOT);
-  const { testResults } = JSON.parse(readFileSync(report, 'utf8')) as VitestReport;
-  return testResults.flatMap(({ name: file, assertionResults }) =>
-    assertionResults
-      .filter(({ status }) => status === 'passed' || status === 'failed')
-      .map(({ fullName, status }) => ({
-        file: file.slice(root.length),
-        name: fullName,
-        hasPassed: status === 'passed',
-      })),
-  );
-}

@@ -1,7 +1,7 @@
 /**
- * The Vitest plugin that injects a mutant into the modules that tests load.
+ * The Vite plugin that injects a mutant into a build of the simulator's page.
  *
- * With MUTANT=id in the environment it changes sources as they load, like mutant-loader.ts.
+ * It changes sources as they load, like mutant-loader.ts.
  */
 import { fileURLToPath } from 'node:url';
 import { findMutant } from '../mutants/catalogue.ts';
@@ -9,7 +9,7 @@ import { mutate } from '../mutants/mutant.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url)).replaceAll('\\', '/');
 
-/** The part of Vite's plugin interface that vitest.config.ts needs. */
+/** The part of Vite's plugin interface that ui/build.ts needs. */
 export interface MutantPlugin {
   readonly name: string;
   readonly enforce: 'pre';

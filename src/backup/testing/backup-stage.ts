@@ -1,6 +1,6 @@
 /** What the tests of backups share: a place in memory, and lone nodes with a client. */
 import { join } from 'node:path';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
@@ -67,11 +67,6 @@ export class Transcript extends Progress {
   }
 }
 
-const cleanups: (() => Promise<unknown>)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
-
 /** It is closed after the test. */
 export class LoneNode extends Stage {
   client!: ApexClient;
@@ -79,8 +74,8 @@ export class LoneNode extends Stage {
   static async boot(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}) {
     const node = new LoneNode();
     await node.open();
-    cleanups.push(() => node.close());
-    cleanups.push(async () => node.client?.close());
+    onTestFinished(() => node.close());
+    onTestFinished(async () => node.client?.close());
     await node.start(settings, knobs);
     return node;
   }
@@ -144,14 +139,18 @@ export class LoneNode extends Stage {
       abort.abort();
       return running;
     };
-    cleanups.push(stop);
+    let hasEnded = false;
+    onTestFinished(() => (hasEnded ? undefined : stop()));
     const untilStored = async (): Promise<void> => {
       const now = performance.now();
       await until(() => follower.writer.base !== null && follower.ageMs < performance.now() - now);
     };
     await untilStored();
     /** For a run that should fail by itself. */
-    const untilEnded = () => running.finally(() => cleanups.splice(cleanups.indexOf(stop), 1));
+    const untilEnded = () =>
+      running.finally(() => {
+        hasEnded = true;
+      });
     return { follower, progress, stop, untilStored, untilEnded };
   }
 

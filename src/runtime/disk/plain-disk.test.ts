@@ -1,20 +1,16 @@
 /** The plain disk when space is low. sim/conformance tests the rest. */
-import type fs from 'node:fs';
+import fs from 'node:fs';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { DiskCode, DiskOperation } from '../../core/disk.ts';
-import { PlainDisk } from './plain-disk.ts';
 
-const left = vi.hoisted(() => ({ bytes: 0 }));
-
-vi.mock('node:fs', async (original) => {
-  const { default: real } = await original<{ default: typeof fs }>();
-  const stats = () => ({ bavail: left.bytes, bsize: 1 });
-  const statfs = (_: string, done: (error: null, found: object) => void) => done(null, stats());
-  return { default: { ...real, statfs, statfsSync: stats } };
-});
+const left = { bytes: 0 };
+const stats = () => ({ bavail: left.bytes, bsize: 1 });
+const statfs = (_: string, done: (error: null, found: object) => void) => done(null, stats());
+Object.assign(fs, { statfs, statfsSync: stats });
+const { PlainDisk } = await import('./plain-disk.ts');
 
 let directory: string;
 beforeEach(async () => {

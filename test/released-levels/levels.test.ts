@@ -3,6 +3,7 @@
  * If a test here fails, make the change depend on `keys.level`. Never record a level again.
  */
 import { describe, expect, test } from 'vitest';
+import { GROUP } from '../../src/core/store/testing/fixture.ts';
 import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
 
 const RELEASED_LEVELS = [4, 5];
@@ -32,6 +33,8 @@ const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [
   ['GET', 'SORT zset GET'],
   ['GET', 'SORT_RO zset GET'],
 ];
+/** Each of these commands gets a new store, and every few large regions cost a garbage collection. */
+const SMALL_REGION_BYTES = 64 * 1024;
 const FILLING = ['HSET hash f v', 'ZADD zset 1 m'];
 
 describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
@@ -49,7 +52,8 @@ describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
       const commands = [...FILLING, command].map(
         (line) => ({ database: 0, protocol: 2, words: line.split(' ') }) as const,
       );
-      return newStore({ featureLevel: level })({ stamp: 0, commands }).value;
+      return newStore({ featureLevel: level }, GROUP, SMALL_REGION_BYTES)({ stamp: 0, commands })
+        .value;
     };
     for (const [name, { options }] of Object.entries(rows)) {
       for (const option of options.filter((it) => !recording.rows[name]!.options.includes(it))) {

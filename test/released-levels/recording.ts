@@ -77,6 +77,7 @@ export interface Outcome extends Row {
 export function newStore(
   settings: Partial<Settings>,
   group = GROUP,
+  regionBytes = 16 * 1024 * 1024,
 ): (request: Request) => Outcome {
   let fuel = 0;
   const { engine } = STORE_SCRIPTS;
@@ -84,7 +85,7 @@ export function newStore(
     fuel += engine.fuelUsed;
   };
   const scripts = { ...STORE_SCRIPTS, ran };
-  const replica = Replica.formed(settings, { group, regionBytes: 16 * 1024 * 1024, scripts });
+  const replica = Replica.formed(settings, { group, regionBytes, scripts });
   return ({ stamp, commands, author, operation = OPERATION.TRANSACTION }) => {
     fuel = 0;
     const command =

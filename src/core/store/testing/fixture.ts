@@ -15,6 +15,7 @@ import type {
   Term,
 } from '../../../base/units.ts';
 import { encodeCommand } from '../../command.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../../entry.ts';
 import { encodeConfiguration } from '../../members.ts';
 import { DEFAULT_SETTINGS, encodeFormation, encodeTail } from '../../settings.ts';
@@ -200,17 +201,8 @@ export class Replica {
   }
 }
 
-export const bytesOf = (text: string): Uint8Array => {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return bytes;
-};
-
-export const textOf = (bytes: Uint8Array): string => {
-  let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
-};
+export const bytesOf = latin1Bytes;
+export const textOf = latin1;
 
 export function rowsOf(lane: StoreOut['writes']): Row[] {
   return Array.from({ length: lane.count }, (_, row) => ({

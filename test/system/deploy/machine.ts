@@ -67,7 +67,8 @@ export class Machine {
     if (this.#init === null) throw new Error(`${this.name} is off`);
     const enter = ['nsenter', '--all', `--target=${initOf(this.#init.child)}`];
     const script = `cd; [ ! -e .bashrc ] || . ./.bashrc\n${commands}`;
-    const shell = ['bash', '-euo', 'pipefail', '-c', script];
+    // Bash would take its input, which is a socket, for a remote login, and read its start-up files.
+    const shell = ['bash', '--norc', '-euo', 'pipefail', '-c', script];
     return (await succeed([...enter, ...shell], ENVIRONMENT)).output;
   }
 }

@@ -58,7 +58,8 @@ async function besideEtcd({ rounds, writes, warmUp, only }: Flags): Promise<Repo
   const comparisons = await measureRows(rows, { rounds, warmUps: 1 });
   const titles = { eventsPerSecond: 'events a second', p50us: 'p50 µs', p99us: 'p99 µs' };
   const report = reportOf(comparisons, titles);
-  return { ...report, text: report.text + comparisons.map((it) => driftOf(it, 'p99us')).join('') };
+  const latency = comparisons.find(({ load }) => load === 'latency');
+  return { ...report, text: report.text + (latency ? driftOf(latency, 'p99us') : '') };
 }
 
 /** A watcher of all keys reads nothing, while they are written. */

@@ -1,9 +1,9 @@
-/** docs/internals/security-tests.md names a test for each threat in docs/reference/security.md. */
+/** docs/internals/testing.md names a test for each threat in docs/reference/security.md. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 const MODEL = new URL('../docs/reference/security.md', import.meta.url);
-const PAGE = new URL('../docs/internals/security-tests.md', import.meta.url);
+const PAGE = new URL('../docs/internals/testing.md', import.meta.url);
 const NAMED = /\[[\w-]+\]\((\S+)\) ("[^"]+"(?:, "[^"]+")*)/g;
 
 const rowsOf = (page: URL): string[] =>

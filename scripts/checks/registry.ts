@@ -89,8 +89,7 @@ const SEARCHES = rows({ list: 'full' }, [
   { name: 'fuzz-etcd', seconds: [30, 55], searchSeconds: 40, run: 'vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs' },
   { name: 'fuzz-etcd-file', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 src/transfer/etcd-file' },
   { name: 'fuzz-rdb', seconds: [20, 45], searchSeconds: 30, run: 'vitest run restored-keys' },
-  // The argument is the time of each target.
-  { name: 'fuzz-native', seconds: [120, 160], run: 'scripts/native-fuzz.sh', short: '2', full: '10', large: '100' },
+  { name: 'fuzz-native', seconds: [120, 160], searchSeconds: 60, run: 'scripts/native-fuzz.sh', short: '2' },
   { name: 'soak', seconds: [80, 110], searchSeconds: 90 },
 ]);
 

@@ -5,6 +5,7 @@ import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { MOVE_FAULTS } from '../moves/faults.ts';
 import { findMutant, MUTANTS } from '../mutants/catalogue.ts';
 import type { Mutant } from '../mutants/mutant.ts';
+import { READ_FAULTS } from '../reads/faults.ts';
 import { WHOLE_SCHEDULE } from '../run/schedule.ts';
 import { SWIM_FAULTS } from '../swim/plan.ts';
 import { parseSeed } from '../world/streams.ts';
@@ -103,8 +104,8 @@ const JOBS_MAX = 64;
 export function parseRequest(args: readonly string[]): Request {
   const options = parseOptions(args);
   const world = options.world;
-  if (world !== 'cluster' && world !== 'swim' && world !== 'moves') {
-    throw new UsageError(`--world is cluster, swim or moves, not ${world}`);
+  if (world !== 'cluster' && world !== 'swim' && world !== 'moves' && world !== 'reads') {
+    throw new UsageError(`--world is cluster, swim, moves or reads, not ${world}`);
   }
   const spec: RunSpec = {
     world,
@@ -153,7 +154,7 @@ function newProgram(write: (text: string) => void): Command {
     .option('--nodes <N>', 'number of nodes (members with --world swim)', asCount)
     .option('--groups <G>', 'groups with keys', asCount)
     .option('--faults <a,b>', 'only these classes of faults', (text) => text.split(','))
-    .option('--world <name>', 'cluster, swim or moves', 'cluster')
+    .option('--world <name>', 'cluster, swim, moves or reads', 'cluster')
     .option(
       '--mutant <id>',
       'inject a known bug: run one seed, or hunt for a seed that kills it',
@@ -275,12 +276,15 @@ function checkSpec({ world, nodes, groups, faults }: RunSpec): void {
     cluster: CLUSTER_FAULTS,
     swim: SWIM_FAULTS,
     moves: MOVE_FAULTS,
+    reads: READ_FAULTS,
   }[world];
   for (const name of faults ?? []) {
     if (!known.includes(name)) throw new UsageError(`no class of faults ${name}: ${known.join()}`);
   }
-  if (world === 'moves' && (nodes ?? groups) !== null) {
-    throw new UsageError('--world moves draws its clusters from the seed: no --nodes or --groups');
+  if ((world === 'moves' || world === 'reads') && (nodes ?? groups) !== null) {
+    throw new UsageError(
+      `--world ${world} draws its clusters from the seed: no --nodes or --groups`,
+    );
   }
   const [nodesMin, nodesMax] = world === 'swim' ? [3, 100] : [1, 7];
   if (nodes !== null && (nodes < nodesMin || nodes > nodesMax)) {
@@ -348,6 +352,7 @@ function asMutants(text: string): readonly Mutant[] {
   const gate = first.filter(({ id }) => kills.has(id));
   if (text === 'gate') return gate;
   if (text !== 'short') throw new InvalidArgumentError('Expected short, gate, tier1 or all.');
-  const byCheckers = Map.groupBy(gate, ({ expected }) => expected.join());
+  // The world of reads has the checkers of a cluster, but its own workload, which needs a test too.
+  const byCheckers = Map.groupBy(gate, ({ world, expected }) => `${world === 'reads'} ${expected}`);
   return [...byCheckers.values()].map((alike) => alike[0]!);
 }

@@ -12,7 +12,9 @@ export class Coverage {
   readonly #stalls = new Map<string, number>();
 
   constructor(...worlds: WorldName[]) {
-    this.#names = PROBES.filter((probe) => worlds.includes(probe.world)).map(({ name }) => name);
+    // The world of reads has the probes of a cluster.
+    const covered = worlds.map((world) => (world === 'reads' ? 'cluster' : world));
+    this.#names = PROBES.filter((probe) => covered.includes(probe.world)).map(({ name }) => name);
   }
 
   add({ probes, stall }: SeedReport): void {

@@ -113,7 +113,7 @@ describe('an invalid command line exits with 2', () => {
     [['--seed', '1', '--seeds', '1..2'], 'not several'],
     [['--seed', '1', '--nodes', '8'], '1 to 7'],
     [['--seed', '1', '--faults', 'cosmic'], 'net,disk'],
-    [['--seed', '1', '--world', 'flat'], 'cluster, swim or moves'],
+    [['--seed', '1', '--world', 'flat'], 'cluster, swim, moves or reads'],
     [['--seed', '1', '--world', 'moves', '--groups', '2'], 'no --nodes or --groups'],
     [['--seeds', '1..2', '--twice', '--mutant', 'E01'], 'one --seed'],
     [['--seeds', '1..2', '--raft-trace', 'x'], 'one --seed'],

@@ -3,7 +3,7 @@
 import { isWholeSchedule, type NemesisFault, type Schedule } from '../run/schedule.ts';
 import type { Stall } from '../run/stall.ts';
 
-export type WorldName = 'cluster' | 'swim' | 'moves';
+export type WorldName = 'cluster' | 'swim' | 'moves' | 'reads';
 
 export interface RunSpec {
   readonly world: WorldName;
@@ -15,20 +15,20 @@ export interface RunSpec {
   readonly schedule: Schedule;
 }
 
-/** A seed of the cluster's world runs its moves too, unless a flag or a schedule narrows the run. */
+/** A seed of the cluster's world also runs in two others, unless a flag or a schedule narrows it. */
 export function worldsOf({ world, nodes, groups, faults, schedule }: RunSpec): WorldName[] {
   const isWhole = (nodes ?? groups ?? faults) === null && isWholeSchedule(schedule);
-  return world === 'cluster' && isWhole ? [world, 'moves'] : [world];
+  return world === 'cluster' && isWhole ? [world, 'moves', 'reads'] : [world];
 }
 
 /** The spec that repeats only the world which the report is about. */
-export const specFor = ({ isOfMoves }: SeedReport, spec: RunSpec): RunSpec =>
-  isOfMoves ? { ...spec, world: 'moves' } : spec;
+export const specFor = ({ laterWorld }: SeedReport, spec: RunSpec): RunSpec =>
+  laterWorld === null ? spec : { ...spec, world: laterWorld };
 
 export interface SeedReport {
   readonly seed: string;
-  /** The report is about the seed's moves, also if its cluster has passed before them. */
-  readonly isOfMoves: boolean;
+  /** The world that failed after the seed's cluster had passed. Null: the report is of the first. */
+  readonly laterWorld: WorldName | null;
   /** undecided: the run was aborted, for example by a timeout. */
   readonly verdict: 'pass' | 'violation' | 'undecided';
   readonly checker: string | null;
@@ -68,7 +68,7 @@ export function reportWithoutRun(
 ): SeedReport {
   return {
     seed,
-    isOfMoves: false,
+    laterWorld: null,
     verdict,
     checker: verdict === 'violation' ? 'internal' : null,
     message,

@@ -1,6 +1,8 @@
 /** One run of any world, as a report. Loading this module loads everything that can be mutated. */
 import { MOVE_FAULTS } from '../moves/faults.ts';
 import { CHAOS_MS, runMoves } from '../moves/world.ts';
+import { READ_FAULTS } from '../reads/faults.ts';
+import { runReads } from '../reads/world.ts';
 import type { Chronicle, Happening } from '../run/chronicle.ts';
 import type { RaftTraceSink } from '../run/cluster.ts';
 import { NO_OVERRIDES, runSeed } from '../run/run.ts';
@@ -29,17 +31,18 @@ export const NO_OBSERVERS: Observers = {
   raftTrace: null,
 };
 
-const RUNS = { cluster: run, swim: runSwim, moves: runMovesOf };
+const RUNS = { cluster: run, swim: runSwim, moves: runMovesOf, reads: runReadsOf };
 
 export function runOne(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const startedMs = performance.now();
-  const [world, next] = worldsOf(spec);
+  const [world, ...others] = worldsOf(spec);
   let report = RUNS[world!](seed, spec, observers);
-  if (next !== undefined && report.verdict === 'pass') {
+  for (const next of others) {
+    if (report.verdict !== 'pass') break;
     // A pass keeps the digest and the figures of the first world.
-    const second = RUNS[next](seed, spec, { ...observers, recorder: null });
-    const probes = { ...report.probes, ...second.probes };
-    report = second.verdict === 'pass' ? { ...report, probes } : second;
+    const later = RUNS[next](seed, spec, NO_OBSERVERS);
+    const probes = { ...later.probes, ...report.probes };
+    report = later.verdict === 'pass' ? { ...report, probes } : { ...later, laterWorld: next };
   }
   return { ...report, wallMs: Math.round(performance.now() - startedMs) };
 }
@@ -57,7 +60,7 @@ function run(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const done = { simulatedMs, events, operations, wallMs: 0 };
   const { stall } = result;
   const met = { faults: result.faults, probes: result.probes, stall, strikes };
-  return { seed, isOfMoves: false, ...fields, ...done, ...met, shape, story: [] };
+  return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
 }
 
 /** The SWIM world catches only violations. Other errors are bugs of the simulator or a mutant. */
@@ -73,7 +76,7 @@ function runSwim(seed: string, spec: RunSpec, observers: Observers): SeedReport 
     const done = { simulatedMs, events, operations: 0, wallMs: 0 };
     const met = { faults: result.faults, probes: result.probes, stall: null, strikes: [] };
     const shape = { nodes: result.plan.members, clients: 0, keys: 0, safetyMs: result.chaosMs };
-    return { seed, isOfMoves: false, ...fields, ...done, ...met, shape, story: [] };
+    return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
   } catch (error) {
     const { message, stack } = error as Error;
     return { ...reportWithoutRun(seed, 'violation', message), stack: stack ?? '' };
@@ -81,16 +84,13 @@ function runSwim(seed: string, spec: RunSpec, observers: Observers): SeedReport 
 }
 
 function runMovesOf(seed: string, spec: RunSpec, observers: Observers): SeedReport {
-  const { off, safetyMs } = spec.schedule;
-  const faults = MOVE_FAULTS.filter(
-    (it) => (spec.faults?.includes(it) ?? true) && !off.includes(it),
-  );
-  const [chaosMs, { recorder, moveStory: story }] = [safetyMs ?? CHAOS_MS, observers];
+  const faults = faultsLeft(MOVE_FAULTS, spec);
+  const [chaosMs, { recorder, moveStory: story }] = [spec.schedule.safetyMs ?? CHAOS_MS, observers];
   const result = runMoves(seed, { faults, chaosMs, recorder, story });
   const shape = { nodes: 0, clients: 0, keys: 0, safetyMs: chaosMs };
   return {
     seed,
-    isOfMoves: true,
+    laterWorld: null,
     ...result,
     wallMs: 0,
     stall: null,
@@ -98,6 +98,19 @@ function runMovesOf(seed: string, spec: RunSpec, observers: Observers): SeedRepo
     shape,
     story: [],
   };
+}
+
+function runReadsOf(seed: string, spec: RunSpec, { recorder, chronicle }: Observers): SeedReport {
+  const [faults, chaosMs] = [faultsLeft(READ_FAULTS, spec), spec.schedule.safetyMs];
+  const { nodes, ...result } = runReads(seed, { faults, chaosMs, recorder, chronicle });
+  const shape = { nodes, clients: 0, keys: 0, safetyMs: chaosMs ?? result.simulatedMs };
+  const rest = { wallMs: 0, stall: null, strikes: [], shape, story: [] };
+  return { seed, laterWorld: null, ...result, ...rest };
+}
+
+/** The kinds of faults that neither `--faults` nor the schedule turns off. */
+function faultsLeft<Fault extends string>(all: readonly Fault[], { faults, schedule }: RunSpec) {
+  return all.filter((it) => (faults?.includes(it) ?? true) && !schedule.off.includes(it));
 }
 
 const isSwimFault = (name: string): name is SwimFault =>

@@ -2,7 +2,7 @@
 import { Chronicle, type Happening } from '../run/chronicle.ts';
 import { SwimChronicle } from '../swim/chronicle.ts';
 import { bare } from './print.ts';
-import type { RunSpec, SeedReport } from './report.ts';
+import { type RunSpec, type SeedReport, specFor } from './report.ts';
 import { NO_OBSERVERS, runOne } from './run-one.ts';
 import { columns, mermaid, sentences } from './story.ts';
 
@@ -17,9 +17,11 @@ export function runWithStory(seed: string, spec: RunSpec): SeedReport {
   const swimChronicle = new SwimChronicle();
   const moveStory: Happening[] = [];
   const report = runOne(seed, spec, { ...NO_OBSERVERS, chronicle, swimChronicle, moveStory });
-  const happenings = report.isOfMoves
-    ? moveStory
-    : [...chronicle.happenings, ...swimChronicle.happenings];
+  // Only the first world of a run has observers, so a later one that fails runs again alone.
+  if (report.laterWorld !== null) {
+    return { ...report, story: runWithStory(seed, specFor(report, spec)).story };
+  }
+  const happenings = [...chronicle.happenings, ...swimChronicle.happenings, ...moveStory];
   if (report.verdict === 'violation') {
     const what = `${report.checker}: ${bare(report)}`;
     happenings.push({ timeMs: report.simulatedMs, node: 0, what, target: 0 });

@@ -67,7 +67,8 @@ function written(
   writeScheduleFile(file, content);
   writeFileSync(test, testOf(name, content));
   const counted = Object.values(report.faults).reduce((sum, count) => sum + count, 0);
-  const strikes = world === 'moves' ? counted : (schedule.strikes ?? report.strikes).length;
+  const strikes =
+    world === 'moves' || world === 'reads' ? counted : (schedule.strikes ?? report.strikes).length;
   print('');
   const left = world === 'swim' ? `${report.shape!.nodes} members` : `${strikes} faults`;
   print(`${left} are left, after ${runs} runs: ${file}`);

@@ -1,9 +1,10 @@
 /**
- * Minimizes a failure of SWIM or of a move: less chaos, fewer members and fewer fault kinds, as long
+ * Minimizes a failure of SWIM, a move or direct reads: less chaos, fewer members and fewer fault kinds, as long
  * as the same checker fails. Each attempt is a whole run. One reduction may enable another, so there
  * are two rounds.
  */
 import { MOVE_FAULTS } from '../moves/faults.ts';
+import { READ_FAULTS } from '../reads/faults.ts';
 import { SWIM_FAULTS } from '../swim/plan.ts';
 import type { RunSpec, SeedReport } from './report.ts';
 
@@ -13,6 +14,7 @@ export interface ShrunkRun {
   readonly runs: number;
 }
 
+const FAULTS = { cluster: [], swim: SWIM_FAULTS, moves: MOVE_FAULTS, reads: READ_FAULTS };
 const ROUNDS = 2;
 const SIZES = [3, 4, 5, 6, 8, 12, 20, 40];
 /** The fallback for a run that crashed without reporting its size. */
@@ -45,10 +47,10 @@ export async function shrinkSwim(
       const schedule = { ...small.spec.schedule, safetyMs };
       if (chaosMs > 0 && (await keeps({ schedule }, `${safetyMs} ms of chaos`))) break;
     }
-    for (const size of SIZES) {
+    for (const size of spec.world === 'swim' ? SIZES : []) {
       if (size >= nodes || (await keeps({ nodes: size }, `${size} members`))) break;
     }
-    for (const fault of spec.world === 'moves' ? MOVE_FAULTS : SWIM_FAULTS) {
+    for (const fault of FAULTS[spec.world]) {
       const { schedule } = small.spec;
       if (schedule.off.includes(fault)) continue;
       await keeps({ schedule: { ...schedule, off: [...schedule.off, fault] } }, `without ${fault}`);

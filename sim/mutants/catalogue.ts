@@ -9,6 +9,8 @@ import { DIRECT_READ_MUTANTS } from './direct-reads.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { ETCD_MUTANTS } from './etcd.ts';
 import { EVICTION_MUTANTS } from './eviction.ts';
+import { LOAN_MUTANTS } from './loans.ts';
+import { MANDATE_MUTANTS } from './mandates.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import { MOVE_MUTANTS } from './moves.ts';
@@ -36,7 +38,6 @@ const BUGS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...READ_MUTANTS,
-  ...DIRECT_READ_MUTANTS,
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
   ...ACCESS_MUTANTS,
@@ -54,6 +55,9 @@ const BUGS: readonly Mutant[] = [
   ...REPAIR_MUTANTS,
   ...PROTOCOL_MUTANTS,
   ...MOVE_MUTANTS,
+  ...DIRECT_READ_MUTANTS,
+  ...MANDATE_MUTANTS,
+  ...LOAN_MUTANTS,
 ];
 
 /** The mutants that seeded runs must kill. */

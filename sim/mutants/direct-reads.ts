@@ -1,15 +1,14 @@
-/** Bugs in the permits, tickets, mandates and loans that the core gives to the reader. */
+/** Bugs in the permits, the tickets and the gate with which the core lets the reader answer. */
 import { type Edit, type Mutant, newMutant } from './mutant.ts';
 
 const PERMIT = 'src/node/direct/permit.ts';
 const STATE = 'src/node/direct/state.ts';
-const MANDATE = 'src/node/direct/mandate.ts';
-const MANDATE_STATE = 'src/node/direct/mandate-state.ts';
-const ROUNDS = 'sim/world/reader-rounds.ts';
+const STEP = 'src/node/direct/step.ts';
+const TICKETS = 'src/node/direct/tickets.ts';
 const LOANS = 'src/node/clients/loans.ts';
 
 const mutant = (id: string, note: string, ...edits: Edit[]): Mutant =>
-  newMutant({ id, note, tier: 'directed', violates: ['LIN'], edits }, 'cluster');
+  newMutant({ id, note, tier: 1, violates: ['LIN'], edits }, 'reads');
 
 export const DIRECT_READ_MUTANTS: readonly Mutant[] = [
   mutant('DIRECT1', 'a permit outlasts the read lease', {
@@ -29,12 +28,12 @@ export const DIRECT_READ_MUTANTS: readonly Mutant[] = [
     { file: PERMIT, find: 'store.appliedIndex === commitIndex && ', replace: '' },
   ),
   mutant('DIRECT4', 'the gate opens inside a paused entry', {
-    file: 'src/node/direct/step.ts',
+    file: STEP,
     find: 'if (isInsideEntry(group.store)) return;',
     replace: '',
   }),
   mutant('DIRECT5', 'a ticket is issued before its index is applied', {
-    file: 'src/node/direct/tickets.ts',
+    file: TICKETS,
     find: ' && waits[0]!.index <= group.store.appliedIndex',
     replace: '',
   }),
@@ -48,60 +47,113 @@ export const DIRECT_READ_MUTANTS: readonly Mutant[] = [
     find: '(lastEntries[CATALOG_GROUP] ?? 0) <= appliedIndex',
     replace: 'appliedIndex >= 0',
   }),
-  mutant('MANDATE1', 'a round serves reads that arrived after its question', {
-    file: ROUNDS,
-    find: '{ number: open.number, index, stamp }',
-    replace: '{ number: this.#number, index, stamp }',
+  mutant('DIRECT8', 'a permit is given although the table lacks a commit', {
+    file: PERMIT,
+    find: 'store.appliedIndex === commitIndex && ',
+    replace: '',
   }),
-  mutant('MANDATE2', 'a leader has a mandate before its no-op is committed', {
-    file: MANDATE,
+  mutant('DIRECT9', 'a permit is not withdrawn when the commit index rises', {
+    file: STATE,
+    find: 'if (raft.commitIndex !== this.commitIndex) return false;',
+    replace: '',
+  }),
+  mutant('DIRECT10', 'a sole voter has a permit before its no-op is applied', {
+    file: PERMIT,
     find: ' && commitIndex >= leading.noopIndex',
     replace: '',
   }),
-  mutant('MANDATE3', 'a reader answers a question of another term than its mandate’s', {
-    file: ROUNDS,
-    find: ' || message.term !== quorum.term',
-    replace: '',
+  mutant('DIRECT11', 'a leader that was the only voter keeps its permits when others vote again', {
+    file: PERMIT,
+    find: 'direct.isOnlyVoter = hasQuorum',
+    replace: 'direct.isOnlyVoter ||= hasQuorum',
   }),
-  mutant('MANDATE4', 'a mandate stands while a vote of a later term leaves', {
-    file: MANDATE_STATE,
-    find: 'return hasRole && raft.currentTerm === term;',
-    replace: 'return true;',
+  mutant('DIRECT12', 'a permit rests on a lease although read leases are off', {
+    file: PERMIT,
+    find: 'usesLeases(group) ? newestRenewal',
+    replace: 'true ? newestRenewal',
+  }),
+  mutant('DIRECT13', 'a permit under a long lease lasts for more than 500 ms', {
+    file: PERMIT,
+    find: 'Math.min(now + PERMIT_MS_MAX, ',
+    replace: 'Math.min(Infinity, ',
+  }),
+  mutant('DIRECT14', 'a sole voter’s permit lasts for more than 500 ms', {
+    file: PERMIT,
+    find: 'permit.end = now + PERMIT_MS_MAX;',
+    replace: 'permit.end = now + 2 * PERMIT_MS_MAX;',
+  }),
+  mutant('DIRECT15', 'a permit’s horizon is the log time at its start', {
+    file: PERMIT,
+    find: ' + permit.end - now + HORIZON',
+    replace: ' + HORIZON',
   }),
   mutant(
-    'MANDATE5',
-    'a commit reaches the mandate only after the turn’s frames have left',
-    { file: MANDATE_STATE, find: 'raft.commitIndex !== published.commitIndex', replace: 'false' },
+    'DIRECT16',
+    'a permit’s horizon ignores the steps of the wall clock that the reader accepts',
     {
-      file: MANDATE,
-      find: 'const { raft } = group;',
-      replace:
-        'const { raft } = group; published.commitIndex = raft.commitIndex; published.end = 0;',
+      file: PERMIT,
+      find: 'now + HORIZON_MARGIN_MS',
+      replace: 'now',
     },
   ),
-  mutant('MANDATE6', 'confirmed reads run before their index is applied', {
-    file: 'src/node/direct/step.ts',
-    find: 'permit.appliedIndex = group.store.appliedIndex',
-    replace: 'permit.appliedIndex = group.raft.commitIndex',
+  mutant('DIRECT17', 'a ticket’s horizon lacks the leader’s stamp', {
+    file: TICKETS,
+    find: 'direct.ticketStamp = stamp;',
+    replace: '',
   }),
-  mutant('MANDATE7', 'one voter confirms a leader of five', {
-    file: MANDATE,
-    find: 'majorityOf(configuration.voters.length) - 1',
-    replace: '1',
+  mutant('DIRECT18', 'a ticket serves reads that arrived after its question', {
+    file: TICKETS,
+    find: ' || last.round <= direct.askedRound',
+    replace: '',
   }),
-  mutant('MANDATE8', 'an answer to an earlier boot counts', {
-    file: MANDATE,
-    find: 'boot: nonce,',
-    replace: 'boot: 1,',
+  mutant('DIRECT19', 'an answer to an earlier question gives a ticket', {
+    file: TICKETS,
+    find: ' || wait.round > answer.round',
+    replace: '',
   }),
-  mutant('MANDATE9', 'a round overtakes a forwarded write of unknown outcome', {
-    file: MANDATE,
-    find: '<= direct.mandate.doubtRound',
-    replace: '< 0',
+  mutant('DIRECT20', 'a ticket is issued before the leader has answered', {
+    file: TICKETS,
+    find: 'waits[0]!.index > 0 && ',
+    replace: '',
   }),
-  mutant('MANDATE10', 'a round’s stamp is that of the last applied entry', {
-    file: MANDATE,
-    find: 'stampOf(node, group) - now',
-    replace: 'group.store.logTime - published.end',
+  mutant('DIRECT21', 'the gate stays open while an entry is applied', {
+    file: STATE,
+    find: "kind === 'read' ||",
+    replace: "kind === 'read' || kind === 'apply' ||",
+  }),
+  mutant('DIRECT22', 'the gate stays open while the store moves memory', {
+    file: STATE,
+    find: "kind === 'read' ||",
+    replace: "kind === 'read' || kind === 'background' ||",
+  }),
+  mutant('DIRECT23', 'the gate stays open while a snapshot replaces the state', {
+    file: STATE,
+    find: "kind === 'read' ||",
+    replace: "kind === 'read' || kind === 'vacate' || kind.startsWith('load') ||",
+  }),
+  mutant('DIRECT24', 'the table of an emptied database stays published', {
+    file: STEP,
+    find: 'tables[database] = null;',
+    replace: ';',
+  }),
+  mutant('DIRECT25', 'the tables are not listed again after the gate was closed', {
+    file: STEP,
+    find: 'if (!direct.isGateOpen) listTables',
+    replace: 'if (direct.permit.tables[0] === null) listTables',
+  }),
+  mutant(
+    'DIRECT26',
+    'the horizon of a reader without a permit may be behind the log time of its table',
+    {
+      file: PERMIT,
+      find: 'Math.max(group.store.logTime, direct.ticketStamp)',
+      replace: 'direct.ticketStamp',
+    },
+  ),
+  mutant('DIRECT27', 'loans outlast what the last steps of a turn have changed', {
+    file: STEP,
+    find: 'const group = followSource(node);\n  if (group !== null && !direct.isGateOpen)',
+    replace:
+      'const group = findGroup(node, CATALOG_GROUP);\n  if (group !== null && !direct.isGateOpen)',
   }),
 ];

@@ -23,7 +23,7 @@ export interface Mutant {
   /** The row in the catalogue of known bugs. */
   readonly id: string;
   readonly tier: Tier;
-  readonly world: 'cluster' | 'swim' | 'moves';
+  readonly world: 'cluster' | 'swim' | 'moves' | 'reads';
   readonly edits: readonly Edit[];
   readonly expected: readonly CheckerName[];
   /** What was wrong, in one sentence. */

@@ -54,7 +54,7 @@ import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
 import type { Chronicle } from './chronicle.ts';
-import { nodeIds, type RunConfig, zoneOf } from './config.ts';
+import { type NodeKnobs, nodeIds, type RunConfig, zoneOf } from './config.ts';
 import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
 import { Sites } from './sites.ts';
@@ -79,6 +79,8 @@ export class Cluster {
   isChangeAsked: () => boolean = () => false;
   /** Nodes whose state a scenario has corrupted. Their results are not checked. */
   readonly corrupted = new Set<NodeId>();
+  /** The knobs in which a node differs from the others, from its next start on. */
+  readonly ownKnobs = new Map<NodeId, Partial<NodeKnobs>>();
   /** Whether the atlas knows of all disk damage. Directed tests bypass it. */
   isAtlasComplete = false;
   /** Whether a scenario has injected damaged frames. */
@@ -127,8 +129,9 @@ export class Cluster {
       config: config.world,
       nodes,
       newDriver: (id, ports) => {
+        const knobs = { ...config.node, ...this.ownKnobs.get(id) };
         const node: Node = new Node(
-          { ...config.node, ...this.sites.start(id), id, server: 'sim', zone: zoneOf(config, id) },
+          { ...knobs, ...this.sites.start(id), id, server: 'sim', zone: zoneOf(config, id) },
           { ...ports, net: this.sites.around(id, ports.net, () => node.state) },
           null,
           this.#newObserver(id),
@@ -232,6 +235,7 @@ export class Cluster {
       stepped: (raft, event, out) => {
         followLog(raft, out);
         stepChecker.stepped(raft, event, out);
+        this.#directReads.stepped(id, out);
       },
       applied: (group, entry, lane, first) => {
         noteResults(lane, first);

@@ -22,7 +22,7 @@ import type { NetPort } from '../../src/ports/net.ts';
 import type { ReaderEvent } from '../../src/ports/reader.ts';
 import type { Clock } from './clock.ts';
 
-const CLOCKS_APART_MS_MAX = 5;
+export const CLOCKS_APART_MS_MAX = 5;
 
 export type RoundNote = 'failed' | 'relayed' | 'old-answer' | 'commit-wanted';
 
@@ -33,7 +33,7 @@ export interface RoundsOptions {
   readonly observer: { noted(note: RoundNote): void } | null;
 }
 
-interface ReadIndex {
+export interface ReadIndex {
   readonly index: number;
   readonly stamp: number;
 }
@@ -85,12 +85,12 @@ export class SimulatedRounds {
     return counts.own + counts.ofFollowers === 0 ? null : counts;
   }
 
-  /** The stamp under which the read with this number may run. Null: it may not. */
-  stampFor(number: number, appliedIndex: number): number | null {
+  /** The index and the stamp under which the read with this number may run. Null: it may not. */
+  readIndexFor(number: number, appliedIndex: number): ReadIndex | null {
     const at = this.#confirmed.findLastIndex(({ index }) => index <= appliedIndex);
     if (at < 0) return null;
     this.#confirmed.splice(0, at);
-    return number <= this.#confirmed[0]!.number ? this.#confirmed[0]!.stamp : null;
+    return number <= this.#confirmed[0]!.number ? this.#confirmed[0]! : null;
   }
 
   /** `reads` have begun to wait since the last step, up to `number`. */

@@ -30,7 +30,7 @@ import { findInMap } from './key-lookup.ts';
 import { objectionTo } from './reader-cells.ts';
 import { countsOf } from './reader-counts.ts';
 import { parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
-import { type RoundNote, SimulatedRounds, stands } from './reader-rounds.ts';
+import { type ReadIndex, type RoundNote, SimulatedRounds, stands } from './reader-rounds.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Delay, Stream } from './streams.ts';
 import { eventKind } from './trace.ts';
@@ -49,10 +49,12 @@ export interface DirectRead {
   readonly request: ReadRequest;
   readonly records: readonly (RecordView | null)[];
   readonly bytesOut: number;
-  /** It ran without a permit, and then perhaps after a round of the readers. */
+  /** It ran without a permit. */
   readonly isTicketed: boolean;
-  readonly isConfirmed: boolean;
+  /** The index that a round of the readers confirmed for it, or null if no round did. */
+  readonly confirmedIndex: number | null;
   readonly isMidTurn: boolean;
+  readonly horizon: number;
   readonly at: number;
   readonly micros: number;
 }
@@ -62,7 +64,10 @@ export interface ReaderObserver {
   opened(permit: Permit): void;
   /** The gate has been open until now. */
   closing(): void;
-  lent(connection: ConnectionId, isVoid: boolean): void;
+  /** The terms are null if the loan is void. */
+  lent(connection: ConnectionId, terms: Terms | null): void;
+  /** The core has given a mandate, or has extended it. */
+  mandated(mandate: Mandate): void;
   /** A read has arrived. The result is called if the reader answers it. */
   arrived(): (read: DirectRead) => void;
   returned(reason: ReturnReason): void;
@@ -130,7 +135,7 @@ export class SimulatedReader implements ReaderPort {
     if (this.#loans.get(connection)?.terms === terms) return;
     this.endLoan(connection);
     const isVoid = this.#delivered.get(connection) !== consumedBytes;
-    this.#options.observer?.lent(connection, isVoid);
+    this.#options.observer?.lent(connection, isVoid ? null : terms);
     if (isVoid) return;
     this.#loans.set(connection, { connection, consumedBytes, terms, input: NO_BYTES, reads: [] });
   }
@@ -162,6 +167,8 @@ export class SimulatedReader implements ReaderPort {
 
   setMandate(mandate: Mandate): void {
     this.interleave();
+    const isRenewed = mandate.quorum !== null && mandate.end !== this.rounds.mandate?.end;
+    if (isRenewed) this.#options.observer?.mandated(mandate);
     this.rounds.mandate = { ...mandate };
     this.interleave();
   }
@@ -190,6 +197,10 @@ export class SimulatedReader implements ReaderPort {
 
   isLent(connection: ConnectionId): boolean {
     return this.#loans.has(connection);
+  }
+
+  lentConnections(): Iterable<ConnectionId> {
+    return this.#loans.keys();
   }
 
   /** Whether a read that arrives now would run under the permit. */
@@ -305,14 +316,14 @@ export class SimulatedReader implements ReaderPort {
   }
 
   #mayRun({ number }: WaitingRead): boolean {
-    if (this.#confirmedStamp(number) !== null) return true;
+    if (this.#confirmed(number) !== null) return true;
     return this.hasPermit() || (number > 0 && number <= (this.#permit?.ticket ?? 0));
   }
 
   /** Null: no round of the readers lets the read run. */
-  #confirmedStamp(number: number): number | null {
+  #confirmed(number: number): ReadIndex | null {
     if (number === 0 || this.#permit === null) return null;
-    return this.rounds.stampFor(number, this.#permit.appliedIndex);
+    return this.rounds.readIndexFor(number, this.#permit.appliedIndex);
   }
 
   /** Returns how many reads had no number yet. */
@@ -330,8 +341,8 @@ export class SimulatedReader implements ReaderPort {
     const { connection, consumedBytes, terms, reads } = loan;
     const { request, sinceUs, answered } = reads[0]!;
     const { tables, isLeader } = this.#permit!;
-    const stamp = this.#confirmedStamp(reads[0]!.number);
-    const horizon = Math.max(this.#permit!.horizon, stamp ?? 0);
+    const confirmed = this.#confirmed(reads[0]!.number);
+    const horizon = Math.max(this.#permit!.horizon, confirmed?.stamp ?? 0);
     const flagsAllowed = FLAG.TYPED | (isLeader ? FLAG.REDIRECT : 0);
     if ((request.flags & ~flagsAllowed) !== 0 || !isGranted(request, terms)) return 'unusual';
     const records = request.keys.map((key) => findRecord(tables[request.database] ?? null, key));
@@ -347,8 +358,9 @@ export class SimulatedReader implements ReaderPort {
       records,
       bytesOut: reply.length,
       isTicketed: !this.hasPermit(),
-      isConfirmed: stamp !== null,
+      confirmedIndex: confirmed?.index ?? null,
       isMidTurn,
+      horizon,
       at: clock.monotonicMs(),
       micros: clock.monotonicUs() - sinceUs,
     };

@@ -8,13 +8,17 @@
  *    announces a later commit index nor tells another to campaign. A permit lasts at most 500 ms.
  * 3. linearizable: a read sees all that any node had applied when it arrived, and no key that had
  *    expired by then.
- * 4. program-order: a lent connection has no unread input, no open request and no unapplied entry.
- * 5. access: a loan is used only under the users that it was made under.
- * 6. linearizable: no frame leaves with a vote in a later term than its sender's mandate, or with a
- *    later commit index. A leader's mandate has an index of its own term, and lasts at most 500 ms.
+ * 4. access: a loan is used only under the users that it was made under.
+ * 5. linearizable: no frame leaves with a vote or an acknowledgement in a later term than its sender's
+ *    mandate, or with a later commit index. A leader's mandate has an index of its own term, and
+ *    lasts at most 500 ms.
+ * 6. program-order: a follower that doubts a forwarded write lends nothing while its reader may ask.
+ *
+ * It also runs loans.ts and read-grounds.ts.
  */
 import type { NodeId } from '../../../src/base/units.ts';
 import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
+import type { RaftOut } from '../../../src/core/raft/out.ts';
 import { nextStamp } from '../../../src/core/raft/time.ts';
 import { ReadCursor } from '../../../src/core/store/reads.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
@@ -22,14 +26,23 @@ import type { Table } from '../../../src/core/store/table/table.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import type { Mandate } from '../../../src/ports/mandate.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
-import type { Permit, ReturnReason } from '../../../src/ports/reader.ts';
+import type { Permit, ReturnReason, Terms } from '../../../src/ports/reader.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
 import type { DirectRead, ReaderObserver } from '../../world/reader.ts';
 import type { RoundNote } from '../../world/reader-rounds.ts';
-import { messagesIn } from '../online/frames.ts';
+import { messagesIn, type SentMessage } from '../online/frames.ts';
 import { violate } from '../online/violate.ts';
 import type { DirectReadProbes } from '../probes/direct-reads.ts';
+import { checkIdle, checkNodeMayLend, checkTerms } from './loans.ts';
+import {
+  checkMandateQuorum,
+  checkMandateStamp,
+  checkPermitGrounds,
+  checkTicketHorizon,
+  LeaderTurns,
+} from './read-grounds.ts';
 
 const PERMIT_MS_MAX = 500;
 
@@ -44,6 +57,7 @@ export class DirectReadCheck {
   isOff = false;
   applied: Applied = { index: 0, logTime: 0 };
   readonly probes: DirectReadProbes;
+  readonly leaderTurns = new LeaderTurns();
   readonly #readers = new Map<NodeId, ReaderCheck>();
 
   constructor(probes: DirectReadProbes) {
@@ -59,10 +73,12 @@ export class DirectReadCheck {
     };
   }
 
-  afterTurn({ config, groups }: NodeState): void {
+  afterTurn(node: NodeState): void {
+    const { config, groups } = node;
     const own = this.#readers.get(config.id);
-    own?.checkTables();
+    own?.afterTurn();
     const store = groups[0]?.id === 0 ? groups[0].store : null;
+    if (store !== null) this.leaderTurns.afterTurn(node, groups[0]!.raft);
     if (store === null || store.appliedIndex <= this.applied.index) own?.checkPermit();
     else {
       this.applied = { index: store.appliedIndex, logTime: store.logTime };
@@ -72,7 +88,12 @@ export class DirectReadCheck {
 
   sent(id: NodeId, frame: Uint8Array): void {
     this.#readers.get(id)?.checkFrame(frame);
-    this.#readers.get(id)?.checkMandate(frame);
+  }
+
+  /** A message leaves in the middle of a turn if its frame is full, which small values never cause. */
+  stepped(id: NodeId, { sendNow }: RaftOut): void {
+    const check = this.#readers.get(id);
+    for (const message of sendNow) check?.checkMessage(message);
   }
 }
 
@@ -108,7 +129,8 @@ class ReaderCheck implements ReaderObserver {
     return `node ${this.#process.options.node}`;
   }
 
-  opened({ tables, end }: Permit): void {
+  opened(permit: Permit): void {
+    const { tables, end } = permit;
     const { store } = this.#group;
     const own = store.tables.filter(({ database }) => database < DATABASES);
     this.#open = { store, tables: own, fingerprint: fingerprintOf(store, own) };
@@ -125,6 +147,7 @@ class ReaderCheck implements ReaderObserver {
     }
     this.checkTables();
     this.checkPermit();
+    checkPermitGrounds(this.#group, permit);
   }
 
   closing(): void {
@@ -162,74 +185,110 @@ class ReaderCheck implements ReaderObserver {
   }
 
   checkFrame(frame: Uint8Array): void {
-    if (!this.#hasPermit()) return;
-    const { appliedIndex } = this.#group.store;
-    for (const { message } of messagesIn(view, frame)) {
-      if (message.type === 'timeout-now') this.#violate('hands over while its permit stands');
-      if (message.type !== 'append' || message.commitIndex <= appliedIndex) continue;
-      this.#violate(`has a permit at index ${appliedIndex}, and announces ${message.commitIndex}`);
-    }
+    if (!this.#hasPermit() && !this.#process.reader?.rounds.mandate?.quorum) return;
+    for (const { message } of messagesIn(view, frame)) this.checkMessage(message);
   }
 
-  checkMandate(frame: Uint8Array): void {
+  checkMessage(message: SentMessage): void {
+    if (this.#hasPermit()) this.#checkUnderPermit(message);
     const mandate = this.#process.reader?.rounds.mandate ?? null;
-    if (mandate === null || mandate.quorum === null) return;
-    const { quorum, commitIndex, end } = mandate;
-    const has = `has a mandate of term ${quorum.term} at index ${commitIndex}`;
-    if (end > this.#stateOf().now + PERMIT_MS_MAX) this.#violate(`${has} for too long`);
-    const noopIndex = this.#stateOf().groups[0]?.raft.leading?.noopIndex ?? 0;
-    if (quorum.isLeader && commitIndex < noopIndex) this.#violate(`${has}, before its no-op`);
-    for (const { message } of messagesIn(view, frame)) {
-      const isVote = message.type === 'vote' || message.type === 'vote-reply';
-      if (isVote && message.term > quorum.term) this.#violate(`${has}, and votes in a later one`);
-      if (message.type !== 'append' || message.commitIndex <= commitIndex) continue;
-      this.#violate(`${has}, and announces ${message.commitIndex}`);
+    if (mandate?.quorum) this.#checkUnderMandate(message, mandate.quorum.term, mandate.commitIndex);
+  }
+
+  #checkUnderPermit(message: SentMessage): void {
+    const { appliedIndex } = this.#group.store;
+    if (message.type === 'timeout-now') this.#violate('hands over while its permit stands');
+    if (message.type !== 'append' || message.commitIndex <= appliedIndex) return;
+    this.#violate(`has a permit at index ${appliedIndex}, and announces ${message.commitIndex}`);
+  }
+
+  #checkUnderMandate(message: SentMessage, term: number, commitIndex: number): void {
+    const { type } = message;
+    const isPromise = type === 'vote' || type === 'vote-reply' || type === 'append-reply';
+    if (isPromise && message.term > term) {
+      this.#violate(`has a mandate of term ${term}, and sends its ${type} in a later one`);
     }
+    if (type !== 'append' || message.commitIndex <= commitIndex) return;
+    this.#violate(`has a mandate at index ${commitIndex}, and announces ${message.commitIndex}`);
   }
 
   noted(note: RoundNote): void {
     this.#cluster.probes.noted(note);
   }
 
-  lent(id: ConnectionId, isVoid: boolean): void {
-    this.#cluster.probes.lent(isVoid);
-    if (isVoid) return;
+  lent(id: ConnectionId, terms: Terms | null): void {
+    this.#cluster.probes.lent(terms === null);
+    if (terms === null) return;
     this.#revisions.set(id, this.#stateOf().connections.logins.users.revision);
-    this.#checkIdle(id);
+    checkIdle(this.#stateOf(), id);
+    checkTerms(this.#stateOf(), id, terms);
+    this.#checkForwards();
   }
 
-  #checkIdle(id: ConnectionId): void {
-    const connection = this.#stateOf().connections.find(id);
-    if (connection === null) violate('program-order', `${this.#name} lends a closed connection`);
-    const { protocol, slots, lastEntries } = connection;
-    const lends = `${this.#name} lends a connection with`;
-    if (protocol.tail.used + protocol.backlog.length + protocol.skipBytes > 0) {
-      violate('program-order', `${lends} unread input`);
+  /** The connection may just have been told that its forwarded write is UNCERTAIN. */
+  #checkForwards(): void {
+    const mandate = this.#process.reader?.rounds.mandate;
+    if (!mandate?.mayAsk || mandate.quorum?.isLeader !== false) return;
+    const answered = this.#group.routing.stream?.held.asker.answer.round ?? 0;
+    if (answered > this.#stateOf().direct.mandate.doubtRound) return;
+    violate('program-order', `${this.#name} lets a round overtake a write of unknown outcome`);
+  }
+
+  mandated(mandate: Mandate): void {
+    const { raft } = this.#group;
+    if (mandate.end > this.#stateOf().now + PERMIT_MS_MAX)
+      this.#violate('gives too long a mandate');
+    if (!mandate.quorum!.isLeader) return;
+    if (raft.leading === null) this.#violate('has a leader’s mandate, but does not lead');
+    if (mandate.commitIndex < raft.leading.noopIndex)
+      this.#violate('has a mandate before its no-op');
+    checkMandateStamp(raft, mandate);
+  }
+
+  /** Checks what the reader is left with until the next turn. */
+  afterTurn(): void {
+    const { reader } = this.#process;
+    if (reader === null) return;
+    this.checkTables();
+    const quorum = reader.rounds.mandate?.quorum ?? null;
+    if (quorum?.isLeader === true) checkMandateQuorum(this.#group, quorum);
+    if (this.#open === null) return;
+    let isLending = false;
+    for (const id of reader.lentConnections()) {
+      this.#checkUsers(id);
+      isLending = true;
     }
-    if (slots.pending > 0) violate('program-order', `${lends} an open request`);
-    if ((lastEntries[0] ?? 0) > this.#group.store.appliedIndex) {
-      violate('program-order', `${lends} an unapplied entry`);
-    }
+    if (isLending) checkNodeMayLend(this.#stateOf());
+  }
+
+  #checkUsers(id: ConnectionId): void {
+    if (this.#stateOf().connections.logins.users.revision === this.#revisions.get(id)) return;
+    violate('access', `${this.#name} keeps a loan although the users have changed`);
   }
 
   arrived(): (read: DirectRead) => void {
     const floor = this.#cluster.applied;
+    const since = this.#cluster.leaderTurns.last;
     return (read) => {
       this.checkTables();
-      this.#checkIdle(read.connection);
-      const { revision } = this.#stateOf().connections.logins.users;
-      if (revision !== this.#revisions.get(read.connection)) {
-        violate('access', `${this.#name} keeps a loan although the users have changed`);
+      checkIdle(this.#stateOf(), read.connection);
+      this.#checkUsers(read.connection);
+      if (!this.#cluster.isOff) {
+        this.#checkRead(read, floor);
+        const hasTicket = read.isTicketed && read.confirmedIndex === null;
+        if (hasTicket) checkTicketHorizon(this.#stateOf(), since, read.horizon);
       }
-      if (!this.#cluster.isOff) this.#checkRead(read, floor);
       this.#cluster.probes.answered(read, this.#group.raft, this.#process.status() === 'paused');
     };
   }
 
-  #checkRead({ records, isTicketed, isMidTurn }: DirectRead, floor: Applied): void {
+  #checkRead(read: DirectRead, floor: Applied): void {
+    const { records, isTicketed, isMidTurn, confirmedIndex } = read;
     const { store, raft } = this.#group;
-    if (store.appliedIndex < floor.index) {
-      this.#violate(`reads at index ${store.appliedIndex}, and ${floor.index} was applied before`);
+    // A round's index must be enough by itself, also if the table happens to have more.
+    const index = Math.min(store.appliedIndex, confirmedIndex ?? store.appliedIndex);
+    if (index < floor.index) {
+      this.#violate(`reads at index ${index}, and ${floor.index} was applied before`);
     }
     const { clock } = this.#process.options;
     // In a turn, the leader may just have learned that the clocks have jumped.

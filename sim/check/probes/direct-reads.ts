@@ -17,7 +17,8 @@ export class DirectReadProbes {
   }
 
   answered(read: DirectRead, raft: RaftState, isStalled: boolean): void {
-    const { isTicketed, isConfirmed, isMidTurn, records } = read;
+    const { isTicketed, isMidTurn, records } = read;
+    const isConfirmed = read.confirmedIndex !== null;
     const probes = this.#probes;
     const isSole = currentConfiguration(raft).voters.length === 1;
     probes.sometimes('direct-read-sole-voter', !isTicketed && isSole);

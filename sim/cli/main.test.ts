@@ -132,10 +132,11 @@ describe('an invalid command line exits with 2', () => {
   });
 });
 
-test('the short list of mutants expects every set of checkers that the gate does, once', () => {
+test('the short list of mutants expects every set of checkers that the gate does, once, and again for reads', () => {
   const checkersOf = (list: string): string[] => {
     const { task } = parseRequest(['--mutants', list, '--seeds', '1..2']);
-    return task.kind === 'mutants' ? task.mutants.map(({ expected }) => expected.join()) : [];
+    const mutants = task.kind === 'mutants' ? task.mutants : [];
+    return mutants.map(({ world, expected }) => `${world === 'reads' ? world : ''} ${expected}`);
   };
   const gate = checkersOf('gate');
   expect(checkersOf('short')).toEqual([...new Set(gate)]);

@@ -17,7 +17,7 @@ test.each([
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-size-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'long.ts'), '\n'.repeat(lines));
-  const stage = stageOf(checkNamed('file-sizes')!, 'test');
+  const stage = stageOf(checkNamed('file-sizes')!, 'short');
 
   const outcome = await runStage({ ...stage, command: [...stage.command, folder] });
 

@@ -1,5 +1,4 @@
 /** What a row of the registry says about a check or a benchmark. */
-import type { Size } from '../../test/system/harness/size.ts';
 import type { Stage, Tally, Turn } from './stage.ts';
 
 /** `full` has all of `ci`, and `ci` has all of `test`. The others stand apart. */
@@ -13,9 +12,6 @@ export const BUDGET_MINUTES: Partial<Record<ListName, number>> = { test: 4, ci: 
 export const SHARES = [1, 2, 3] as const;
 export type Share = (typeof SHARES)[number];
 
-/** The sizes of the system tests, and the one that only `npm test` uses. */
-export type Form = 'test' | Size;
-
 /** A command line has this word where a search takes its budget of time as an argument. */
 export const SECONDS_WORD = '$SECONDS';
 
@@ -26,8 +22,6 @@ export interface Check extends Pick<Stage, 'name' | 'warns' | 'hasDeadlines' | '
   readonly short?: string;
   /** The arguments that the full size adds. */
   readonly full?: string;
-  /** The arguments in `npm test`, if they are not those of the short size. */
-  readonly test?: string;
   /**
    * The check has a large size, which the list `endless` runs. A system test knows that size itself,
    * and has an empty text here. Any other check has its arguments.

@@ -1,13 +1,14 @@
 /** Which checks a list has, in which size, and which share of the system tests a commit gets. */
 import { spawnSync } from 'node:child_process';
 
-import { type Check, type Form, type ListName, SHARES, type Share } from './check.ts';
+import type { Size } from '../../test/system/harness/size.ts';
+import { type Check, type ListName, SHARES, type Share } from './check.ts';
 import { CHECKS } from './registry.ts';
 
 const NESTED_LISTS: readonly ListName[] = ['test', 'ci', 'full'];
 
-const FORMS: Readonly<Record<ListName, Form>> = {
-  test: 'test',
+const LIST_SIZES: Readonly<Record<ListName, Size>> = {
+  test: 'short',
   ci: 'short',
   full: 'full',
   endless: 'large',
@@ -15,7 +16,7 @@ const FORMS: Readonly<Record<ListName, Form>> = {
   bench: 'short',
 };
 
-export const formOf = (list: ListName): Form => FORMS[list];
+export const sizeOf = (list: ListName): Size => LIST_SIZES[list];
 
 const isSearch = (check: Check): boolean => check.searchSeconds !== undefined;
 

@@ -6,8 +6,8 @@
 import { InvalidArgumentError, Option, program } from 'commander';
 import { exitOnClosedStdout } from '../../src/terminal/output.ts';
 import { SIZES, type Size } from '../../test/system/harness/size.ts';
-import { type Check, type Form, LIST_NAMES, type ListName, SHARES, type Share } from './check.ts';
-import { checkNamed, checksOf, formOf, listsOf, withBuilds } from './lists.ts';
+import { type Check, LIST_NAMES, type ListName, SHARES, type Share } from './check.ts';
+import { checkNamed, checksOf, listsOf, sizeOf, withBuilds } from './lists.ts';
 import { CHECKS } from './registry.ts';
 import { runCi, runEndless, runFull, runList, runNamed } from './runs.ts';
 import { type Choices, IS_PRESENT, uselessChoice, wordsOf } from './stages.ts';
@@ -37,23 +37,23 @@ async function main(names: readonly string[], flags: Flags): Promise<void> {
   const list = LIST_NAMES.find((name) => names.length === 1 && name === names[0]);
   const named = list === undefined ? names.map(namedCheck) : [];
   const usualSize = flags.seconds === undefined ? 'short' : 'full';
-  const form = flags.size ?? (list === undefined ? usualSize : formOf(list));
+  const size = flags.size ?? (list === undefined ? usualSize : sizeOf(list));
   if (flags.list) {
     const checks = list === undefined ? named : checksOf(list, flags.share);
-    return printRows(names.length === 0 ? CHECKS : checks, form, flags);
+    return printRows(names.length === 0 ? CHECKS : checks, size, flags);
   }
   if (names.length === 0) program.help({ error: true });
   refuseUselessFlags(list, named, flags);
   if (list !== 'core' && !IS_PRESENT['native helper']()) {
     process.stdout.write('There is no native helper, so only the plain ports are tested.\n');
   }
-  process.exitCode = await run(list, named, form, flags);
+  process.exitCode = await run(list, named, size, flags);
 }
 
-function run(list: ListName | undefined, named: readonly Check[], form: Form, flags: Flags) {
+function run(list: ListName | undefined, named: readonly Check[], size: Size, flags: Flags) {
   switch (list) {
     case undefined:
-      return runNamed(withBuilds(named), form, (check) => (named.includes(check) ? flags : {}));
+      return runNamed(withBuilds(named), size, (check) => (named.includes(check) ? flags : {}));
     case 'ci':
       return runCi(flags.share);
     case 'full':
@@ -61,7 +61,7 @@ function run(list: ListName | undefined, named: readonly Check[], form: Form, fl
     case 'endless':
       return runEndless(flags.seconds);
     default:
-      return runList(list, form);
+      return runList(list, size);
   }
 }
 
@@ -89,13 +89,13 @@ function refuseUselessFlags(list: ListName | undefined, named: readonly Check[],
   }
 }
 
-function printRows(checks: readonly Check[], form: Form, choices: Choices): void {
+function printRows(checks: readonly Check[], size: Size, choices: Choices): void {
   exitOnClosedStdout();
   for (const check of checks) {
     const lists = listsOf(check).map((it) =>
       it === 'ci' && check.share !== undefined ? `ci/${check.share}` : it,
     );
-    const line = wordsOf(check, form, uselessChoice(check, choices) === null ? choices : {});
+    const line = wordsOf(check, size, uselessChoice(check, choices) === null ? choices : {});
     process.stdout.write(
       `${check.name.padEnd(24)} ${lists.join(' ').padEnd(20)} ${line.join(' ')}\n`,
     );

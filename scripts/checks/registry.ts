@@ -68,7 +68,8 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'request-costs', seconds: [100, 100], run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
   { name: 'deployment-files', seconds: [30, 30], run: 'scripts/deploy/lint.sh' },
   { name: 'helm-render', seconds: [15, 15] },
-  { name: 'simulator', seconds: [70, 1200], run: SEEDS, test: '--seeds 1..4', short: '--seeds 1..12', full: '--seeds 1..300', list: 'test', tally: simulatorTally },
+  { name: 'first-seeds', seconds: [25, 25], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
+  { name: 'simulator', seconds: [50, 1200], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
   { name: 'mutants', seconds: [250, 900], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
   { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
@@ -103,6 +104,7 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'groups', seconds: [80, 180], large: '', share: 1 },
   { name: 'tag-patterns', seconds: [30, 50], large: '', share: 1 },
   { name: 'poison', seconds: [30, 40], share: 1 },
+  { name: 'integration-script', seconds: [20, 20], run: 'scripts/integration-test.sh --only stop', share: 1 },
   { name: 'etcd', seconds: [20, 20], share: 1 },
   { name: 'clients', seconds: [250, 400], large: '', share: 1, after: 'clients-build' },
   { name: 'members', seconds: [80, 120], share: 1, after: 'clients-build' },

@@ -7,14 +7,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 
-import {
-  BUDGET_MINUTES,
-  type Check,
-  type Form,
-  type ListName,
-  SHARES,
-  type Share,
-} from './check.ts';
+import type { Size } from '../../test/system/harness/size.ts';
+import { BUDGET_MINUTES, type Check, type ListName, SHARES, type Share } from './check.ts';
 import { checksOf, currentCommit, shareOf, withBuilds } from './lists.ts';
 import { type Pass, Progress } from './progress.ts';
 import { runInTurns } from './schedule.ts';
@@ -62,7 +56,7 @@ function runStages(stages: readonly Stage[], { stop, showsOutput, record }: Run)
 
 interface Ending {
   readonly stop: AbortSignal;
-  readonly form: Form;
+  readonly size: Size;
   readonly list?: ListName;
   /** The checks that an earlier run has passed, and that this one has left out. */
   readonly earlier?: readonly Pass[];
@@ -70,10 +64,10 @@ interface Ending {
 }
 
 function conclude(outcomes: readonly Outcome[], ending: Ending): number {
-  const { stop, form, list, earlier = [], remarks = [] } = ending;
-  const size = form === 'full' || form === 'large' ? ` --size ${form}` : '';
+  const { stop, size, list, earlier = [], remarks = [] } = ending;
+  const flag = size === 'full' || size === 'large' ? ` --size ${size}` : '';
   for (const outcome of outcomes.filter(({ failed }) => failed > 0)) {
-    say(failureText(outcome, `npm run check -- ${outcome.stage.name}${size}`));
+    say(failureText(outcome, `npm run check -- ${outcome.stage.name}${flag}`));
   }
   const passed = sum([...earlier, ...outcomes].map((it) => it.passed));
   const failed = sum(outcomes.map((it) => it.failed));
@@ -95,19 +89,19 @@ const oneAtATime = (stage: Stage): Stage => ({
 
 export async function runNamed(
   checks: readonly Check[],
-  form: Form,
+  size: Size,
   choicesOf: (check: Check) => Choices,
 ): Promise<number> {
   const stop = stopOnSignals();
-  const stages = checks.map((check) => oneAtATime(stageOf(check, form, choicesOf(check))));
-  return conclude(await runStages(stages, { stop, showsOutput: true }), { stop, form });
+  const stages = checks.map((check) => oneAtATime(stageOf(check, size, choicesOf(check))));
+  return conclude(await runStages(stages, { stop, showsOutput: true }), { stop, size });
 }
 
-export async function runList(list: ListName, form: Form): Promise<number> {
+export async function runList(list: ListName, size: Size): Promise<number> {
   const stop = stopOnSignals();
-  const stages = checksOf(list).map((check) => stageOf(check, form));
+  const stages = checksOf(list).map((check) => stageOf(check, size));
   const outcomes = await runStages(stages, { stop, showsOutput: list === 'bench' });
-  return conclude(outcomes, { stop, form, list });
+  return conclude(outcomes, { stop, size, list });
 }
 
 export async function runCi(asked: Share | undefined): Promise<number> {
@@ -120,7 +114,7 @@ export async function runCi(asked: Share | undefined): Promise<number> {
   const stop = stopOnSignals();
   const stages = checks.map((check) => stageOf(check, 'short'));
   const outcomes = await runStages(stages, { stop });
-  return conclude(outcomes, { stop, form: 'short', list: 'ci', remarks: [remark] });
+  return conclude(outcomes, { stop, size: 'short', list: 'ci', remarks: [remark] });
 }
 
 export async function runFull(flags: { again?: true; keepPassed?: true }): Promise<number> {
@@ -149,7 +143,7 @@ export async function runFull(flags: { again?: true; keepPassed?: true }): Promi
     remarks.push('The same command goes on with the checks that have not passed.');
     remarks.push('After a fix, add --keep-passed: npm run ci:full -- --keep-passed');
   } else progress.forget();
-  return conclude(outcomes, { stop, form: 'full', list: 'full', earlier, remarks });
+  return conclude(outcomes, { stop, size: 'full', list: 'full', earlier, remarks });
 }
 
 function earlierLines(earlier: readonly Pass[], sources: string): string[] {
@@ -184,5 +178,5 @@ export async function runEndless(seconds: number | undefined): Promise<number> {
     say(`Round ${round}. Ctrl-C ends the list, and prints what has failed.`);
     await runStages(stages, { stop, record });
   }
-  return conclude([...totals.values()], { stop, form: 'large', list: 'endless' });
+  return conclude([...totals.values()], { stop, size: 'large', list: 'endless' });
 }

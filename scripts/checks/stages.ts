@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 
-import { type Check, type Form, SECONDS_WORD } from './check.ts';
+import type { Size } from '../../test/system/harness/size.ts';
+import { type Check, SECONDS_WORD } from './check.ts';
 import type { Report, Stage } from './stage.ts';
 import { nodeTestTally, vitestTally } from './tallies.ts';
 
@@ -38,22 +39,21 @@ export function uselessChoice(check: Check, choices: Choices): keyof Choices | n
   return choices.seed !== undefined && !readsVariables ? 'seed' : null;
 }
 
-function argumentsOf(check: Check, form: Form): string | undefined {
-  if (form === 'test') return check.test ?? check.short;
-  return form === 'large' ? check.large || check.full : check[form];
+function argumentsOf(check: Check, size: Size): string | undefined {
+  return size === 'large' ? check.large || check.full : check[size];
 }
 
-function searchSecondsOf(check: Check, form: Form, { seconds }: Choices): number | undefined {
+function searchSecondsOf(check: Check, size: Size, { seconds }: Choices): number | undefined {
   if (seconds !== undefined || check.searchSeconds === undefined) return seconds;
-  if (form === 'large') return ENDLESS_SEARCH_SECONDS;
-  return form === 'full' ? check.searchSeconds : undefined;
+  if (size === 'large') return ENDLESS_SEARCH_SECONDS;
+  return size === 'full' ? check.searchSeconds : undefined;
 }
 
 /** The words of the command line as one would type them, with the variables first. */
-export function wordsOf(check: Check, form: Form, choices: Choices = {}): string[] {
-  const seconds = searchSecondsOf(check, form, choices);
-  const words = `${check.run} ${argumentsOf(check, form) ?? ''}`.match(/"[^"]*"|\S+/g)!;
-  if (isNodeTest(check) && form !== 'test') words.push(`APEX_TEST_SIZE=${form}`);
+export function wordsOf(check: Check, size: Size, choices: Choices = {}): string[] {
+  const seconds = searchSecondsOf(check, size, choices);
+  const words = `${check.run} ${argumentsOf(check, size) ?? ''}`.match(/"[^"]*"|\S+/g)!;
+  if (isNodeTest(check)) words.push(`APEX_TEST_SIZE=${size}`);
   if (choices.seed !== undefined) words.push(`APEX_TEST_SEED=${choices.seed}`);
   if (seconds !== undefined && !words.includes(SECONDS_WORD)) {
     words.push(`APEX_TEST_SECONDS=${seconds}`);
@@ -63,17 +63,17 @@ export function wordsOf(check: Check, form: Form, choices: Choices = {}): string
   return [...words.filter(isVariable), ...command.map((it) => (it === SECONDS_WORD ? budget : it))];
 }
 
-export function stageOf(check: Check, form: Form, choices: Choices = {}): Stage {
+export function stageOf(check: Check, size: Size, choices: Choices = {}): Stage {
   const { name, needs, programs, turn = 'alone' } = check;
   if (needs !== undefined && !IS_PRESENT[needs]()) {
     return { name, command: ['true'], turn, report: null, skipped: `no ${needs}` };
   }
-  const words = wordsOf(check, form, choices).map((word) => word.replaceAll('"', ''));
+  const words = wordsOf(check, size, choices).map((word) => word.replaceAll('"', ''));
   const { PATH } = process.env;
   if (programs !== undefined) words.unshift(`PATH=${resolve(programs)}${delimiter}${PATH}`);
   const report = addReport(check, words, choices);
-  const isResized = form === 'large' || choices.seconds !== undefined;
-  const budget = isResized ? undefined : check.seconds?.[form === 'full' ? 1 : 0];
+  const isResized = size === 'large' || choices.seconds !== undefined;
+  const budget = isResized ? undefined : check.seconds?.[size === 'full' ? 1 : 0];
   return {
     ...check,
     command: ['env', ...words],

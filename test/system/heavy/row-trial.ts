@@ -47,7 +47,8 @@ const BRIEF_PIPELINE_WORK_MS = 1.5 * TURN_MS_MAX;
 const ROOM_BYTES = 4096;
 const MULTI = encodeCommands([['MULTI'], ['SET', 'logged', '1']]);
 const EXEC = encodeCommands([['EXEC']]);
-/** A command whose short version is well-formed may get only such errors for its length. */
+const BAD_WORDS =
+  /syntax|wrong number|unknown|unbalanced|invalid|must match|not an? (integer|valid)/i;
 const TOO_LONG = /TOO_LARGE|WORK_LIMIT|too (many|large|long|big)|at most|exceeds/i;
 /** A command that needs its key gets such an error while the key is missing. */
 const MISSING_KEY = /^NOGROUP|no such key|key to exist/i;
@@ -145,15 +146,18 @@ export class RowTrial {
   /** On the largest value that the node accepts, first alone and then in MULTI. */
   async #sendPipelines(form: Form, workMs: number): Promise<void> {
     const hasKeys = keysOf(form).length > 0;
-    let bytes = VALUE_BYTES_MAX - (isOnCollections(this.#group) ? 0 : ROOM_BYTES);
-    for (; ; bytes >>>= 1) {
+    const largest = VALUE_BYTES_MAX - (isOnCollections(this.#group) ? 0 : ROOM_BYTES);
+    const timesMax = PIPELINE_COMMANDS_MAX * (this.#isLocal ? LOCAL_FACTOR : 1);
+    for (let bytes = largest; ; bytes >>>= 1) {
       await this.#prepare(form, bytes);
       const words = await this.#wordsOf(form);
       const what = hasKeys ? `values of ${bytes} bytes` : 'as it is';
-      const timesMax = PIPELINE_COMMANDS_MAX * (this.#isLocal ? LOCAL_FACTOR : 1);
-      const first = await this.#send(form, what, words, 1);
-      const times = await this.#lengthen(form, { what, words, workMs, timesMax }, first.cpuMs);
-      if (first.error !== null && hasKeys && bytes > 1 && !this.#refused.has(form)) continue;
+      const { error, cpuMs } = await this.#send(form, what, words, 1);
+      const mustShrink = error !== null && hasKeys && bytes > 1 && !this.#refused.has(form);
+      // Refusing the largest value may be costly too.
+      if (mustShrink && bytes < largest) continue;
+      const times = await this.#lengthen(form, { what, words, workMs, timesMax }, cpuMs);
+      if (mustShrink) continue;
       // Commands such as EXEC and RESET are not queued.
       if (hasFlag(this.#row, COMMAND.CONTROL)) return;
       await this.#prepare(form, bytes);
@@ -231,16 +235,14 @@ export class RowTrial {
     for (let times = timesMax; times > 1; times >>>= 1) {
       const words = withRepeats(form, times, wordOf);
       const { error, cpuMs } = await this.#send(form, `${times} times ${what}`, words, 1);
-      // Repeating a large value has used up a request's work. Half as often would do just the same.
-      if (wordOf === sameWord && cpuMs > PIPELINE_WORK_MS / 2 && TOO_LONG.test(error ?? '')) break;
-      if (error !== null && TOO_LONG.test(error)) continue;
+      if (error === null || !isMalformed(this.#row, error)) return times;
       // The first key has ended it. An eighth as many stored keys are still too much work.
-      if (wordOf === otherKey && MISSING_KEY.test(error ?? '')) return times >>> 3;
-      demand(
-        error === null || !isMalformed(this.#row, error),
-        `${textOf(form)} with ${times} times ${what} is malformed: ${error}`,
-      );
-      return times;
+      if (wordOf === otherKey && MISSING_KEY.test(error)) return times >>> 3;
+      // Another error is also a limit, if a shorter command does not get it.
+      const mayBeLimit = TOO_LONG.test(error) || (times > 3 && !BAD_WORDS.test(error));
+      demand(mayBeLimit, `${textOf(form)} with ${times} times ${what} is malformed: ${error}`);
+      // Repeating a large value has used up a request's work. Half as often would do just the same.
+      if (wordOf === sameWord && cpuMs > PIPELINE_WORK_MS / 2) break;
     }
     return 1;
   }

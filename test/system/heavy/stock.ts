@@ -59,7 +59,8 @@ export class Stock {
     const { address } = this.#node;
     const what = `storing ${keys.length} × ${bytes} bytes and ${smallKeys} small keys (${group})`;
     await this.#node.watch(what, async () => {
-      await this.#send(['FLUSHDB']);
+      // The forms of MOVE and COPY write to database 1.
+      await this.#send(['FLUSHDB'], ['SELECT', '1'], ['FLUSHDB']);
       if (isCopied) await this.#copy(group, keys);
       else await storeFor(group, address, keys, bytes);
       await storeSmallKeys(address, group, smallKeys);

@@ -31,9 +31,10 @@ const CORRECTIONS: readonly (readonly [RegExp, string])[] = [
   [/^MEMBER FORGET id store/, `$&=${'1'.repeat(32)}`],
   [/^AUDIT NOTE kind/, '$&=users'],
   [/^(EVICTION GET) .*/, '$1 maxmemory'],
-  [/^(EVICTION SET) .*/, '$1 maxmemory… 0…'],
   [/^(SETTINGS GET) .*/, '$1 cluster-name'],
-  [/^(SETTINGS SET) .*/, '$1 cluster-name… value…'],
+  // These take only a few settings.
+  [/^(EVICTION SET) .*/, '$1 maxmemory 0'],
+  [/^(SETTINGS SET) .*/, '$1 cluster-name value'],
   [/^(CLIENT .*TYPE) (i64|string)/, '$1 normal'],
   [/^CLIENT .*FLAGS flags/, '$&=P'],
   [/^CLIENT TRACKING .*prefix…/, '$& BCAST'],

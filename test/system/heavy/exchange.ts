@@ -19,7 +19,8 @@ import { demand } from '../harness/verdict.ts';
 export const SILENCE_MS_MAX = 120_000;
 const END = 'end-of-the-pipeline';
 const TAIL = encodeCommands([['RESET'], [END]]);
-const UNAVAILABLE = /^(TRYAGAIN|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM)\b/;
+const UNAVAILABLE =
+  /^(TRYAGAIN|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM(?! too many subscriptions))\b/;
 const CR = 13;
 const LF = 10;
 const ZERO = 0x30;

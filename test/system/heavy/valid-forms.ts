@@ -48,6 +48,7 @@ const REFUSALS = [
   /^(BUSYKEY|BUSYGROUP|NOLEASE|NOINDEX|NOTBUSY) /,
   /LFU maxmemory policy|Idle time is not tracked|cluster support disabled|No samples available/,
   /index out of range|smaller than the target stream top item|No such message in stream/,
+  /scores can't be converted into double/,
   /not found$|does not exist$|already exists$|No such client|no such group|is not a member/,
   /cannot be removed|has the address|is named twice|duplicate parameter|overlaps with/,
   /only a leader|only an importer|has one group|adopts no libraries|^ERR RESTORING /,

@@ -41,7 +41,7 @@ function widened(command: string, slot: Slot): Slot {
 }
 
 /** A form's keys reach it as arguments. */
-const SCRIPT = "return ARGV[1] and redis.call('get', ARGV[1])";
+export const SCRIPT = "return ARGV[1] and redis.call('get', ARGV[1])";
 
 /** The same for placeholders that are also tried with the largest words. */
 const OPEN_WORDS: Readonly<Record<string, string>> = {

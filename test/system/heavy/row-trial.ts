@@ -96,6 +96,9 @@ export class RowTrial {
   async checkForms(): Promise<void> {
     const { address } = this.#node;
     demand(this.#forms.length > 0, 'no form of the row has its arity');
+    if (this.#row.name.startsWith('evalsha')) {
+      await succeed(address, repeated(['SCRIPT', 'LOAD', SCRIPT], 1));
+    }
     const faults: string[] = [];
     for (const form of this.#forms) {
       for (const times of repeatedPartOf(form) === '' ? [1] : [1, 3]) {

@@ -1,6 +1,7 @@
 /** Merging and pruning in virtual time. Each test continues an archive of release 9fba6f63. */
 import { randomBytes } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { NODE_DEFAULTS } from '../node/config.ts';
 import type { LogFile } from './archive.ts';
 import { listLogs, logBytes, openLog } from './log-file.ts';
 import { logName } from './manifest.ts';
@@ -17,6 +18,9 @@ const HOUR_MS = 3_600_000;
 /** With APEX_ARCHIVE_HOURS the first test runs for so long, with the default flags. */
 const { APEX_ARCHIVE_HOURS = 0 } = process.env;
 const HOURS = Number(APEX_ARCHIVE_HOURS);
+
+// These tests load thousands of tiny replicas. Regions of the usual size force a collection for each.
+vi.spyOn(NODE_DEFAULTS, 'regionBytes', 'get').mockReturnValue(1024 * 1024);
 
 class WatchedPlace extends MemoryPlace {
   heads = 0;

@@ -24,6 +24,7 @@ import { ask, exchange, type Outcome, repeated, succeed, type Words } from './ex
 import {
   type Form,
   keysOf,
+  SCRIPT,
   type Slot,
   textOf,
   type WordOf,

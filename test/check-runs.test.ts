@@ -1,13 +1,14 @@
 /** The runner of checks stops its stages, remembers what has passed, and names what was slow. */
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextPass } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 
 import { Progress } from '../scripts/checks/progress.ts';
 import { runInTurns } from '../scripts/checks/schedule.ts';
-import { type Outcome, runStage, type Stage } from '../scripts/checks/stage.ts';
-import { timeLines } from '../scripts/checks/summary.ts';
+import { type Outcome, runStage, type Stage, statusOf } from '../scripts/checks/stage.ts';
+import { failureText, timeLines } from '../scripts/checks/summary.ts';
 
 const stageOf = (name: string, line = 'true', more: Partial<Stage> = {}): Stage => ({
   name,
@@ -38,7 +39,7 @@ test('a process that a stage leaves behind is killed, so the stage ends', async 
   expect(await runStage(stageOf('it', 'sleep 100000 & exit 0'))).toMatchObject({ passed: 1 });
 });
 
-test('after a stop, a running stage has no outcome, and no other starts', async () => {
+test('after a stop, a running stage is cut, and no other starts', async () => {
   const controller = new AbortController();
   const stop = controller.signal;
   const stages = [
@@ -59,7 +60,32 @@ test('after a stop, a running stage has no outcome, and no other starts', async 
   });
 
   expect(started.sort()).toEqual(['endless', 'quick']);
-  expect(outcomes.map(({ stage }) => stage.name)).toEqual(['quick']);
+  expect(outcomes.map(statusOf)).toEqual(['ok', 'cut']);
+});
+
+test('a search that is cut after a finding has failed, and keeps its output', async () => {
+  const controller = new AbortController();
+  const marker = progressFile().replace('checks/full.jsonl', 'found');
+  const line = `echo FAIL seed 7; touch ${marker}; exec sleep 100000`;
+  const running = runStage(stageOf('it', line), { stop: controller.signal });
+  await expect.poll(() => existsSync(marker), { timeout: 100_000 }).toBe(true);
+  // The line was written before the file, so one pass of the event loop reads it.
+  await nextPass().then(() => nextPass());
+  controller.abort('SIGTERM');
+  expect(await running).toMatchObject({ failed: 1, isCut: true, output: 'FAIL seed 7\n' });
+});
+
+test('a check whose build has failed does not run, and fails', async () => {
+  const stages = [stageOf('build', 'false'), stageOf('user', 'true', { after: 'build' })];
+  const stop = new AbortController().signal;
+  const outcomes = await runInTurns(stages, runStage, { stop, ended: () => {} });
+  expect(outcomes[1]).toMatchObject({ failed: 1, output: expect.stringMatching(/has not run/) });
+});
+
+test('the line that repeats a failure has the seed that the check has drawn', () => {
+  const stage = stageOf('redis', 'true', { flags: ['--size full'] });
+  const output = 'The seed is 42; --seed 42 repeats it.';
+  expect(failureText(outcomeOf(stage, { output }))).toContain('-- redis --size full --seed 42\n');
 });
 
 test('a later run finds the passes, but no check that has failed since or was skipped', () => {

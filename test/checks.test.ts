@@ -4,7 +4,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { BUDGET_MINUTES, type Check, LIST_NAMES, SHARES } from '../scripts/checks/check.ts';
-import { checkNamed, checksOf, shareOf, withBuilds } from '../scripts/checks/lists.ts';
+import { checkNamed, checksOf, shareOf, sizeOf, withBuilds } from '../scripts/checks/lists.ts';
 import { CHECKS } from '../scripts/checks/registry.ts';
 import { stageOf, wordsOf } from '../scripts/checks/stages.ts';
 
@@ -57,6 +57,13 @@ test.each(SHARES)("CI runs every project of Vitest's configuration with share %i
   expect(run.sort()).toEqual(projects.sort());
 });
 
+test('no system test waits at its top level once it has declared a test', () => {
+  // The runner would end when the tests so far have ended, and drop the later ones.
+  const late = /^(?:systemTest|sideBySide|describe|for )[\s\S]*^(?:await |const .* = await )/m;
+  const files = globSync('test/system/**/*.system.ts');
+  expect(files.filter((file) => late.test(readFileSync(file, 'utf8')))).toEqual([]);
+});
+
 test('each row has a name of its own, and names only files that exist', () => {
   const names = [...LIST_NAMES, ...CHECKS.map(({ name }) => name)];
   expect(names).toEqual([...new Set(names)]);
@@ -79,10 +86,10 @@ test.each(RUNS)('in the list %s, a check waits only for an earlier one', (_list,
 test.each(RUNS.filter(([list]) => list in BUDGET_MINUTES))(
   'the budgets of its checks fit into the budget of the list %s',
   (list, checks) => {
+    // A check that this machine would skip counts too.
+    const stages = checks.map(({ needs: _, ...check }) => stageOf(check, sizeOf(list)));
     const secondsOf = (turn: string): number =>
-      checks
-        .filter((check) => (check.turn ?? 'alone') === turn)
-        .reduce((sum, check) => sum + check.seconds![list === 'full' ? 1 : 0], 0);
+      stages.filter((it) => it.turn === turn).reduce((sum, it) => sum + it.budgetSeconds!, 0);
     // The background has one core at best, and the stages of the first turn have one each.
     const middle = Math.max(secondsOf('alone'), secondsOf('background'));
     const minutes = (secondsOf('shared') / 2 + middle + secondsOf('last')) / 60;

@@ -34,6 +34,8 @@ export interface Check extends Pick<Stage, 'name' | 'warns' | 'hasDeadlines' | '
   readonly seconds?: readonly [short: number, full: number];
   /** The check is a search. In the full size it starts no new round after this many seconds. */
   readonly searchSeconds?: number;
+  /** The same for the list `endless`. The default is ten minutes. */
+  readonly endlessSeconds?: number;
   /** The smallest list that has the check. The default is `ci`. */
   readonly list?: Exclude<ListName, 'endless'>;
   /** CI runs the check only with this share. Without one, every run of CI has it. */

@@ -33,14 +33,17 @@ const LIST_FLAGS: Readonly<Record<ListName, readonly (keyof Flags)[]>> = {
 };
 const NAMED_FLAGS: readonly (keyof Flags)[] = ['size', 'only', 'seed', 'seconds'];
 
-async function main(names: readonly string[], flags: Flags): Promise<void> {
+async function main(words: readonly string[], flags: Flags): Promise<void> {
+  // The npm scripts of two lists are called ci:full and ci:endless.
+  const names = words.map((word) => word.replace(/^ci:/, ''));
   const list = LIST_NAMES.find((name) => names.length === 1 && name === names[0]);
   const named = list === undefined ? names.map(namedCheck) : [];
   const usualSize = flags.seconds === undefined ? 'short' : 'full';
   const size = flags.size ?? (list === undefined ? usualSize : sizeOf(list));
   if (flags.list) {
+    const all = flags.share === undefined ? CHECKS : checksOf('ci', flags.share);
     const checks = list === undefined ? named : checksOf(list, flags.share);
-    return printRows(names.length === 0 ? CHECKS : checks, size, flags);
+    return printRows(names.length > 0 ? checks : all, size, flags);
   }
   if (names.length === 0) program.help({ error: true });
   refuseUselessFlags(list, named, flags);
@@ -120,7 +123,11 @@ await program
   .addOption(new Option('--size <size>', 'how much a check does (default: short)').choices(SIZES))
   .addOption(new Option('--full', 'the same as --size full').implies({ size: 'full' }))
   .option('--only <pattern>', 'run only the tests whose names match')
-  .option('--seed <number>', 'repeat the run that printed this seed', wholeNumber)
+  .option(
+    '--seed <number>',
+    'repeat the run that printed this seed; other tests draw none',
+    wholeNumber,
+  )
   .option('--seconds <number>', 'run a search in its full size for this long', wholeNumber)
   .option('--share <number>', "ci: run this share of the system tests, not the commit's", share)
   .addOption(new Option('--again', 'full: also run what has passed').conflicts('keepPassed'))

@@ -42,9 +42,9 @@ export class Progress {
     return [...latest.values()].filter(({ passed }) => passed > 0);
   }
 
-  /** A failure is recorded as a pass of no test. A skipped check is not recorded. */
-  record({ stage, passed, failed, seconds }: Outcome): void {
-    if (stage.skipped !== undefined) return;
+  /** A failure is recorded as a pass of no test. A check that was skipped or cut is not recorded. */
+  record({ stage, passed, failed, seconds, isCut }: Outcome): void {
+    if (stage.skipped !== undefined || (isCut && failed === 0)) return;
     // After an edit during the run, nobody knows which sources the check has seen.
     const sources = this.#sourcesNow() === this.sources ? this.sources : 'edited during a run';
     const record: Pass = { name: stage.name, sources, passed: failed > 0 ? 0 : passed, seconds };

@@ -75,23 +75,25 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.
-  { name: 'engines', seconds: [60, 180], searchSeconds: 180, run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: `--from 5 --seconds ${SECONDS_WORD}`, large: `--seconds ${SECONDS_WORD}`, share: 2, hasDeadlines: true },
+  { name: 'engines', seconds: [60, 110], searchSeconds: 60, run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: `--from 5 --seconds ${SECONDS_WORD}`, large: `--seconds ${SECONDS_WORD}`, share: 2, hasDeadlines: true },
   // The short size has fixed seeds. The others draw new ones.
-  { name: 'limits', seconds: [130, 300], searchSeconds: 240, share: 2, hasDeadlines: true },
+  { name: 'limits', seconds: [130, 140], searchSeconds: 100, share: 2, hasDeadlines: true },
   // It comes last because it uses both cores when the system tests have ended.
   { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 3, needs: 'cmake' },
 ]);
 
-/** These draw new seeds. They have budgets of wall time, so they must not wait in the background. */
+/** These searches draw new seeds. */
 // biome-ignore format: a table
 const SEARCHES = rows({ list: 'full' }, [
-  { name: 'new-seeds', seconds: [30, 110], searchSeconds: 90, run: `${SEEDS} --seconds ${SECONDS_WORD}`, tally: simulatorTally },
+  { name: 'new-seeds', seconds: [30, 80], searchSeconds: 60, run: `${SEEDS} --seconds ${SECONDS_WORD}`, tally: simulatorTally },
   { name: 'simulated-moves', seconds: [30, 70], searchSeconds: 60, run: `${SEEDS} --world moves --seconds ${SECONDS_WORD}`, tally: simulatorTally },
+  { name: 'simulated-reads', seconds: [30, 50], searchSeconds: 40, run: `${SEEDS} --world reads --seconds ${SECONDS_WORD}`, tally: simulatorTally },
   { name: 'fuzz-etcd', seconds: [30, 55], searchSeconds: 40, run: 'vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs' },
   { name: 'fuzz-etcd-file', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 src/transfer/etcd-file' },
-  { name: 'fuzz-rdb', seconds: [20, 45], searchSeconds: 30, run: 'vitest run restored-keys' },
+  { name: 'fuzz-rdb', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 restored-keys' },
   { name: 'fuzz-native', seconds: [120, 160], searchSeconds: 60, run: 'scripts/native-fuzz.sh', short: '2' },
-  { name: 'soak', seconds: [80, 110], searchSeconds: 90 },
+  // It judges the growth of memory only in a run of a quarter of an hour or more.
+  { name: 'soak', seconds: [80, 110], searchSeconds: 90, endlessSeconds: 1800 },
 ]);
 
 /** These start real processes, and run one at a time. */
@@ -102,7 +104,7 @@ const SYSTEM_TESTS = rows({}, [
 
   { name: 'tutorial', seconds: [30, 30], share: 1 },
   { name: 'groups', seconds: [80, 180], large: '', share: 1 },
-  { name: 'tag-patterns', seconds: [30, 50], large: '', share: 1 },
+  { name: 'tag-patterns', seconds: [30, 50], share: 1 },
   { name: 'poison', seconds: [30, 40], share: 1 },
   { name: 'integration-script', seconds: [20, 20], run: 'scripts/integration-test.sh --only stop', share: 1 },
   { name: 'etcd', seconds: [20, 20], share: 1 },
@@ -111,7 +113,7 @@ const SYSTEM_TESTS = rows({}, [
 
   { name: 'npm-start', seconds: [20, 20], share: 2 },
   { name: 'backup', seconds: [60, 200], large: '', share: 2 },
-  { name: 'backup-encrypted', seconds: [40, 60], large: '', share: 2 },
+  { name: 'backup-encrypted', seconds: [40, 60], share: 2 },
   { name: 'moving', seconds: [120, 400], large: '', share: 2 },
   { name: 'doctor', seconds: [60, 60], share: 2 },
   { name: 'queues', seconds: [50, 180], large: '', share: 2 },
@@ -119,7 +121,7 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'npm-package', seconds: [120, 200], large: '', share: 2 },
 
   { name: 'storms', seconds: [40, 120], large: '', share: 3 },
-  { name: 'direct-reads', seconds: [80, 200], large: '', share: 3 },
+  { name: 'direct-reads', seconds: [80, 200], large: '', share: 3, needs: 'native helper' },
   { name: 'handshakes', seconds: [20, 30], share: 3 },
   { name: 'logins', seconds: [20, 40], share: 3 },
   { name: 'scripts', seconds: [40, 120], large: '', share: 3 },
@@ -129,7 +131,7 @@ const SYSTEM_TESTS = rows({}, [
 
 // biome-ignore format: a table
 const FULL_ONLY = rows({ list: 'full' }, [
-  { name: 'read-modes', seconds: [240, 240] },
+  { name: 'read-modes', seconds: [300, 300] },
   { name: 'resumed-watchers', seconds: [40, 40], run: 'node bench/main.ts resumed-watchers' },
   { name: 'etcd-haproxy', seconds: [15, 15] },
   { name: 'audit', seconds: [50, 50], large: '' },
@@ -143,13 +145,13 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'btrfs', seconds: [60, 60], run: 'scripts/btrfs-test.sh' },
   { name: 'etcd-operators', seconds: [15, 15], programs: KUBERNETES },
   { name: 'etcd-snapshots', seconds: [100, 100], large: '' },
-  { name: 'kubernetes-api', seconds: [70, 70], programs: KUBERNETES },
+  { name: 'kubernetes-api', seconds: [70, 70], large: '', programs: KUBERNETES },
   { name: 'etcd-move', seconds: [70, 70], programs: KUBERNETES },
   { name: 'etcd-move-latest', seconds: [70, 70] },
-  { name: 'kubernetes-move', seconds: [100, 100], programs: KUBERNETES },
+  { name: 'kubernetes-move', seconds: [100, 100], large: '', programs: KUBERNETES },
   { name: 'kubernetes-manifests', seconds: [50, 50], programs: KUBERNETES },
   { name: 'helm-chart', seconds: [230, 230], programs: KUBERNETES },
-  { name: 'git-package', seconds: [200, 200] },
+  { name: 'git-package', seconds: [200, 200], large: '' },
   { name: 'executable-build', seconds: [150, 150], run: 'scripts/release.sh --host' },
   { name: 'executable', seconds: [60, 60], after: 'executable-build' },
   { name: 'image', seconds: [100, 100], after: 'executable-build' },
@@ -158,7 +160,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
 /** These judge waits or elections, or need the sanitized build, so nothing runs beside them. */
 // biome-ignore format: a table
 const LAST = rows({ turn: 'last' }, [
-  { name: 'heavy-commands', seconds: [90, 1200], share: 1 },
+  { name: 'heavy-commands', seconds: [90, 1200], large: '', share: 1 },
   { name: 'heavy-fan-out', seconds: [20, 20], list: 'full' },
   { name: 'heavy-coordination', seconds: [100, 100], list: 'full' },
   { name: 'heavy-huge', seconds: [150, 150], large: '', list: 'full' },

@@ -56,7 +56,6 @@ function runStages(stages: readonly Stage[], { stop, showsOutput, record }: Run)
 
 interface Ending {
   readonly stop: AbortSignal;
-  readonly size: Size;
   readonly list?: ListName;
   /** The checks that an earlier run has passed, and that this one has left out. */
   readonly earlier?: readonly Pass[];
@@ -64,11 +63,8 @@ interface Ending {
 }
 
 function conclude(outcomes: readonly Outcome[], ending: Ending): number {
-  const { stop, size, list, earlier = [], remarks = [] } = ending;
-  const flag = size === 'full' || size === 'large' ? ` --size ${size}` : '';
-  for (const outcome of outcomes.filter(({ failed }) => failed > 0)) {
-    say(failureText(outcome, `npm run check -- ${outcome.stage.name}${flag}`));
-  }
+  const { stop, list, earlier = [], remarks = [] } = ending;
+  say(...outcomes.filter(({ failed }) => failed > 0).map(failureText));
   const passed = sum([...earlier, ...outcomes].map((it) => it.passed));
   const failed = sum(outcomes.map((it) => it.failed));
   const budget = list === undefined || earlier.length > 0 ? undefined : BUDGET_MINUTES[list];
@@ -94,14 +90,14 @@ export async function runNamed(
 ): Promise<number> {
   const stop = stopOnSignals();
   const stages = checks.map((check) => oneAtATime(stageOf(check, size, choicesOf(check))));
-  return conclude(await runStages(stages, { stop, showsOutput: true }), { stop, size });
+  return conclude(await runStages(stages, { stop, showsOutput: true }), { stop });
 }
 
 export async function runList(list: ListName, size: Size): Promise<number> {
   const stop = stopOnSignals();
   const stages = checksOf(list).map((check) => stageOf(check, size));
   const outcomes = await runStages(stages, { stop, showsOutput: list === 'bench' });
-  return conclude(outcomes, { stop, size, list });
+  return conclude(outcomes, { stop, list });
 }
 
 export async function runCi(asked: Share | undefined): Promise<number> {
@@ -114,7 +110,7 @@ export async function runCi(asked: Share | undefined): Promise<number> {
   const stop = stopOnSignals();
   const stages = checks.map((check) => stageOf(check, 'short'));
   const outcomes = await runStages(stages, { stop });
-  return conclude(outcomes, { stop, size: 'short', list: 'ci', remarks: [remark] });
+  return conclude(outcomes, { stop, list: 'ci', remarks: [remark] });
 }
 
 export async function runFull(flags: { again?: true; keepPassed?: true }): Promise<number> {
@@ -143,7 +139,7 @@ export async function runFull(flags: { again?: true; keepPassed?: true }): Promi
     remarks.push('The same command goes on with the checks that have not passed.');
     remarks.push('After a fix, add --keep-passed: npm run ci:full -- --keep-passed');
   } else progress.forget();
-  return conclude(outcomes, { stop, size: 'full', list: 'full', earlier, remarks });
+  return conclude(outcomes, { stop, list: 'full', earlier, remarks });
 }
 
 function earlierLines(earlier: readonly Pass[], sources: string): string[] {
@@ -178,5 +174,5 @@ export async function runEndless(seconds: number | undefined): Promise<number> {
     say(`Round ${round}. Ctrl-C ends the list, and prints what has failed.`);
     await runStages(stages, { stop, record });
   }
-  return conclude([...totals.values()], { stop, size: 'large', list: 'endless' });
+  return conclude([...totals.values()], { stop, list: 'endless' });
 }

@@ -41,6 +41,8 @@ export interface Stage {
   readonly budgetSeconds?: number;
   /** Why this machine cannot run the check. */
   readonly skipped?: string;
+  /** The flags with which `npm run check -- NAME` runs the same again. */
+  readonly flags?: readonly string[];
 }
 
 export interface Report {
@@ -58,6 +60,8 @@ export interface Outcome extends Tally {
   readonly cpuSeconds: number;
   /** Everything that the stage printed, both streams in the order of arrival. */
   readonly output: string;
+  /** A signal has stopped the stage. It has passed nothing, and has failed if it had said so. */
+  readonly isCut?: true;
 }
 
 /** Linux may share the CPU among sessions first. Each stage has its own, and this lowers that too. */
@@ -68,6 +72,9 @@ const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/kv');
 
 /** A stage that still runs this long after it was told to stop is killed. */
 const CLEAN_UP_WITHIN_MS = 30_000;
+
+/** Test runners, the search at the limits and the simulator mark a failure like this, and go on. */
+const FAILURE_MARK = /\bFAIL|[✖×]|\bFINDING\b|^seed \d+ {2}(?!passed)/m;
 
 export interface RunOptions {
   /** The stage's output also appears while it runs. */
@@ -93,7 +100,12 @@ export function runStage(stage: Stage, { isShown, stop }: RunOptions = {}): Prom
       FORCE_COLOR: undefined,
     },
   });
+  const stdout: Buffer[] = [];
+  const output: Buffer[] = [];
+  /** What follows a signal is about the signal. */
+  let outputBeforeStop: string | null = null;
   const passOn = (): void => {
+    outputBeforeStop = textOf(output);
     signalGroup(child.pid, stop!.reason);
     setTimeout(() => child.kill('SIGKILL'), CLEAN_UP_WITHIN_MS).unref();
   };
@@ -104,8 +116,6 @@ export function runStage(stage: Stage, { isShown, stop }: RunOptions = {}): Prom
     stop?.removeEventListener('abort', passOn);
     signalGroup(child.pid, 'SIGKILL');
   });
-  const stdout: Buffer[] = [];
-  const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => {
     stdout.push(chunk);
     output.push(chunk);
@@ -115,8 +125,19 @@ export function runStage(stage: Stage, { isShown, stop }: RunOptions = {}): Prom
 
   return new Promise((resolve) => {
     const finish = (succeeded: boolean, complaint: string) => {
-      const result = evaluate(stage, succeeded, textOf(stdout));
       const seconds = (performance.now() - began) / 1000;
+      if (outputBeforeStop !== null) {
+        const tally = { passed: 0, failed: FAILURE_MARK.test(outputBeforeStop) ? 1 : 0 };
+        return resolve({
+          ...tally,
+          stage,
+          seconds,
+          cpuSeconds,
+          output: outputBeforeStop,
+          isCut: true,
+        });
+      }
+      const result = evaluate(stage, succeeded, textOf(stdout));
       const text = [textOf(output), complaint, result.complaint].filter((part) => part !== '');
       resolve({ ...result.tally, stage, seconds, cpuSeconds, output: text.join('\n') });
     };
@@ -149,8 +170,11 @@ function newCpuSecondsOfChildren(): number {
   return (countedTicks - before) / TICKS_PER_SECOND;
 }
 
-export function statusOf({ stage, failed, output }: Outcome): 'ok' | 'skip' | 'warn' | 'FAIL' {
+export type Status = 'ok' | 'skip' | 'warn' | 'cut' | 'FAIL';
+
+export function statusOf({ stage, failed, output, isCut }: Outcome): Status {
   if (failed > 0) return 'FAIL';
+  if (isCut) return 'cut';
   if (stage.skipped !== undefined) return 'skip';
   return stage.warns === true && output !== '' ? 'warn' : 'ok';
 }
@@ -172,7 +196,10 @@ function evaluate({ report, skipped }: Stage, succeeded: boolean, stdout: string
     // A runner that succeeds without running a test counts as failed.
     const proved = succeeded && tally.passed + tally.failed > 0;
     const failed = proved ? tally.failed : Math.max(1, tally.failed);
-    const complaint = succeeded && !proved ? 'No test has run.' : '';
+    const complaint =
+      succeeded && !proved
+        ? 'No test has run. Some tests exist only with --size full or large.'
+        : '';
     return { tally: { ...tally, failed }, complaint };
   } catch (error) {
     return { tally: one(false), complaint: `the report cannot be read: ${error}` };

@@ -45,7 +45,7 @@ function argumentsOf(check: Check, size: Size): string | undefined {
 
 function searchSecondsOf(check: Check, size: Size, { seconds }: Choices): number | undefined {
   if (seconds !== undefined || check.searchSeconds === undefined) return seconds;
-  if (size === 'large') return ENDLESS_SEARCH_SECONDS;
+  if (size === 'large') return check.endlessSeconds ?? ENDLESS_SEARCH_SECONDS;
   return size === 'full' ? check.searchSeconds : undefined;
 }
 
@@ -64,7 +64,10 @@ export function wordsOf(check: Check, size: Size, choices: Choices = {}): string
 }
 
 export function stageOf(check: Check, size: Size, choices: Choices = {}): Stage {
-  const { name, needs, programs, turn = 'alone' } = check;
+  const { name, needs, programs } = check;
+  // A budget of wall time would run out while the search waits in the background.
+  const isTimed = searchSecondsOf(check, size, choices) !== undefined;
+  const turn = isTimed ? 'alone' : (check.turn ?? 'alone');
   if (needs !== undefined && !IS_PRESENT[needs]()) {
     return { name, command: ['true'], turn, report: null, skipped: `no ${needs}` };
   }
@@ -79,8 +82,16 @@ export function stageOf(check: Check, size: Size, choices: Choices = {}): Stage 
     command: ['env', ...words],
     turn,
     report,
+    flags: flagsOf(size, choices),
     ...(budget === undefined ? {} : { budgetSeconds: budget }),
   };
+}
+
+function flagsOf(size: Size, { only, seed, seconds }: Choices): string[] {
+  const flags = size === 'short' ? [] : [`--size ${size}`];
+  if (only !== undefined) flags.push(`--only '${only.replaceAll("'", "'\\''")}'`);
+  if (seconds !== undefined) flags.push(`--seconds ${seconds}`);
+  return seed === undefined ? flags : [...flags, `--seed ${seed}`];
 }
 
 /** Adds the flags that choose the tests and make the runner count them. */

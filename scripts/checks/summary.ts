@@ -29,7 +29,7 @@ export function outcomeText(outcome: Outcome, wasShown: boolean): string {
 }
 
 /** Repeats the lines that say why a check failed, for the end of the log. A cut log keeps its end. */
-export function failureText({ stage, output }: Outcome, repeat: string): string {
+export function failureText({ stage, output }: Outcome): string {
   let failedAt = -Infinity;
   const lines = output.split('\n').filter((line, at) => {
     if (FAILURE_LINE.test(line)) failedAt = at;
@@ -39,6 +39,9 @@ export function failureText({ stage, output }: Outcome, repeat: string): string 
   if (lines.length === 0) lines.push(...output.trimEnd().split('\n').slice(-RECALLED_LINES));
   const shown = [...new Set(lines.map((line) => line.trim().slice(0, RECALLED_WIDTH)))];
   const reasons = shown.slice(0, RECALLED_LINES).map(indented);
+  // A test that draws its seed prints the flag that repeats it.
+  const flags = new Set([...(stage.flags ?? []), ...(/--seed \d+(?= repeats)/.exec(output) ?? [])]);
+  const repeat = ['npm run check --', stage.name, ...flags].join(' ');
   return ['', `FAIL ${stage.name}; to repeat it: ${repeat}`, ...reasons].join('\n');
 }
 

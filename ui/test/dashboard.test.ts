@@ -22,7 +22,13 @@ import { standbyTests } from './standby.ts';
 import { userTests } from './users.ts';
 
 const site = await Site.open();
-after(() => site.close());
+after(async () => {
+  await site.close().catch((error) => {
+    // node:test prints the error of a file's own hook, but exits with 0.
+    process.exitCode = 1;
+    throw error;
+  });
+});
 
 const IN_TURN = { concurrency: 1 };
 

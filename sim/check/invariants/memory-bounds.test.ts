@@ -42,7 +42,7 @@ test('parked errands are a leak only after their deadline, and other requests at
     checkCollectionSizes({
       config: { id: 1 },
       now,
-      connections: { count: 0 },
+      connections: { count: 0, out: { requests: { reply: [], trace: [] } } },
       requestTimeout: { patienceMs: () => 5000 },
       routes: [{ routing: { parked: Array(500).fill({ requester, since: 0 }) } }],
     } as unknown as NodeState);

@@ -29,7 +29,8 @@ export class Search {
     this.#runsMin = runs;
     this.#endsAt = performance.now() + 1000 * (seconds ?? 0) * share;
     onTestFailed(({ task }) => {
-      const note = `\nAPEX_TEST_SEED=${this.seed} repeats this. It failed in run ${this.count - 1}.`;
+      const time = seconds === null ? '' : ` APEX_TEST_SECONDS=${seconds}`;
+      const note = `\nAPEX_TEST_SEED=${this.seed}${time} repeats this. It failed in run ${this.count - 1}.`;
       for (const error of task.result?.errors ?? []) error.message += note;
     });
   }

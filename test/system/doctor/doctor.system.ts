@@ -331,10 +331,15 @@ describe('kv doctor', { concurrency: true }, () => {
   doctorTest('standby: it finds its flaws', poorStandby);
 });
 
-coverageTest('coverage: every finding was caused, and has a row in the manual', () => {
-  const codes = Object.keys(FINDINGS) as Code[];
+const CODES = Object.keys(FINDINGS) as Code[];
+
+systemTest('manual: every finding has a row', async () => {
   const page = readFileSync(join(REPOSITORY, 'docs/operate/doctor.md'), 'utf8');
-  const uncaused = codes.filter((code) => !caused.has(code));
-  const undocumented = codes.filter((code) => !page.includes(`| \`${code}\` |`));
-  assert.deepEqual({ uncaused, undocumented }, { uncaused: [], undocumented: [] });
+  const undocumented = CODES.filter((code) => !page.includes(`| \`${code}\` |`));
+  assert.deepEqual(undocumented, []);
+});
+
+coverageTest('coverage: every finding was caused', () => {
+  const uncaused = CODES.filter((code) => !caused.has(code));
+  assert.deepEqual(uncaused, []);
 });

@@ -24,6 +24,7 @@ import { demand, Skipped } from './verdict.ts';
 
 /** A shell reports a process that a signal has ended as this number plus the signal's. */
 const SIGNAL_BASE = 128;
+const KEPT_MIB_MAX = 512;
 
 export interface ClusterOptions extends Partial<Omit<ClusterPlan, 'taken'>> {
   /** Further flags of `kv serve`, for every node or by its id. They are read at each start. */
@@ -41,6 +42,7 @@ const open = new Set<Fixture>();
 /** No cluster of this process takes the ports of a node that is down. */
 const takenPorts = new Set<number>();
 let hasAnyTestFailed = false;
+let wasSignalled = false;
 /** The tests of this file that have not run to their end. */
 let unfinishedTests = 0;
 
@@ -102,9 +104,23 @@ export class Fixture {
 
   /** Calls `step` again and again, until the returned function is called or the test ends. */
   repeat(step: (turn: number) => Promise<unknown>, pauseMs = 0): () => Promise<number> {
-    const stop = repeat(step, pauseMs);
-    this.defer(() => void stop());
-    return stop;
+    const errors: unknown[] = [];
+    const watched = (turn: number) =>
+      step(turn).catch((error) => {
+        if (!this.ending.aborted) errors.push(error);
+        throw error;
+      });
+    const stop = repeat(watched, pauseMs);
+    let wasStopped = false;
+    this.defer(() => {
+      void stop();
+      // A test that never asks for the result must still learn that its load has died.
+      if (!wasStopped && errors.length > 0) throw errors[0];
+    });
+    return () => {
+      wasStopped = true;
+      return stop();
+    };
   }
 
   /** A new folder within the test's own. */
@@ -151,10 +167,19 @@ export class Fixture {
       for (const offset of [0, 1000, 2000]) takenPorts.delete(port + offset);
     }
     const isKept = (keepsFolder || errors.length > 0) && readdirSync(this.folder).length > 0;
-    if (isKept) console.log(`The logs are in ${this.folder}.`);
+    if (isKept) keepWithinLimit(this.folder);
     else rmSync(this.folder, { recursive: true, force: true });
     if (errors.length > 0) throw new AggregateError(errors, 'A cleanup failed.');
   }
+}
+
+/** A list goes on after a failure, so gigabytes of data from each one would fill the disk. */
+function keepWithinLimit(folder: string): void {
+  const usage = spawnSync('du', ['-smx', folder], { encoding: 'utf8' }).stdout;
+  const isTooLarge = Number.parseInt(usage, 10) > KEPT_MIB_MAX;
+  if (isTooLarge)
+    spawnSync('find', [folder, '-xdev', '-type', 'f', '!', '-name', '*.log', '-delete']);
+  console.log(`The logs are in ${folder}.${isTooLarge ? ' Its data was too large to keep.' : ''}`);
 }
 
 export interface TestOptions {
@@ -171,6 +196,7 @@ export function systemTest(name: string, body: TestBody, options: TestOptions = 
   if (SIZES.indexOf(SIZE) < SIZES.indexOf(options.from ?? 'short')) return;
   unfinishedTests++;
   void test(name, async (context: TestContext) => {
+    if (wasSignalled) return context.skip('a signal has stopped the check');
     for (const need of options.needs ?? []) demandPresent(need);
     const fixture = new Fixture();
     // The hook also runs when an uncaught error has ended the test.
@@ -229,9 +255,16 @@ async function closeAll(keepsFolders: boolean): Promise<void> {
   if (errors.length > 0) throw errors[0];
 }
 
-after(() => closeAll(hasAnyTestFailed));
+after(async () => {
+  await closeAll(hasAnyTestFailed).catch((error) => {
+    // node:test prints the error of a file's own hook, but exits with 0.
+    process.exitCode = 1;
+    throw error;
+  });
+});
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => {
+    wasSignalled = true;
     void closeAll(false).finally(() => process.exit(SIGNAL_BASE + constants.signals[signal]));
   });
 }

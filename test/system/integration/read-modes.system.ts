@@ -1,5 +1,4 @@
 /** The faults that concern reads, in each of the four modes that the check `integration` mixes. */
-import { sized } from '../harness/size.ts';
 import { crash } from './scenarios/crash.ts';
 import { kill } from './scenarios/kill.ts';
 import { majority } from './scenarios/majority.ts';
@@ -10,7 +9,7 @@ import { scenarioTest } from './stages.ts';
 
 for (const netThread of ['on', 'off']) {
   for (const readLeases of ['on', 'off']) {
-    const mode = { netThread, readLeases, kills: sized(5, 5, 10), lockMs: 0 };
+    const mode = { netThread, readLeases, kills: 10, lockMs: 0 };
     for (const scenario of [stop, kill, pause, crash, majority, partition]) {
       scenarioTest(scenario, mode, ` (thread-${netThread}-leases-${readLeases})`);
     }

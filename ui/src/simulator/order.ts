@@ -46,6 +46,7 @@ export function parametersOfFile(text: string): Record<string, string | null> | 
     return 'This is not a schedule file: those are JSON, written by npm run sim -- --shrink';
   }
   if (file.world === 'moves') return 'This page shows one cluster; replay moves with --story';
+  if (file.world === 'reads') return 'This page shows the first cluster; replay reads with --story';
   if (file.world === 'swim') return 'This page shows clusters; replay SWIM runs with --story';
   const [nodes = null, groups = null, faults = null] = [file.nodes, file.groups, file.faults].map(
     (each) => each?.toString(),

@@ -49,9 +49,9 @@ test('every command of bench/main.ts has a row', () => {
   expect(words).toEqual(expect.arrayContaining(parts));
 });
 
-test.each(SHARES)("CI runs every project of Vitest's configuration with share %i", (share) => {
+test("CI runs every project of Vitest's configuration", () => {
   const projects = readFileSync('vitest.config.ts', 'utf8').match(/(?<=\bname: ')\w+/g)!;
-  const run = checksOf('ci', share).flatMap((check) =>
+  const run = checksOf('ci').flatMap((check) =>
     wordsOf(check, 'short').filter((_, at, words) => words[at - 1] === '--project'),
   );
   expect(run.sort()).toEqual(projects.sort());
@@ -90,8 +90,8 @@ test.each(RUNS.filter(([list]) => list in BUDGET_MINUTES))(
     const stages = checks.map(({ needs: _, ...check }) => stageOf(check, sizeOf(list)));
     const secondsOf = (turn: string): number =>
       stages.filter((it) => it.turn === turn).reduce((sum, it) => sum + it.budgetSeconds!, 0);
-    // The background has one core at best, and the stages of the first turn have one each.
-    const middle = Math.max(secondsOf('alone'), secondsOf('background'));
+    // The stages of the first turn have a core each. Later the foreground takes at least one.
+    const middle = Math.max(secondsOf('alone'), (secondsOf('alone') + secondsOf('background')) / 2);
     const minutes = (secondsOf('shared') / 2 + middle + secondsOf('last')) / 60;
     expect(minutes).toBeLessThanOrEqual(BUDGET_MINUTES[list]!);
   },
@@ -105,9 +105,7 @@ test('every share of CI has the unit tests, the seeds, the mutants, the faults a
 });
 
 test('the hashes of commits reach every share', () => {
-  const shares = ['2a6426e5', '2a6426e6', '2a6426e7'].map((start) =>
-    shareOf(start.padEnd(40, 'f')),
-  );
+  const shares = SHARES.map((_, at) => shareOf(`2a6426e${at}`.padEnd(40, 'f')));
   expect(shares.sort()).toEqual([...SHARES]);
 });
 

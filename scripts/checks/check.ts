@@ -9,7 +9,7 @@ export type ListName = (typeof LIST_NAMES)[number];
 export const BUDGET_MINUTES: Partial<Record<ListName, number>> = { test: 4, ci: 35, full: 150 };
 
 /** Each run of CI has one of these shares of the system tests. */
-export const SHARES = [1, 2, 3] as const;
+export const SHARES = [1, 2, 3, 4] as const;
 export type Share = (typeof SHARES)[number];
 
 /** A command line has this word where a search takes its budget of time as an argument. */

@@ -40,14 +40,14 @@ const rows = (shared: Partial<Check>, checks: readonly Row[]): Check[] =>
 
 // biome-ignore format: a table
 const SOURCES = rows({ list: 'test', turn: 'shared' }, [
-  { name: 'types-pure', seconds: [15, 15], run: `${TSC} -p tsconfig.pure.json`, isCore: true },
-  { name: 'types-sim', seconds: [15, 15], run: `${TSC} -p tsconfig.sim.json`, isCore: true },
-  { name: 'types-all', seconds: [25, 25], run: `${TSC} -p tsconfig.json` },
-  { name: 'types-dashboard', seconds: [10, 10], run: `${TSC} -p ui` },
-  { name: 'types-js-client', seconds: [10, 10], run: `${TSC_6} -p clients/js` },
+  { name: 'types-pure', seconds: [6, 6], run: `${TSC} -p tsconfig.pure.json`, isCore: true },
+  { name: 'types-sim', seconds: [6, 6], run: `${TSC} -p tsconfig.sim.json`, isCore: true },
+  { name: 'types-all', seconds: [15, 15], run: `${TSC} -p tsconfig.json` },
+  { name: 'types-dashboard', seconds: [6, 6], run: `${TSC} -p ui` },
+  { name: 'types-js-client', seconds: [6, 6], run: `${TSC_6} -p clients/js` },
   { name: 'lint', seconds: [15, 15], run: 'biome check . --error-on-warnings --colors=off' },
-  { name: 'file-sizes', seconds: [5, 5], run: 'node scripts/checks/file-sizes.ts', warns: true },
-  { name: 'import-rules', seconds: [25, 25], run: `${CRUISE} src sim clients/js/src clients/conformance` },
+  { name: 'file-sizes', seconds: [2, 2], run: 'node scripts/checks/file-sizes.ts', warns: true },
+  { name: 'import-rules', seconds: [18, 18], run: `${CRUISE} src sim clients/js/src clients/conformance` },
   // The list `core` stays green when src/runtime and native are deleted.
   { name: 'import-rules-core', run: `${CRUISE} --exclude ^sim/conformance src/base src/core src/ports src/node sim`, list: 'core' },
 ]);
@@ -55,31 +55,31 @@ const SOURCES = rows({ list: 'test', turn: 'shared' }, [
 // biome-ignore format: a table
 const UNIT_TESTS = rows({}, [
   { name: 'vitest-core', run: 'vitest run --project machines --project long', list: 'core' },
-  { name: 'vitest-runtime', seconds: [150, 150], run: 'vitest run --project runtime --project isolated', list: 'test' },
-  { name: 'vitest-slow', seconds: [250, 250], run: 'vitest run --project slow --project tools' },
+  { name: 'vitest-runtime', seconds: [110, 110], run: 'vitest run --project runtime --project isolated', list: 'test' },
+  { name: 'vitest-slow', seconds: [250, 250], run: 'vitest run --project slow' },
+  { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tools', share: 4 },
 ]);
 
 /** These do not depend on timing. */
 // biome-ignore format: a table
 const BACKGROUND = rows({ turn: 'background' }, [
-  { name: 'vitest-machines', seconds: [150, 150], run: 'vitest run --project machines', list: 'test', hasDeadlines: true },
-  { name: 'clients-build', seconds: [100, 100], share: 1 },
-  { name: 'vitest-long', seconds: [300, 300], run: 'vitest run --project long', hasDeadlines: true },
-  { name: 'request-costs', seconds: [100, 100], run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
-  { name: 'deployment-files', seconds: [30, 30], run: 'scripts/deploy/lint.sh' },
+  { name: 'vitest-machines', seconds: [220, 220], run: 'vitest run --project machines', list: 'test', hasDeadlines: true },
+  { name: 'clients-build', seconds: [180, 180], share: 1 },
+  { name: 'vitest-long', seconds: [440, 440], run: 'vitest run --project long', hasDeadlines: true },
+  { name: 'request-costs', seconds: [50, 50], run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
+  { name: 'deployment-files', seconds: [60, 60], run: 'scripts/deploy/lint.sh' },
   { name: 'helm-render', seconds: [15, 15] },
-  { name: 'first-seeds', seconds: [25, 25], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
-  { name: 'simulator', seconds: [50, 1200], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
+  { name: 'first-seeds', seconds: [45, 45], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
+  { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
-  { name: 'mutants', seconds: [250, 900], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
+  { name: 'mutants', seconds: [270, 1500], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
   { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.
-  { name: 'engines', seconds: [60, 110], searchSeconds: 60, run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: `--from 5 --seconds ${SECONDS_WORD}`, large: `--seconds ${SECONDS_WORD}`, share: 2, hasDeadlines: true },
+  { name: 'engines', seconds: [60, 110], searchSeconds: 60, run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: `--from 5 --seconds ${SECONDS_WORD}`, large: `--seconds ${SECONDS_WORD}`, share: 3, hasDeadlines: true },
   // The short size has fixed seeds. The others draw new ones.
-  { name: 'limits', seconds: [130, 140], searchSeconds: 100, share: 2, hasDeadlines: true },
-  // It comes last because it uses both cores when the system tests have ended.
-  { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 3, needs: 'cmake' },
+  { name: 'limits', seconds: [190, 140], searchSeconds: 100, share: 3, hasDeadlines: true },
+  { name: 'native-build', seconds: [300, 400], run: 'node scripts/checks/native.ts --build', short: '--short', share: 4, needs: 'cmake' },
 ]);
 
 /** These searches draw new seeds. */
@@ -99,39 +99,40 @@ const SEARCHES = rows({ list: 'full' }, [
 /** These start real processes, and run one at a time. */
 // biome-ignore format: a table
 const SYSTEM_TESTS = rows({}, [
-  { name: 'integration', seconds: [200, 300], large: '' },
-  { name: 'redis', seconds: [200, 300], searchSeconds: 150 },
+  { name: 'integration', seconds: [360, 400], large: '' },
+  { name: 'redis', seconds: [260, 320], searchSeconds: 100 },
 
-  { name: 'tutorial', seconds: [30, 30], share: 1 },
-  { name: 'groups', seconds: [80, 180], large: '', share: 1 },
-  { name: 'tag-patterns', seconds: [30, 50], share: 1 },
-  { name: 'poison', seconds: [30, 40], share: 1 },
-  { name: 'integration-script', seconds: [20, 20], run: 'scripts/integration-test.sh --only stop', share: 1 },
-  { name: 'etcd', seconds: [20, 20], share: 1 },
   { name: 'clients', seconds: [250, 400], large: '', share: 1, after: 'clients-build' },
   { name: 'members', seconds: [80, 120], share: 1, after: 'clients-build' },
+  { name: 'etcd', seconds: [20, 20], share: 1 },
 
+  { name: 'tutorial', seconds: [30, 30], share: 2 },
   { name: 'npm-start', seconds: [20, 20], share: 2 },
-  { name: 'backup', seconds: [60, 200], large: '', share: 2 },
-  { name: 'backup-encrypted', seconds: [40, 60], share: 2 },
-  { name: 'moving', seconds: [120, 400], large: '', share: 2 },
+  { name: 'integration-script', seconds: [20, 20], run: 'scripts/integration-test.sh --only stop', share: 2 },
   { name: 'doctor', seconds: [60, 60], share: 2 },
-  { name: 'queues', seconds: [50, 180], large: '', share: 2 },
-  { name: 'production-guide', seconds: [100, 100], share: 2 },
-  { name: 'npm-package', seconds: [120, 200], large: '', share: 2 },
+  { name: 'production-guide', seconds: [250, 250], share: 2 },
+  { name: 'npm-package', seconds: [200, 220], large: '', share: 2 },
+  { name: 'dashboard', seconds: [200, 200], run: `${NODE_TEST} ui/test/dashboard.test.ts`, short: 'APEX_UI_LOOKS=one', full: 'APEX_UI_KEYS=1000000', share: 2 },
 
-  { name: 'storms', seconds: [40, 120], large: '', share: 3 },
-  { name: 'direct-reads', seconds: [80, 200], large: '', share: 3, needs: 'native helper' },
-  { name: 'handshakes', seconds: [20, 30], share: 3 },
-  { name: 'logins', seconds: [20, 40], share: 3 },
-  { name: 'scripts', seconds: [40, 120], large: '', share: 3 },
+  { name: 'groups', seconds: [80, 150], large: '', share: 3 },
+  { name: 'tag-patterns', seconds: [30, 50], share: 3 },
+  { name: 'poison', seconds: [30, 40], share: 3 },
+  { name: 'backup', seconds: [60, 160], large: '', share: 3 },
+  { name: 'backup-encrypted', seconds: [40, 60], share: 3 },
+  { name: 'moving', seconds: [120, 330], large: '', share: 3 },
+  { name: 'queues', seconds: [50, 130], large: '', share: 3 },
+  { name: 'scripts', seconds: [40, 100], large: '', share: 3 },
   { name: 'long-scripts', seconds: [30, 100], large: '', share: 3 },
-  { name: 'dashboard', seconds: [130, 170], run: `${NODE_TEST} ui/test/dashboard.test.ts`, short: 'APEX_UI_LOOKS=one', full: 'APEX_UI_KEYS=1000000', share: 3 },
+
+  { name: 'storms', seconds: [35, 80], large: '', share: 4 },
+  { name: 'direct-reads', seconds: [90, 170], large: '', share: 4, needs: 'native helper' },
+  { name: 'handshakes', seconds: [25, 35], share: 4 },
+  { name: 'logins', seconds: [25, 40], share: 4 },
 ]);
 
 // biome-ignore format: a table
 const FULL_ONLY = rows({ list: 'full' }, [
-  { name: 'read-modes', seconds: [300, 300] },
+  { name: 'read-modes', seconds: [260, 260] },
   { name: 'resumed-watchers', seconds: [40, 40], run: 'node bench/main.ts resumed-watchers' },
   { name: 'etcd-haproxy', seconds: [15, 15] },
   { name: 'audit', seconds: [50, 50], large: '' },
@@ -139,7 +140,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'tls', seconds: [35, 35] },
   { name: 'standby-drill', seconds: [130, 130] },
   { name: 'memory', seconds: [130, 130], large: '' },
-  { name: 'memory-collections', seconds: [200, 200], large: '' },
+  { name: 'memory-collections', seconds: [160, 160], large: '' },
   { name: 'large-file', seconds: [90, 90], large: '' },
   { name: 'clients-released', seconds: [30, 30], after: 'clients-build' },
   { name: 'btrfs', seconds: [60, 60], run: 'scripts/btrfs-test.sh' },
@@ -150,8 +151,8 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'etcd-move-latest', seconds: [70, 70] },
   { name: 'kubernetes-move', seconds: [100, 100], large: '', programs: KUBERNETES },
   { name: 'kubernetes-manifests', seconds: [50, 50], programs: KUBERNETES },
-  { name: 'helm-chart', seconds: [230, 230], programs: KUBERNETES },
-  { name: 'git-package', seconds: [200, 200], large: '' },
+  { name: 'helm-chart', seconds: [210, 210], programs: KUBERNETES },
+  { name: 'git-package', seconds: [170, 170], large: '' },
   { name: 'executable-build', seconds: [150, 150], run: 'scripts/release.sh --host' },
   { name: 'executable', seconds: [60, 60], after: 'executable-build' },
   { name: 'image', seconds: [100, 100], after: 'executable-build' },
@@ -160,15 +161,15 @@ const FULL_ONLY = rows({ list: 'full' }, [
 /** These judge waits or elections, or need the sanitized build, so nothing runs beside them. */
 // biome-ignore format: a table
 const LAST = rows({ turn: 'last' }, [
-  { name: 'heavy-commands', seconds: [90, 1200], large: '', share: 1 },
+  { name: 'heavy-commands', seconds: [90, 1000], large: '', share: 3 },
   { name: 'heavy-fan-out', seconds: [20, 20], list: 'full' },
   { name: 'heavy-coordination', seconds: [100, 100], list: 'full' },
   { name: 'heavy-huge', seconds: [150, 150], large: '', list: 'full' },
-  { name: 'heavy-neighbour', seconds: [200, 200], large: '', list: 'full' },
+  { name: 'heavy-neighbour', seconds: [170, 170], large: '', list: 'full' },
   { name: 'heavy-appends', seconds: [35, 35], list: 'full' },
-  { name: 'storms-sanitized', seconds: [40, 40], share: 3, needs: 'cmake' },
-  { name: 'direct-reads-sanitized', seconds: [50, 150], large: '', share: 3, needs: 'cmake' },
-  { name: 'native', seconds: [80, 110], run: 'node scripts/checks/native.ts', short: '--short', share: 3, needs: 'cmake', tally: ctestTally },
+  { name: 'storms-sanitized', seconds: [40, 40], share: 4, needs: 'cmake' },
+  { name: 'direct-reads-sanitized', seconds: [50, 110], large: '', share: 4, needs: 'cmake' },
+  { name: 'native', seconds: [80, 110], run: 'node scripts/checks/native.ts', short: '--short', share: 4, needs: 'cmake', tally: ctestTally },
 ]);
 
 /** Their limits hold only on a quiet machine, so the list `full` leaves them out. */
@@ -203,7 +204,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
 
 export const CHECKS: readonly Check[] = [
   // It mostly waits, and its lone nodes need no election.
-  { name: 'native-faults', seconds: [60, 60], run: 'scripts/native-faults.sh', turn: 'shared' },
+  { name: 'native-faults', seconds: [70, 70], run: 'scripts/native-faults.sh', turn: 'shared' },
   ...SOURCES,
   ...UNIT_TESTS,
   ...BACKGROUND,

@@ -1,8 +1,5 @@
-/** Runs stages in their turns, which stage.ts explains. */
+/** Runs stages in their turns, which stage.ts explains. The budgets assume two cores. */
 import type { Outcome, Stage, Turn } from './stage.ts';
-
-/** The budgets assume two cores. */
-const STAGES_AT_ONCE = 2;
 
 /**
  * Returns the outcomes in the order in which the stages ended. After `stop`, no stage starts. A
@@ -24,16 +21,16 @@ export async function runInTurns(
     }
     ends.get(stage.name)!.resolve(outcome);
   };
-  const runTurn = async (turn: Turn, atOnce = 1): Promise<void> => {
-    const waiting = stages.filter((stage) => stage.turn === turn);
-    const worker = async () => {
-      while (waiting.length > 0) await runOne(waiting.shift()!);
-    };
-    await Promise.all(Array.from({ length: atOnce }, worker));
+  const waiting = Map.groupBy(stages, (stage) => stage.turn);
+  /** Several calls for one turn share its stages. */
+  const work = async (turn: Turn): Promise<void> => {
+    const queue = waiting.get(turn) ?? [];
+    while (queue.length > 0) await runOne(queue.shift()!);
   };
-  await runTurn('shared', STAGES_AT_ONCE);
-  await Promise.all([runTurn('alone'), runTurn('background')]);
-  await runTurn('last');
+  await Promise.all([work('shared'), work('shared')]);
+  // The core that the foreground frees at its end goes to the background.
+  await Promise.all([work('alone').then(() => work('background')), work('background')]);
+  await work('last');
   return outcomes;
 }
 

@@ -20,7 +20,7 @@ export interface Tally {
  * - `shared`: first, two at a time.
  * - `alone`: then one at a time, because they need both cores or start real processes.
  * - `background`: beside those, on the CPU time that they leave. These must not depend on timing.
- *   They run one at a time.
+ *   They run one at a time, and two at a time once those have ended.
  * - `last`: one at a time, after all others.
  */
 export type Turn = 'shared' | 'alone' | 'background' | 'last';

@@ -57,7 +57,7 @@ const UNIT_TESTS = rows({}, [
   { name: 'vitest-core', run: 'vitest run --project machines --project long', list: 'core' },
   { name: 'vitest-runtime', seconds: [110, 110], run: 'vitest run --project runtime --project isolated', list: 'test' },
   { name: 'vitest-slow', seconds: [250, 250], run: 'vitest run --project slow' },
-  { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tools', share: 4 },
+  { name: 'vitest-tools', seconds: [170, 170], run: 'vitest run --project tools', share: 3 },
 ]);
 
 /** These do not depend on timing. */
@@ -72,7 +72,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'first-seeds', seconds: [45, 45], run: `${SEEDS} --seeds 1..4`, list: 'test', tally: simulatorTally },
   { name: 'simulator', seconds: [100, 1700], run: SEEDS, short: '--seeds 5..12', full: '--seeds 5..300', tally: simulatorTally },
   // The recorded seed usually kills, so in the short size a second job would only run a needless one.
-  { name: 'mutants', seconds: [270, 1500], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
+  { name: 'mutants', seconds: [550, 2000], run: 'node sim/cli/main.ts --recorded --seeds 1..100 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
   { name: 'scenario-mutants', seconds: [600, 600], run: 'node scripts/scenarios/main.ts', list: 'full', hasDeadlines: true },
   { name: 'limits-recall', seconds: [170, 170], list: 'full', hasDeadlines: true },
   // The seeds must run scripts. Each runs in every world.
@@ -103,26 +103,26 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'redis', seconds: [260, 320], searchSeconds: 100 },
 
   { name: 'clients', seconds: [250, 400], large: '', share: 1, after: 'clients-build' },
-  { name: 'members', seconds: [80, 120], share: 1, after: 'clients-build' },
-  { name: 'etcd', seconds: [20, 20], share: 1 },
+  { name: 'members', seconds: [50, 90], share: 1, after: 'clients-build' },
+  { name: 'etcd', seconds: [15, 15], share: 1 },
 
-  { name: 'tutorial', seconds: [30, 30], share: 2 },
-  { name: 'npm-start', seconds: [20, 20], share: 2 },
-  { name: 'integration-script', seconds: [20, 20], run: 'scripts/integration-test.sh --only stop', share: 2 },
-  { name: 'doctor', seconds: [60, 60], share: 2 },
-  { name: 'production-guide', seconds: [250, 250], share: 2 },
-  { name: 'npm-package', seconds: [200, 220], large: '', share: 2 },
+  { name: 'tutorial', seconds: [20, 20], share: 2 },
+  { name: 'npm-start', seconds: [10, 10], share: 2 },
+  { name: 'integration-script', seconds: [15, 15], run: 'scripts/integration-test.sh --only stop', share: 2 },
+  { name: 'doctor', seconds: [45, 45], share: 2 },
+  { name: 'production-guide', seconds: [290, 290], share: 2 },
+  { name: 'npm-package', seconds: [200, 250], large: '', share: 2 },
   { name: 'dashboard', seconds: [200, 200], run: `${NODE_TEST} ui/test/dashboard.test.ts`, short: 'APEX_UI_LOOKS=one', full: 'APEX_UI_KEYS=1000000', share: 2 },
 
-  { name: 'groups', seconds: [80, 150], large: '', share: 3 },
+  { name: 'groups', seconds: [40, 150], large: '', share: 3 },
   { name: 'tag-patterns', seconds: [30, 50], share: 3 },
-  { name: 'poison', seconds: [30, 40], share: 3 },
-  { name: 'backup', seconds: [60, 160], large: '', share: 3 },
-  { name: 'backup-encrypted', seconds: [40, 60], share: 3 },
-  { name: 'moving', seconds: [120, 330], large: '', share: 3 },
+  { name: 'poison', seconds: [35, 50], share: 3 },
+  { name: 'backup', seconds: [30, 160], large: '', share: 3 },
+  { name: 'backup-encrypted', seconds: [10, 40], share: 3 },
+  { name: 'moving', seconds: [70, 330], large: '', share: 3 },
   { name: 'queues', seconds: [50, 130], large: '', share: 3 },
-  { name: 'scripts', seconds: [40, 100], large: '', share: 3 },
-  { name: 'long-scripts', seconds: [30, 100], large: '', share: 3 },
+  { name: 'scripts', seconds: [35, 100], large: '', share: 3 },
+  { name: 'long-scripts', seconds: [25, 100], large: '', share: 3 },
 
   { name: 'storms', seconds: [35, 80], large: '', share: 4 },
   { name: 'direct-reads', seconds: [90, 170], large: '', share: 4, needs: 'native helper' },
@@ -161,7 +161,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
 /** These judge waits or elections, or need the sanitized build, so nothing runs beside them. */
 // biome-ignore format: a table
 const LAST = rows({ turn: 'last' }, [
-  { name: 'heavy-commands', seconds: [90, 1000], large: '', share: 3 },
+  { name: 'heavy-commands', seconds: [170, 1000], large: '', share: 1 },
   { name: 'heavy-fan-out', seconds: [20, 20], list: 'full' },
   { name: 'heavy-coordination', seconds: [100, 100], list: 'full' },
   { name: 'heavy-huge', seconds: [150, 150], large: '', list: 'full' },

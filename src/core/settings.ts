@@ -135,14 +135,17 @@ export const COMMANDS_LEVEL = 4;
  */
 export const LEVEL_5 = 5;
 
-/**
- * Level 5 is released, so every later change to apply starts here
- * (docs/internals/protocol/commands.md).
- */
+/** From this level on: the commands of Redis 8, and more (docs/operate/upgrades.md#feature-levels). */
 export const LEVEL_6 = 6;
 
+/**
+ * Level 6 is released, so every later change to apply or to a format starts here
+ * (docs/internals/protocol/commands.md).
+ */
+export const LEVEL_7 = 7;
+
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 6;
+export const FEATURE_LEVEL_MAX = LEVEL_7;
 
 /** It is part of the format (rule 5). */
 export const SCRIPT_BUDGET_DEFAULT: number = SETTING_ROWS.scriptBudget.usual;

@@ -9,6 +9,7 @@ import {
   COMMANDS_LEVEL,
   DEFAULT_SETTINGS,
   LEVEL_5,
+  LEVEL_6,
   TRANSACTIONS_LEVEL,
 } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
@@ -392,7 +393,7 @@ function drawSessionLimits(stream: Stream) {
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
     // Earlier versions formed clusters at lower levels. Some raise their level during the run.
-    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, LEVEL_5, featureLevel, featureLevel]),
+    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, LEVEL_5, LEVEL_6, featureLevel]),
   };
 }
 

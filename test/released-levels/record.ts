@@ -16,6 +16,7 @@ import {
 import {
   calls,
   type Drawn,
+  etcdUsers,
   etcdWrites,
   evictions,
   following,
@@ -27,6 +28,7 @@ import {
   names,
   type Round,
   restoring,
+  standingBy,
   steps,
   stream,
 } from './requests.ts';
@@ -67,6 +69,7 @@ writeRecording(level, {
   series: [
     series('valid and invalid commands', {}, 6_000, plain(new RandomCommands(1, level))),
     series("Valkey's commands", {}, 1_000, plain(new RandomCommands(1, level, 'Valkey'))),
+    series("Redis 8's commands", {}, 3_000, plain(new RandomCommands(1, level, 'Redis 8'))),
     series('transactions of commands', {}, 2_000, calls),
     series('a small quota', { quotaBytes: 3_000 }, 500, calls),
     series('large collections', {}, 600, growingCalls),
@@ -82,5 +85,7 @@ writeRecording(level, {
     series('eviction', {}, 400, evictions),
     series('following', {}, 15, following),
     series('a restore and the audit trail', {}, 1, restoring),
+    series("a standby's report, settings, and going back", {}, 1, standingBy),
+    series("etcd's users and roles", {}, 1, etcdUsers),
   ],
 });

@@ -162,3 +162,34 @@ export const restoring = (): Drawn[] =>
     lines('FLUSHALL'),
     lines('AUDIT READ 0 10'),
   ].map((drawn) => ({ ...drawn, author: '1 - 127.0.0.1:1 default' }));
+
+export const standingBy = (): Drawn[] =>
+  [
+    'SETTINGS SET timeout 5000',
+    'SET a 1',
+    `FOLLOW BEGIN ${ATTEMPT}`,
+    'DEL a',
+    `FOLLOW BEGIN ${ATTEMPT}`,
+    `FOLLOW APPLY ${ATTEMPT} 0 1 position`,
+    `FOLLOW SETTING ${ATTEMPT} timeout 7000`,
+    `FOLLOW DELUSER ${ATTEMPT} nobody`,
+    `FOLLOW ETCDCOPY ${ATTEMPT} 9 PUT a v 2 3 2 0`,
+    'FOLLOW ETCDLIST 0 KEYS a 10',
+    'FOLLOW REPORT 0 source 1 20',
+    'FOLLOW AWAITING 0',
+    'FOLLOW STATUS 0',
+    `FOLLOW PROMOTE ${ATTEMPT} 1000`,
+    `FOLLOW SEAL ${ATTEMPT}`,
+    `FOLLOW REJOIN ${ATTEMPT} 0123456789abcdef`,
+    'FOLLOW STATUS 0',
+    'SETTINGS GET timeout',
+    'AUDIT READ 0 10',
+  ].map((line) => ({ ...lines(line), author: '1 - 127.0.0.1:1 default' }));
+
+export const etcdUsers = (): Drawn[] =>
+  [
+    ...['ENABLE', 'ADDUSER root nopass', 'ADDROLE root', 'GRANTROLE root root', 'ENABLE'],
+    ...['ADDUSER app nopass', 'ADDROLE config', 'GRANTKEYS config RW /config/*'],
+    ...['GRANTROLE app config', 'REVOKEKEYS config /other/*', 'REVOKEKEYS config /config/*'],
+    ...['REVOKEROLE app config', 'DELROLE config', 'DELUSER app', 'DELUSER root', 'DISABLE'],
+  ].flatMap((rest) => [lines(`ETCDAUTH ${rest}`), lines('ACL LIST')]);

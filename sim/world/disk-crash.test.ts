@@ -157,6 +157,27 @@ describe('unsynced data after a power failure', () => {
   });
 });
 
+describe('a disk that is put back to a copy', () => {
+  test.each([
+    ['synced', 'a', '1'],
+    ['visible', 'a,b', '2'],
+  ] as const)('has the %s files of that moment, each time and durably', (kind, files, sector) => {
+    const fixture = new DiskFixture('1', { crash: DROP });
+    fixture.prepare('a', 512);
+    fixture.write('a', 0, filled(512, 1), true);
+    fixture.write('a', 0, filled(512, 2), false);
+    fixture.run({ kind: 'create', file: 'b', bytes: 512 });
+    const copy = fixture.disk.copy(kind);
+    for (const byte of [3, 4]) {
+      fixture.write('a', 0, filled(512, byte), true);
+      fixture.prepare('c', 512);
+      fixture.disk.putBack(copy);
+      fixture.disk.crash('power');
+      expect([names(fixture), sectorOf(fixture)]).toEqual([files, sector]);
+    }
+  });
+});
+
 describe('what a sync covers', () => {
   test('a write that was in flight when the sync was submitted is not covered by it', () => {
     const fixture = new DiskFixture('1', { lanes: 4 });

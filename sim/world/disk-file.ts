@@ -46,6 +46,12 @@ export interface CrashWeights {
   readonly reorder: number;
 }
 
+/**
+ * What a copy holds. `synced`: only durable data, like a snapshot of the volume. `visible`: what
+ * programs read, like `cp -a` while the process is paused.
+ */
+export type CopyKind = 'synced' | 'visible';
+
 export class SimulatedFile {
   private readonly cache = new SparseBytes();
   private readonly durable = new SparseBytes();
@@ -181,6 +187,19 @@ export class SimulatedFile {
   /** What would be left if every unsynced sector were dropped. */
   durableBytes(): Uint8Array {
     return this.durable.read(0, this.durableSize);
+  }
+
+  /** An independent file with this content, all of it durable and readable. */
+  copy(kind: CopyKind): SimulatedFile {
+    const file = new SimulatedFile();
+    const size = kind === 'synced' ? this.durableSize : this.cachedSize;
+    for (const image of [file.cache, file.durable]) {
+      image.copyPages(kind === 'synced' ? this.durable : this.cache);
+      image.cut(size);
+    }
+    file.cachedSize = size;
+    file.durableSize = size;
+    return file;
   }
 
   private markDirty(sector: number, stamp: number): void {

@@ -59,6 +59,11 @@ export class SparseBytes {
     }
   }
 
+  /** Copies every stored page of `from`. */
+  copyPages(from: SparseBytes): void {
+    for (const [number, page] of from.pages) this.pageOf(number).set(page);
+  }
+
   private pageOf(number: number): Uint8Array {
     let page = this.pages.get(number);
     if (page === undefined) {

@@ -8,7 +8,7 @@
  * 3. A failed directory sync may lose the changes it covered, and breaks the directory. Like a file
  *    system that cannot write its journal, it refuses name changes until the host reboots.
  */
-import type { SimulatedFile } from './disk-file.ts';
+import type { CopyKind, SimulatedFile } from './disk-file.ts';
 import type { Stream } from './streams.ts';
 
 interface NameChange {
@@ -22,6 +22,9 @@ interface NameChange {
 }
 
 type Names = Map<string, SimulatedFile>;
+
+/** The files of a disk at one moment, by name. Nothing changes them. */
+export type DiskCopy = ReadonlyMap<string, SimulatedFile>;
 
 /** Applies one change. The file never gets two names, even if an earlier change was lost. */
 function apply(names: Names, change: NameChange): void {
@@ -110,6 +113,17 @@ export class Directory {
     for (const names of [this.visible, this.durable]) {
       for (const name of [...names.keys()]) if (name.startsWith(prefix)) names.delete(name);
     }
+  }
+
+  copy(kind: CopyKind): DiskCopy {
+    const names = kind === 'synced' ? this.durable : this.visible;
+    return new Map([...names].map(([name, file]) => [name, file.copy(kind)]));
+  }
+
+  /** Fills an empty directory with the files of `copy`. They and their names are durable. */
+  fillFrom(copy: DiskCopy): void {
+    for (const [name, file] of copy) this.durable.set(name, file.copy('synced'));
+    this.visible = new Map(this.durable);
   }
 
   /** Every file that has a name or might get one back in a crash, each once. */

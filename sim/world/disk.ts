@@ -19,7 +19,8 @@ import type { DiskCode, DiskCompletion, DiskFile, DiskOperation } from '../../sr
 import type { DiskPort } from '../../src/ports/disk.ts';
 import type { DiskKnobs } from './config.ts';
 import { type DamageSite, DiskEffects, type Submission } from './disk-effects.ts';
-import type { CrashWeights, SimulatedFile } from './disk-file.ts';
+import type { CopyKind, CrashWeights, SimulatedFile } from './disk-file.ts';
+import type { DiskCopy } from './disk-names.ts';
 import { DiskQueue, isSync } from './disk-queue.ts';
 import type { FaultLedger } from './faults.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -129,6 +130,18 @@ export class SimulatedDisk implements DiskPort {
     const { effects } = this;
     this.exchange(this.emptyDisk());
     return () => this.exchange(effects);
+  }
+
+  /** Copies the files as they are now. It draws no random number, so the run stays the same. */
+  copy(kind: CopyKind): DiskCopy {
+    return this.effects.directory.copy(kind);
+  }
+
+  /** Swaps in a disk with the files of `copy`, which can be used again. The node must be down. */
+  putBack(copy: DiskCopy): void {
+    const effects = this.emptyDisk();
+    effects.directory.fillFrom(copy);
+    this.exchange(effects);
   }
 
   private exchange(effects: DiskEffects): void {

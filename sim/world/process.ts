@@ -20,6 +20,7 @@ import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.t
 import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
+import type { DiskCopy } from './disk-names.ts';
 import { simulatedEtcdFiles } from './etcd-files.ts';
 import type { Failure, FaultLedger } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
@@ -147,6 +148,13 @@ export class SimulatedProcess {
     this.crash('power');
     this.options.faults.count('wipe', this.options.node);
     return this.options.disk.wipe();
+  }
+
+  /** Crashes the node and puts its disk back to an earlier `disk.copy()`. */
+  putBack(copy: DiskCopy): void {
+    this.crash('power');
+    this.options.faults.count('disk-put-back', this.options.node);
+    this.options.disk.putBack(copy);
   }
 
   /** Stops the process without killing it, until `resume` or for `forUs`. */

@@ -27,7 +27,7 @@ import { runNativeShares } from './bench/native-run.ts';
 import { fillSharesOf, type Plan, parseMix, type Share, sharesOf, WIRES } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
-import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import {
   addresses,
   integerWithin,
@@ -35,6 +35,7 @@ import {
   sizeUpTo,
   timeoutOption,
 } from './options/arguments.ts';
+import { givenOnce } from './options/http-nodes.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
@@ -63,10 +64,11 @@ export function register(program: Command): void {
     .command('bench')
     .description("measure a cluster's throughput and latency with pipelined requests")
     .argument(
-      '<addresses>',
+      '[addresses]',
       'HOST:PORT, or a comma-separated list to spread the load over',
       addresses,
-    );
+    )
+    .option(TARGET_FLAGS, "the cluster's nodes, instead of the addresses argument", addresses);
   const numbers: readonly [string, string, number, number][] = [
     ['--threads <n>', 'number of connections', 8, CONNECTIONS_MAX],
     ['--ops <n>', 'total number of requests', 100_000, OPERATIONS_MAX],
@@ -124,7 +126,11 @@ export function register(program: Command): void {
     .action(run);
 }
 
-async function run(to: readonly Address[], flags: BenchFlags, command: Command): Promise<void> {
+async function run(given: readonly Address[] | undefined, flags: BenchFlags, command: Command) {
+  // APEX_NODES does not count, because a benchmark leaves its keys in the cluster.
+  const to =
+    givenOnce(command, given) ??
+    command.error('error: name the cluster as HOST:PORT, or with --to');
   exitOnClosedStdout();
   const access = await accessOf(flags);
   const isPlain = access.tls === null && access.login === null;

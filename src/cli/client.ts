@@ -21,7 +21,7 @@ import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
 import type { Shell } from './client/shell.ts';
 import { valueSource } from './client/value-files.ts';
-import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import {
   addresses,
   databaseNumber,
@@ -54,10 +54,9 @@ export function register(program: Command): void {
     .argument('[addresses]', 'HOST:PORT, or several with commas to try in turn (env: APEX_NODES)')
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
     .addOption(
-      new Option(
-        '--nodes <addresses>',
-        "the cluster's nodes, instead of the addresses argument",
-      ).argParser(addresses),
+      new Option(TARGET_FLAGS, "the cluster's nodes, instead of the addresses argument").argParser(
+        addresses,
+      ),
     )
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(timeoutOption(TIMEOUT_MS))

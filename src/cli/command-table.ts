@@ -31,7 +31,7 @@ export const COMMANDS: readonly CommandRow[] = [
     load: () => import('./watch.ts'),
   },
   {
-    usage: 'bench [options] <addresses>',
+    usage: 'bench [options] [addresses]',
     summary: "measure a cluster's throughput and latency with pipelined requests",
     load: () => import('./bench.ts'),
   },
@@ -112,7 +112,7 @@ export const COMMANDS: readonly CommandRow[] = [
     load: () => import('./group.ts'),
   },
   {
-    usage: 'status [options] [addresses]',
+    usage: 'status [options] [addresses...]',
     summary: "show each member's readiness, role and progress",
     load: () => import('./status.ts'),
   },

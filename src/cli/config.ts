@@ -1,5 +1,5 @@
 /**
- * `kv config get` and `kv config set NAME VALUE`: the replicated settings.
+ * `kv config get [NAME…]` and `kv config set NAME VALUE`: the replicated settings.
  *
  * Tries each node's HTTP endpoint until the leader accepts the change, then prints the settings in
  * effect. An unanswered change may still take effect, so it is not sent to another node.
@@ -7,10 +7,12 @@
  * A quota below the stored size refuses every write that adds data, so it requires `--force`.
  */
 
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { type ErrorCode, errorRow } from '../base/errors.ts';
+import { Glob } from '../base/glob.ts';
 import type { Fields } from '../base/json.ts';
 import { CommandError } from '../client/access.ts';
+import type { Address } from '../client/address.ts';
 import { readMetric } from '../client/http.ts';
 import { HttpCaller } from '../client/http-caller.ts';
 import { plainText } from '../core/setting-kinds.ts';
@@ -21,17 +23,19 @@ import {
   fixedText,
   parseSetting,
   SETTING_TABLE,
+  type Setting,
   settingText,
 } from '../core/setting-table.ts';
 import { column, formOf, type OutputForm, textIn } from '../terminal/output.ts';
 import { addFileCommands } from './configuration/commands.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
-import { outputOption, timeoutOption } from './options/arguments.ts';
-import { nodesOf, withNodes } from './options/http-nodes.ts';
+import { addresses, outputOption, timeoutOption } from './options/arguments.ts';
+import { nodesIn, nodesOf, withNodeFlags, withNodes } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
 
+const ALL_NAMES = SETTING_TABLE.map(({ name }) => name).join(', ');
 const NAMES = SETTING_TABLE.flatMap(({ name, isFixed }) => (isFixed ? [] : name)).join(', ');
 
 interface ConfigFlags extends AccessFlags {
@@ -44,20 +48,23 @@ export function register(program: Command): void {
   const command = program
     .command('config')
     .description("show or change the cluster's replicated settings");
-  withFlags(command.command('get').description('show the settings')).action(
-    async (_, flags: ConfigFlags, get: Command) => {
-      const caller = await callerOf(get, flags);
-      printSettings(await caller.call({ path: PATH, isRepeatable: true }), flags);
-    },
-  );
+  const get = command
+    .command('get')
+    .description('show all settings, or the named ones')
+    .argument(
+      '[settings...]',
+      "names such as quota, or patterns such as 'maxmemory*'; a word with a colon names the nodes, as --to does",
+      settingOrNodes,
+    );
+  withFlags(withNodeFlags(get)).action(showSettings);
   const set = command
     .command('set')
     .description('change one setting')
     .argument('<setting>', `one of ${NAMES}`)
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
-  withFlags(set).action(async (name: string, text: string, _, flags: ConfigFlags) => {
-    const caller = await callerOf(set, flags);
+  withFlags(withNodes(set)).action(async (name: string, text: string, _, flags: ConfigFlags) => {
+    const caller = await callerOf(nodesOf(set), flags);
     const assignment = readAssignment(name, text);
     if (typeof assignment === 'string') return printError('BAD_SETTING', assignment);
     const [{ key }, value] = assignment;
@@ -71,6 +78,39 @@ export function register(program: Command): void {
     );
   });
   addFileCommands(command);
+}
+
+/** No setting has a colon in its name, and every address has one. */
+const isAddress = (word: string): boolean => word.includes(':');
+
+function settingOrNodes(word: string, before: readonly string[] = []): string[] {
+  if (isAddress(word)) addresses(word);
+  else if (settingsNamed(word).length === 0) {
+    throw new InvalidArgumentError(`The settings are ${ALL_NAMES}.`);
+  }
+  return [...before, word];
+}
+
+/** As in CONFIG GET, the word may be a pattern. */
+function settingsNamed(word: string): readonly Setting[] {
+  const [exact, glob] = [findSetting(word), new Glob(Buffer.from(word.toLowerCase()))];
+  if (exact !== null) return [exact];
+  return SETTING_TABLE.filter(({ name }) => glob.matches(Buffer.from(name), 0, name.length));
+}
+
+async function showSettings(words: readonly string[], flags: ConfigFlags, command: Command) {
+  const [given, names] = [words.filter(isAddress), words.filter((word) => !isAddress(word))];
+  const nodes = nodesIn(command, given.length === 0 ? undefined : addresses(given.join(',')));
+  const all = await (await callerOf(nodes, flags)).call({ path: PATH, isRepeatable: true });
+  if (names.length === 0) return printSettings(all, flags);
+  const keysOf = (name: string) =>
+    settingsNamed(name).flatMap(({ key }) => (key in all ? key : []));
+  const missing = names.find((name) => keysOf(name).length === 0);
+  if (missing !== undefined) {
+    const cause = 'it needs a higher feature level, or several groups';
+    return printError('BAD_SETTING', `${missing}: this cluster has no such setting; ${cause}`);
+  }
+  printSettings(Object.fromEntries(names.flatMap(keysOf).map((key) => [key, all[key]])), flags);
 }
 
 /** Returns the change that the arguments ask for, or why it is refused. */
@@ -87,7 +127,7 @@ function readAssignment(name: string, text: string): Assignment | string {
 }
 
 function withFlags(command: Command): Command {
-  return withNodes(command)
+  return command
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'));
 }
@@ -95,8 +135,8 @@ function withFlags(command: Command): Command {
 const tooSmall = (text: string, stored: number): string =>
   `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it anyway`;
 
-const callerOf = async (command: Command, flags: ConfigFlags): Promise<HttpCaller> =>
-  new HttpCaller(nodesOf(command), {
+const callerOf = async (nodes: readonly Address[], flags: ConfigFlags): Promise<HttpCaller> =>
+  new HttpCaller(nodes, {
     access: await accessOf(flags),
     timeoutMs: flags.timeout,
     tool: 'config',

@@ -7,7 +7,7 @@ import { examineCluster, judgeCluster } from './doctor/cluster.ts';
 import type { Diagnosis } from './doctor/findings.ts';
 import { judgeThisMachine } from './doctor/machine.ts';
 import { DOCTOR_FORMS, type DoctorForm, doctorText } from './doctor/text.ts';
-import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import { addresses, timeoutOption } from './options/arguments.ts';
 import { httpAddressOrExit, nodesOf, withNodes } from './options/http-nodes.ts';
 import { addServeFlags, readServeFlags } from './serve/flags.ts';
@@ -33,11 +33,7 @@ export function register(program: Command): void {
     .description(
       'check this machine before it runs a node; takes the flags and environment variables of kv serve',
     )
-    .option(
-      '--nodes <addresses>',
-      "members' client addresses (default: --join, --peers)",
-      addresses,
-    );
+    .option(TARGET_FLAGS, "members' client addresses (default: --join, --peers)", addresses);
   withAccess(machine, ['tls', 'tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName']).action(checkMachine);
 }
 

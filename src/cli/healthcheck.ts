@@ -13,9 +13,15 @@ import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { denialIn, httpGet, readinessIn } from '../client/http.ts';
 import { DEFAULT_PORT, ownNodeValue } from './configuration/own-node.ts';
-import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './options/access-flags.ts';
+import {
+  type AccessFlags,
+  accessOf,
+  hasAccessFlag,
+  TARGET_FLAGS,
+  withAccess,
+} from './options/access-flags.ts';
 import { addresses, duration, timeoutOption } from './options/arguments.ts';
-import { httpAddressOrExit } from './options/http-nodes.ts';
+import { givenOnce, httpAddressOrExit } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
@@ -34,6 +40,7 @@ export function register(program: Command): void {
       "the node's client address, HOST:PORT (default: from APEX_PORT and APEX_LISTEN, or APEX_CONFIG)",
       addresses,
     )
+    .option(TARGET_FLAGS, "the node's client address, instead of the argument", addresses)
     .option(
       '--http',
       "take the address as the node's HTTP address, and do not add 2000 to its port",
@@ -44,7 +51,8 @@ export function register(program: Command): void {
       'after',
       '\nThe variables count only if one of the flags of TLS and login is given.',
     )
-    .action(async (given: readonly Address[] | undefined, flags: HealthFlags, command: Command) => {
+    .action(async (first: readonly Address[] | undefined, flags: HealthFlags, command: Command) => {
+      const given = givenOnce(command, first);
       const nodes = given ?? ownNode(command);
       const endpoints =
         flags.http && given ? nodes : nodes.map((node) => httpAddressOrExit(node, command));

@@ -1,11 +1,13 @@
 /** `kv range PREFIX`: prints the keys of an index in order, page after page. */
 import { type Command, Option } from 'commander';
 import type { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { parseAddresses } from '../client/address.ts';
 import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
-import { exitOnClosedStdout, writeStdout } from '../terminal/output.ts';
+import { exitOnClosedStdout, note, writeStdout } from '../terminal/output.ts';
 import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
 import type { ClusterFlags } from './options/access-flags.ts';
+import { nodesOption } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, outputOption } from './options/arguments.ts';
 import { withClient, withCluster } from './range/cluster.ts';
 
@@ -40,9 +42,19 @@ export function register(program: Command): void {
     .addOption(new Option('--count', 'print only the number of keys').conflicts('limit'))
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(outputOption('text').choices(FORMS));
-  withCluster(command).action((prefix: string, flags: Flags) =>
-    withClient(flags, (client) => print(client, prefix, flags)),
+  withCluster(command, nodesOption('--nodes <addresses>')).action(
+    (prefix: string, flags: Flags) => {
+      noteAddressAsBound(prefix, flags.to);
+      return withClient(flags, (client) => print(client, prefix, flags));
+    },
   );
+}
+
+/** In the other commands --to names the cluster. A key such as `user:7` looks like an address too. */
+function noteAddressAsBound(prefix: string, bound: string | undefined): void {
+  if (bound === undefined || typeof parseAddresses(bound) === 'string') return;
+  if (prefix !== '' && bound.startsWith(prefix)) return;
+  note('note: in kv range, --to is the last key to print. Name the cluster with --nodes.');
 }
 
 async function* pagesOf(client: ApexClient, first: RangeRequest, most: number) {

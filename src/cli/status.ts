@@ -32,8 +32,9 @@ import {
   textIn,
 } from '../terminal/output.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
-import { outputOption, timeoutOption } from './options/arguments.ts';
-import { nodesOf, withNodes } from './options/http-nodes.ts';
+import { moreAddresses, outputOption, timeoutOption } from './options/arguments.ts';
+import { withNodeFlags } from './options/http-nodes.ts';
+import { askGivenNodes } from './status/given-nodes.ts';
 import { type GivenNode, otherMembers } from './status/other-members.ts';
 
 const TIMEOUT_MS = 2000;
@@ -74,18 +75,18 @@ export interface NodeStatus {
 }
 
 export function register(program: Command): void {
-  withNodes(program.command('status'))
+  withNodeFlags(program.command('status'))
+    .argument('[addresses...]', "the nodes' client addresses or HTTP addresses", moreAddresses)
     .description("show each member's readiness, role and progress")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
     .action(async (_, flags: StatusFlags, command: Command) => {
-      const http = nodesOf(command);
       const access = await accessOf(flags);
       const { output } = flags;
       const mayBeSlow = access.login !== null && command.getOptionValueSource('timeout') !== 'cli';
       const timeout = mayBeSlow ? LOGIN_TIMEOUT_MS : flags.timeout;
       exitOnClosedStdout();
-      const found = await Promise.all(http.map((address) => statusOf(address, timeout, access)));
+      const found = await askGivenNodes(command, (address) => statusOf(address, timeout, access));
       const nodes = found.map(({ status }) => status);
       const denial = found.find((each) => each.denial !== null)?.denial ?? null;
       const form = formOf(output);

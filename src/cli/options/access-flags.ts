@@ -53,7 +53,10 @@ export interface ClusterFlags extends AccessFlags {
   readonly timeout: number;
 }
 
-export function nodesOption(flags = '--nodes <addresses>'): Option {
+/** Two spellings of one flag. Commander names the value after the second: `nodes`. */
+export const TARGET_FLAGS = '--to, --nodes <addresses>';
+
+export function nodesOption(flags = TARGET_FLAGS): Option {
   return new Option(flags, "the cluster's nodes, HOST:PORT with commas")
     .env('APEX_NODES')
     .argParser(addresses)

@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import { exactSizeText, parseDuration, parseInteger, parseSize } from '../../base/quantities.ts';
-import { parseAddresses } from '../../client/address.ts';
+import { type Address, addressText, parseAddresses } from '../../client/address.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { OutputForm } from '../../terminal/output.ts';
 
@@ -33,6 +33,10 @@ export const textParser = (expected: string, isValid: (text: string) => boolean)
   valueParser(expected, (text) => (isValid(text) ? text : null));
 
 export const addresses = parserOf(parseAddresses);
+
+/** For an argument that can be repeated. */
+export const moreAddresses = (text: string, before: readonly Address[] = []): readonly Address[] =>
+  addresses([...before.map(addressText), text].join(','));
 
 export const size = valueParser('a size such as 64MiB', (text) => parseSize(text) || null);
 

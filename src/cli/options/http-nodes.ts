@@ -7,7 +7,7 @@ import { addresses } from './arguments.ts';
 
 /** Call it after adding the command's other arguments. It also adds the flags of TLS and login. */
 export function withNodes(command: Command): Command {
-  command.argument('[addresses]', "the nodes' client addresses, as for --nodes", addresses);
+  command.argument('[addresses]', "the nodes' client addresses, as for --to", addresses);
   return withNodeFlags(command);
 }
 
@@ -30,15 +30,26 @@ export function nodesOf(command: Command): readonly Address[] {
 
 /** `clients`: the argument, if there is one. */
 export function nodesIn(command: Command, clients?: readonly Address[]): readonly Address[] {
-  const { http, nodes } = command.opts<{ http?: Address[]; nodes: Address[] }>();
+  const { nodes, areHttp } = namedNodes(command, clients);
+  return areHttp ? nodes : nodes.map((node) => httpAddressOrExit(node, command));
+}
+
+/** The addresses as the user has given them, and whether they come from --http. */
+export function namedNodes(command: Command, clients?: readonly Address[]) {
+  const { http } = command.opts<{ http?: readonly Address[] }>();
   const hasNodes = command.getOptionValueSource('nodes') === 'cli';
   if (http !== undefined && (clients !== undefined || hasNodes)) {
     command.error('error: give client addresses or --http, not both. Join addresses with commas.');
   }
-  if (clients !== undefined && hasNodes) {
+  return { nodes: http ?? givenOnce(command, clients)!, areHttp: http !== undefined };
+}
+
+/** The addresses of the argument, or else those of --to. */
+export function givenOnce(command: Command, argument: readonly Address[] | undefined) {
+  if (argument !== undefined && command.getOptionValueSource('nodes') === 'cli') {
     command.error('error: give the addresses once. Join them with commas.');
   }
-  return http ?? (clients ?? nodes).map((node) => httpAddressOrExit(node, command));
+  return argument ?? command.opts<{ nodes?: readonly Address[] }>().nodes;
 }
 
 export function httpAddressOrExit(node: Address, command: Command): Address {

@@ -9,8 +9,8 @@ import { timeoutOption } from '../options/arguments.ts';
 
 const TIMEOUT_MS = 15_000;
 
-export const withCluster = (command: Command): Command =>
-  withAccess(command.addOption(nodesOption()).addOption(timeoutOption(TIMEOUT_MS)));
+export const withCluster = (command: Command, target = nodesOption()): Command =>
+  withAccess(command.addOption(target).addOption(timeoutOption(TIMEOUT_MS)));
 
 /** Each call is retried at other nodes until the timeout. Throws AccessError. */
 export async function withClient(flags: ClusterFlags, use: (client: ApexClient) => Promise<void>) {

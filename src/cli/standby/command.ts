@@ -74,7 +74,11 @@ export function register(program: Command): void {
 function withSides(command: Command): Command {
   command
     .argument('<source>', CLUSTER_URL_FORM)
-    .requiredOption('--to <addresses>', "the standby's nodes, HOST:PORT with commas", addresses)
+    .requiredOption(
+      '--nodes, --to <addresses>',
+      "the standby's nodes, HOST:PORT with commas",
+      addresses,
+    )
     .option('--to-tls', 'connect to the standby with TLS (env: APEX_TLS)')
     .option(
       '--http <addresses>',

@@ -8,10 +8,9 @@ import { ConnectionLost } from '../../client/resp-connection.ts';
 import { openResp } from '../../client/resp-login.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
-import { gossipPortOf, httpPortOf, openListeners } from '../../runtime/net/listeners.ts';
 import { TestAuthority } from '../../runtime/testing/certificates.ts';
-import { bootOn, good, until } from '../../runtime/testing/cluster.ts';
-import { freePort, HOST } from '../../runtime/testing/ports.ts';
+import { until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Console } from '../client/console.ts';
 import { COMMANDS, complete } from '../client/help.ts';
@@ -60,14 +59,8 @@ export class ClosedStage extends Stage {
   async bootClosed(count: number): Promise<void> {
     this.authority = await TestAuthority.create(join(this.directory, 'tls'));
     writeFileSync(this.passwordFile, `${PASSWORD}\r\n`);
-    const taken = new Set<number>();
-    const listeners = [];
-    while (listeners.length < count) {
-      const port = await freePort(taken);
-      const others = { gossipPort: gossipPortOf(port), httpPort: httpPortOf(port) };
-      listeners.push(good(await openListeners(HOST, { port, peerPort: null, ...others })));
-    }
-    this.members = await bootOn(this.directory, listeners, {
+    await this.boot(count, {
+      hasUsualPorts: true,
       tls: { mode: 'require', authority: this.authority },
       daemon: () => {
         const log = DaemonLog.silent();

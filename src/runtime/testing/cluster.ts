@@ -21,10 +21,17 @@ import { DaemonLog } from '../log/log.ts';
 import type { RaftTraceFile } from '../log/raft-trace-file.ts';
 import { bestImplementation, type Choice } from '../native/choice.ts';
 import type { NativeListeners } from '../native/listeners.ts';
-import { type HttpListener, type Listeners, openListeners } from '../net/listeners.ts';
+import {
+  gossipPortOf,
+  type HttpListener,
+  httpPortOf,
+  type Listeners,
+  openListeners,
+} from '../net/listeners.ts';
 import { NodeTls, type TlsMode } from '../tls/node-tls.ts';
 import type { TestAuthority, TestFiles } from './certificates.ts';
 import { Journal } from './journal/journal.ts';
+import { freePort } from './ports.ts';
 
 const HOST = '127.0.0.1';
 const TIMEOUT_MS = 60_000;
@@ -58,6 +65,18 @@ const isFailure = (value: object): value is Failure => 'code' in value;
 export const openAnywhere = async (): Promise<Listeners> =>
   good(await openListeners(HOST, { port: 0, peerPort: null, gossipPort: 0, httpPort: 0 }));
 
+/** Listeners whose gossip and HTTP ports follow from the client port, as `kv` expects. */
+export async function openOnUsualPorts(count: number): Promise<Listeners[]> {
+  const taken = new Set<number>();
+  const listeners: Listeners[] = [];
+  while (listeners.length < count) {
+    const port = await freePort(taken);
+    const others = { gossipPort: gossipPortOf(port), httpPort: httpPortOf(port) };
+    listeners.push(good(await openListeners(HOST, { port, peerPort: null, ...others })));
+  }
+  return listeners;
+}
+
 export async function temporaryDirectory(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'apex-kv-'));
 }
@@ -78,6 +97,8 @@ function configOf(id: NodeId, ports: ReadonlyMap<NodeId, number>): NodeConfig {
 }
 
 export interface BootOptions {
+  /** By default the kernel chooses each port, so `kv` cannot derive the HTTP port. */
+  readonly hasUsualPorts?: true;
   readonly clock?: Clock;
   /** One per node. */
   readonly traces?: readonly RaftTraceFile[];
@@ -107,7 +128,9 @@ export async function bootCluster(
   count: number,
   options: BootOptions = {},
 ): Promise<Member[]> {
-  const listeners = await Promise.all(Array.from({ length: count }, openAnywhere));
+  const listeners = await (options.hasUsualPorts
+    ? openOnUsualPorts(count)
+    : Promise.all(Array.from({ length: count }, openAnywhere)));
   return bootOn(walDirectory, listeners, options);
 }
 

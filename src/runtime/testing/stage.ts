@@ -46,11 +46,11 @@ export function stageOfTest(): Stage {
 }
 
 /** One cluster that has settled, for all tests of a file or a group. */
-export function stageOfAll(count: number): Stage {
+export function stageOfAll(count: number, options: BootOptions = {}): Stage {
   const stage = new Stage();
   beforeAll(async () => {
     await stage.open();
-    await stage.boot(count);
+    await stage.boot(count, options);
     await stage.settle();
   });
   afterAll(() => stage.close());

@@ -13,7 +13,7 @@ import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { COMMAND_WORDS_MAX, latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import {
@@ -185,8 +185,9 @@ class Run {
   };
 
   async #empty(): Promise<void> {
-    for (const pair of this.#pairs)
-      await this.#send(pair, [['RESET'], ['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
+    // A lower level has no functions. A node that is not yet sure of its level refuses the command there.
+    const functions = this.#draw.level >= LEVEL_5 ? [['FUNCTION', 'FLUSH']] : [];
+    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL'], ...functions]);
   }
 
   close(): void {

@@ -143,7 +143,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
       const cluster = target.connection;
       const { copies } = await planOf(survey, wish, () => cluster.isAtLevel());
       await guardImport({ source, cluster, copies, progress }, () =>
-        Fence.open(to, flags.timeout, access),
+        Fence.openFor('redis', to, flags.timeout, access),
       );
     }
     copy = new RedisImport(source, target, progress);

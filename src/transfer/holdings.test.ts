@@ -8,6 +8,7 @@ const RECORDS: Record<string, Holding | null> = {
   adopted: 'functions',
   exhausted: null,
   follow: null,
+  'follow-earlier': null,
   'follow-report': null,
   'follow-users': 'users',
   indexes: 'indexes',

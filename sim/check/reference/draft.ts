@@ -92,8 +92,11 @@ export class Draft {
 
   /** Keys that have expired count. */
   get isEmpty(): boolean {
-    const { keys, etcd } = this.#before;
-    return keys.databases.slice(0, DATABASES).every(({ size }) => size === 0) && etcd.isEmpty;
+    return this.hasNoRedisKeys && this.#before.etcd.isEmpty;
+  }
+
+  get hasNoRedisKeys(): boolean {
+    return this.#before.keys.databases.slice(0, DATABASES).every(({ size }) => size === 0);
   }
 
   /** The time by which deadlines are judged. */

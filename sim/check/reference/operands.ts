@@ -17,7 +17,14 @@ import { bytesOf, type TextCommand, textIn } from './commands.ts';
 import { DATABASES } from './key-space.ts';
 
 /** The feature levels that change how the log is applied. */
-export const LEVEL = { SESSIONS: 2, TRANSACTIONS: 3, COMMANDS: 4, FIVE: 5, SIX: 6 } as const;
+export const LEVEL = {
+  SESSIONS: 2,
+  TRANSACTIONS: 3,
+  COMMANDS: 4,
+  FIVE: 5,
+  SIX: 6,
+  SEVEN: 7,
+} as const;
 const KEY_BYTES_MAX = 65_536;
 
 interface Rule {

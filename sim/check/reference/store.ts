@@ -167,6 +167,14 @@ export class ReferenceStore {
     return refusesWrites(this.keys);
   }
 
+  get refusesEtcdWrites(): boolean {
+    return refusesWrites(this.keys, 'etcd');
+  }
+
+  get holdsEtcdLeases(): boolean {
+    return isFollowing(this.keys, 'etcd');
+  }
+
   get expiryTime(): number {
     return isFollowing(this.keys) ? 0 : this.time;
   }

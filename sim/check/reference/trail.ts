@@ -47,7 +47,7 @@ export const AUDITED: ReadonlyMap<string, Show> = new Map<string, Show>([
   shown('functions', 'FUNCTION DELETE'),
   ...['FLUSH', 'RESTORE'].map((it) => shown('functions', `FUNCTION ${it}`, () => [])),
   ...['BEGIN', 'END'].map((it) => shown('restore', `BACKUP ${it}`, (rest) => [rest[1]!])),
-  ...['BEGIN', 'TAKEOVER', 'END', 'SEAL', 'CLAIM', 'UNSEAL', 'REJOIN'].map((it) =>
+  ...['BEGIN', 'TAKEOVER', 'MOVEIN', 'END', 'SEAL', 'CLAIM', 'UNSEAL', 'REJOIN'].map((it) =>
     shown('cutover', `FOLLOW ${it}`, (rest) => [rest[1]!]),
   ),
   shown('promote', 'FOLLOW PROMOTE', (rest) => [rest[1]!]),

@@ -1,27 +1,9 @@
 import { expect, test } from 'vitest';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
+import { ALL, ask, list, put } from '../testing/etcd-keys.ts';
 import { planAt, planLatest } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
-
-interface Reply {
-  readonly header: { readonly revision: string };
-  readonly kvs?: readonly { readonly key: string; readonly lease?: string }[];
-  readonly message?: string;
-}
-
-/** A call through the gateway. */
-async function ask({ members }: LoneNode, path: string, body: object): Promise<Reply> {
-  const url = `http://${HOST}:${members[0]!.listeners.ports.port}/v3/${path}`;
-  const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
-  return (await response.json()) as Reply;
-}
-
-const ALL = { key: btoa('\0'), range_end: btoa('\0') };
-const list = (node: LoneNode, more = {}) => ask(node, 'kv/range', { ...ALL, ...more });
-const put = (node: LoneNode, key: string, value = 'v', more = {}) =>
-  ask(node, 'kv/put', { key: btoa(key), value: btoa(value), ...more });
 
 test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", async (groupCount) => {
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];

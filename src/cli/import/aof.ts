@@ -59,7 +59,7 @@ export async function fromAof(opened: readonly Opened[], job: FileJob): Promise<
   const copy = new AofImport(files, progress);
   const fence = flags.dryRun
     ? null
-    : await Fence.open(flags.nodes ?? flags.to, flags.timeout, access);
+    : await Fence.openFor('redis', flags.nodes ?? flags.to, flags.timeout, access);
   try {
     await copy.check(flags.skipCutTail === true);
     if (fence !== null) await copy.write(fence);

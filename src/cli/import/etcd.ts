@@ -73,7 +73,7 @@ export async function openTarget(flags: FileFlags, access: Access): Promise<Fenc
   const to = flags.nodes ?? flags.to;
   const connection = new ClusterConnection(to, flags.timeout, access);
   await connection.open('--to').finally(() => connection.close());
-  return await Fence.open(to, flags.timeout, access);
+  return await Fence.openFor('etcd', to, flags.timeout, access);
 }
 
 async function copy(client: EtcdClient, fence: Fence, progress: Progress): Promise<number> {

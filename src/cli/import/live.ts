@@ -102,7 +102,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step === 'check') return await check(origin, progress);
     await connection.open('--to');
     if (step !== 'compare') connection.close();
-    fence = await Fence.open(to, redis.timeoutMs, access);
+    fence = await Fence.openFor('redis', to, redis.timeoutMs, access);
     if (step === 'follow')
       return await follow({ origin, fence, isForced: move.isForced }, progress);
     const { timeoutMs } = redis;

@@ -7,7 +7,7 @@ import * as exporting from '../export.ts';
 import * as importing from '../import.ts';
 import { newProgram, runProgram } from '../program.ts';
 
-/** Runs `export` or `import` with a file in the node's folder. The texts leave that folder out. */
+/** Runs `export` or `import` with a URL, or a file in the node's folder. The texts leave that folder out. */
 export async function kv(node: LoneNode, line: string) {
   const [command, name, ...flags] = line.split(' ');
   const { port, httpPort } = node.members[0]!.listeners.ports;
@@ -20,7 +20,12 @@ export async function kv(node: LoneNode, line: string) {
   );
   // Lines of progress appear only on a slow machine.
   const showing = vi.spyOn(Progress.prototype, 'show').mockReturnValue();
-  const args = [command!, join(node.directory, name!), where, ...flags];
+  const args = [
+    command!,
+    name!.includes('://') ? name! : join(node.directory, name!),
+    where,
+    ...flags,
+  ];
   const exit = (await runProgram(newProgram([exporting, importing]), args)) ?? process.exitCode;
   const [listed, said] = spies.map((spy) =>
     spy.mock.calls

@@ -22,6 +22,7 @@ import type {
   EtcdLease,
   StampPage,
 } from './follow/etcd.ts';
+import type { MovedApi } from './follow/phases.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 import { mergeUsers } from './users.ts';
@@ -37,6 +38,7 @@ export interface WholeGroup {
   readonly settings: Settings;
   /** Expired keys count until they are removed. */
   readonly isEmpty: boolean;
+  isEmptyIn(api: MovedApi): boolean;
   /** The stored keys of all databases that have not expired, and etcd's. */
   countKeys(): Generator<void, number, void>;
   flushAll(): void;

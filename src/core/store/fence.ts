@@ -18,9 +18,24 @@ import type { StoreState } from './state.ts';
 const NONE = new Uint8Array(0);
 
 export interface Fence {
+  /** These two are for the keys of the databases. */
   refusesWrites: boolean;
   holdsExpiry: boolean;
+  /** These two are the same for etcd's keys. A move into one API leaves the other open (ADR 0109). */
+  refusesEtcdWrites: boolean;
+  holdsEtcdLeases: boolean;
 }
+
+export const newFence = (): Fence => ({
+  refusesWrites: false,
+  holdsExpiry: false,
+  refusesEtcdWrites: false,
+  holdsEtcdLeases: false,
+});
+
+/** Whether the group refuses the writers of any API. */
+export const isFenced = ({ fence }: StoreState): boolean =>
+  fence.refusesWrites || fence.refusesEtcdWrites;
 
 export const followRecordOf = (state: StoreState): FollowRecord =>
   readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
@@ -34,10 +49,14 @@ export function isCopying(state: StoreState): boolean {
 /** Call it when the catalog has changed. It holds for the entry's next command already. */
 export function loadFence(state: StoreState): void {
   const { fence, scratch } = state;
-  const { refusesWrites, holdsExpiry } = PHASES[followRecordOf(state).phase];
+  const { phase, api } = followRecordOf(state);
+  const { refusesWrites, holdsExpiry } = PHASES[api === 'etcd' ? 'none' : phase];
+  const ofEtcd = PHASES[api === 'redis' ? 'none' : phase];
   if (holdsExpiry !== fence.holdsExpiry) {
     scratch.transaction.logTime = holdsExpiry ? 0 : state.logTime;
   }
   fence.refusesWrites = refusesWrites;
   fence.holdsExpiry = holdsExpiry;
+  fence.refusesEtcdWrites = ofEtcd.refusesWrites;
+  fence.holdsEtcdLeases = ofEtcd.holdsExpiry;
 }

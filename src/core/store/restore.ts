@@ -22,6 +22,7 @@ import type {
   EtcdLease,
   StampPage,
 } from '../commands/follow/etcd.ts';
+import type { MovedApi } from '../commands/follow/phases.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
 import type { SettingChange } from '../settings.ts';
@@ -32,6 +33,7 @@ import { copy, pageOf } from './etcd/copy.ts';
 import { mirror, stampsOf } from './etcd/mirror.ts';
 import { addRestored, addRestoredLease, beginRestore } from './etcd/restore.ts';
 import { etcdSpace } from './etcd/space.ts';
+import { isFenced } from './fence.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
@@ -77,7 +79,7 @@ export function admitWords(state: StoreState, list: ListReader, at: number, end:
   const leads = hasFlag(first, COMMAND.FILLS);
   if (!leads && list.commands > 1) return STATUS.MALFORMED;
   if (first.passesFence) return isRestoring(state) ? STATUS.RESTORING : STATUS.OK;
-  if (state.fence.refusesWrites) return STATUS.READ_ONLY;
+  if (isFenced(state)) return STATUS.READ_ONLY;
   if (!leads) return STATUS.OK;
   const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
   return isCurrent ? STATUS.OK : STATUS.RESTORING;
@@ -101,7 +103,12 @@ export class DraftGroup implements WholeGroup {
   }
 
   get isEmpty(): boolean {
-    return this.#databases().length === 0 && this.#etcdKeys() === 0;
+    return this.isEmptyIn('all');
+  }
+
+  isEmptyIn(api: MovedApi): boolean {
+    const hasRedisKeys = api !== 'etcd' && this.#databases().length > 0;
+    return !hasRedisKeys && (api === 'redis' || this.#etcdKeys() === 0);
   }
 
   *countKeys(): Generator<void, number, void> {

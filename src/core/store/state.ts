@@ -25,7 +25,7 @@ import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import { EndedLeases } from './ended-leases.ts';
 import type { EtcdSpace } from './etcd/space.ts';
-import type { Fence } from './fence.ts';
+import { type Fence, newFence } from './fence.ts';
 import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
 import { LeaseClock } from './lease-clock.ts';
@@ -360,7 +360,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     evictedKeys: 0,
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },
-    fence: { refusesWrites: false, holdsExpiry: false },
+    fence: newFence(),
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
@@ -448,9 +448,11 @@ export function storedBytes({ tables }: Tables): number {
 
 /** The earliest deadline of a key or lease: once the stamp is past it, an entry would remove something. */
 export function earliestDeadline({ tables, etcd, leaseClock, fence }: StoreState): number {
-  if (fence.holdsExpiry) return Number.POSITIVE_INFINITY;
   let earliest =
-    etcd === null ? Number.POSITIVE_INFINITY : leaseClock.inLogTime(etcd.leaseDeadline);
+    etcd === null || fence.holdsEtcdLeases
+      ? Number.POSITIVE_INFINITY
+      : leaseClock.inLogTime(etcd.leaseDeadline);
+  if (fence.holdsExpiry) return earliest;
   for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());
   return earliest;
 }

@@ -64,7 +64,16 @@ export function* read({ config }: SwitchState, side: Side): Procedure<Statuses> 
   return statuses;
 }
 
-type Verb = 'BEGIN' | 'TAKEOVER' | 'END' | 'PROMOTE' | 'SEAL' | 'CLAIM' | 'UNSEAL' | 'REJOIN';
+type Verb =
+  | 'BEGIN'
+  | 'TAKEOVER'
+  | 'MOVEIN'
+  | 'END'
+  | 'PROMOTE'
+  | 'SEAL'
+  | 'CLAIM'
+  | 'UNSEAL'
+  | 'REJOIN';
 
 /** Sends `FOLLOW VERB GROUP …` to these groups at once. Returns whether all have accepted it. */
 export function* change(

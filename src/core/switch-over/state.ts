@@ -90,6 +90,8 @@ export type Reason =
   | 'follows-other'
   | 'follows-cluster'
   | 'holds-keys'
+  | 'holds-keys-of-api'
+  | 'other-move'
   | 'took-over'
   | 'no-whole-copy'
   | 'half-open'

@@ -1,5 +1,11 @@
 /** What FOLLOW STATUS tells of a group, and what all groups together tell of their cluster. */
-import type { FollowRecord } from '../commands/follow/phases.ts';
+import { latin1Bytes } from '../commands/arguments.ts';
+import {
+  type FollowRecord,
+  isOfOtherApi,
+  type MovedApi,
+  readFollowRecord,
+} from '../commands/follow/phases.ts';
 import { type Mark, type Marks, marksIn, spanOf } from './marks.ts';
 
 export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'count'> {
@@ -7,7 +13,11 @@ export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'c
   /** The cluster's id. It is empty below feature level 6. */
   readonly cluster: string;
   readonly marks: Marks;
+  /** The keys that the reader's next attempt would close. `isEmpty` is about those. */
+  readonly api: MovedApi;
   readonly isEmpty: boolean;
+  /** A move into one API is under way, and the reader's move is of another kind. */
+  readonly hasOtherMove: boolean;
   /** When the status was read, by the cluster's clocks. */
   readonly time: number;
 }
@@ -19,16 +29,41 @@ export type Statuses = readonly GroupStatus[];
 export const fieldsIn = (texts: readonly string[]): Map<string, string> =>
   new Map(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1]!]] : [])));
 
-export const statusIn = (group: number, fields: ReadonlyMap<string, string>): GroupStatus => ({
-  group,
-  cluster: fields.get('cluster') ?? '',
-  phase: fields.get('phase') as GroupStatus['phase'],
-  attempt: fields.get('attempt')!,
-  count: Number(fields.get('count')),
-  marks: marksIn(fields.get('position')!),
-  isEmpty: fields.get('empty') === '1',
-  time: Number(fields.get('time')),
-});
+/**
+ * `wanted` is the API that the reader moves keys into. The reader does not see the record of a move
+ * into the other API, but the one before that.
+ */
+export function statusIn(
+  group: number,
+  fields: ReadonlyMap<string, string>,
+  wanted: MovedApi = 'all',
+): GroupStatus {
+  const latest: FollowRecord = {
+    phase: fields.get('phase') as GroupStatus['phase'],
+    api: (fields.get('api') ?? 'all') as MovedApi,
+    attempt: fields.get('attempt')!,
+    count: Number(fields.get('count')),
+    position: fields.get('position')!,
+  };
+  const { phase, attempt, count, position } = isOfOtherApi(latest, wanted)
+    ? readFollowRecord(latin1Bytes(fields.get('earlier')!))
+    : latest;
+  const isMoving = latest.phase === 'following';
+  // Below feature level 7 a move closes all keys, and one that has begun so goes on so.
+  const api = !fields.has('api') || (isMoving && latest.api === 'all') ? 'all' : wanted;
+  return {
+    group,
+    cluster: fields.get('cluster') ?? '',
+    phase,
+    attempt,
+    count,
+    marks: marksIn(position),
+    api,
+    isEmpty: fields.get(api === 'all' ? 'empty' : `${api}Empty`) === '1',
+    hasOtherMove: isMoving && latest.api !== api,
+    time: Number(fields.get('time')),
+  };
+}
 
 export const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'following';
 export const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';

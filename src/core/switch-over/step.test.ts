@@ -21,7 +21,9 @@ const FOLLOWING: GroupStatus = {
   attempt: 'me_1',
   count: 0,
   marks: new Map([['0', MARK]]),
+  api: 'all',
   isEmpty: false,
+  hasOtherMove: false,
   time: 1_800_000_000_000,
 };
 const tips = (writes: number, offset = MARK.offset) => [{ ...MARK, offset, writes: `${writes}` }];

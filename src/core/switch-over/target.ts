@@ -34,10 +34,8 @@ export function begin(
     demand(!before.some(isSealed), 'target-sealed');
     demandNoPromotion(before);
     demand(!isHalfOpen(before), 'half-open');
-    demand(
-      before.every((status) => isFollowing(status) || status.isEmpty),
-      'holds-keys',
-    );
+    const used = before.find((status) => !isFollowing(status) && !status.isEmpty);
+    demand(used === undefined, used?.api === 'all' ? 'holds-keys' : 'holds-keys-of-api');
     return importer;
   });
 }
@@ -52,6 +50,7 @@ export function* takeOver(
 ): Procedure<Statuses> {
   for (let tries = 1; tries <= TAKEOVERS_MAX; tries++) {
     const before = yield* read(state, 'target');
+    demand(!before.some(({ hasOtherMove }) => hasOtherMove), 'other-move');
     const attempt = newAttempt(state, judge(before));
     const isSound = !before.some(isEnded) || (yield* isUnchanged(state, before));
     if (isSound && (yield* takeInOrder(before, attempt))) {
@@ -78,13 +77,18 @@ function* isUnchanged(state: SwitchState, before: Statuses): Procedure<boolean> 
 /** Of two runs that have read the same, the loser stops at group 0 and has changed nothing. */
 function* takeInOrder(before: Statuses, attempt: string): Procedure<boolean> {
   for (const status of before) {
-    // BEGIN also closes a group that was opened since it was read, if that group is empty.
-    const isTaken = hasLevel6(status)
-      ? yield* change('target', [status], 'TAKEOVER', (it) => [attempt, it.phase, it.attempt])
-      : yield* change('target', [status], 'BEGIN', () => [attempt]);
-    if (!isTaken) return false;
+    if (!(yield* take(status, attempt))) return false;
   }
   return true;
+}
+
+function take(status: GroupStatus, attempt: string): Procedure<boolean> {
+  const words = [attempt, status.phase, status.attempt];
+  if (status.api !== 'all')
+    return change('target', [status], 'MOVEIN', () => [...words, status.api]);
+  if (hasLevel6(status)) return change('target', [status], 'TAKEOVER', () => words);
+  // BEGIN also closes a group that was opened since it was read, if that group is empty.
+  return change('target', [status], 'BEGIN', () => [attempt]);
 }
 
 /** Waits until the target has all that the source has now, or until it no longer follows. */

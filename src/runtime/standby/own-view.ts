@@ -4,16 +4,16 @@ import { REPORT_RECORD } from '../../core/commands/follow/phases.ts';
 import { readFollowReport } from '../../core/commands/follow/standby.ts';
 import { LEVEL_6 } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
-import { followRecordOf } from '../../core/store/fence.ts';
+import { followRecordOf, isFenced } from '../../core/store/fence.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
-import { type StandbyView, standbyTroubleOf } from './view.ts';
+import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
 
 const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: null };
 
 /** Null: the cluster takes writes. */
 export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null {
-  const fenced = node.groups.filter(({ store }) => store.fence.refusesWrites);
+  const fenced = node.groups.filter(({ store }) => isFenced(store));
   if (fenced.length === 0) return null;
   const catalog = catalogOf(node);
   const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= LEVEL_6;
@@ -24,9 +24,11 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
   const phase = hasCopy ? 'following' : 'copying';
   const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
   const report = record && readFollowReport(record.value);
-  if (report === null) return { phase, takesReports, ...UNREPORTED };
+  const { api } = records[0]!;
+  const head = { phase, ...(api !== 'all' && { api }) } as const;
+  if (report === null) return { ...head, takesReports, ...UNREPORTED };
   return {
-    phase,
+    ...head,
     takesReports,
     // Tools print the name on a terminal.
     source: Buffer.from(report.source, 'latin1')
@@ -43,9 +45,10 @@ export function standbyWarnings(node: NodeState): string[] {
   const view = standbyOf(node);
   if (view === null) return [];
   const reason = view.phase === 'sealed' ? 'is sealed' : 'follows a source';
+  const writers = view.api === undefined ? 'writers' : `writers of ${KEYS_OF_API[view.api]}`;
   const trouble = standbyTroubleOf({ ...view, source: null });
   return [
-    `READ_ONLY: writers are refused, because this cluster ${reason}`,
+    `READ_ONLY: ${writers} are refused, because this cluster ${reason}`,
     ...(trouble === null ? [] : [`${trouble.code}: ${trouble.detail}`]),
   ];
 }

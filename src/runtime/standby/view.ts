@@ -6,9 +6,13 @@ const SILENCE_MS_MAX = 10_000;
 /** The alert in deploy/prometheus has the same limit. */
 const LAG_MS_MAX = 60_000;
 
+export const KEYS_OF_API = { redis: 'Redis keys', etcd: "etcd's keys" } as const;
+
 export interface StandbyView {
   /** `copying`: it has no whole copy yet. `sealed`: it is a source that refuses writes. */
   readonly phase: (typeof STANDBY_PHASES)[number];
+  /** The one API that a move from Redis or etcd has closed. It is missing if all keys are closed. */
+  readonly api?: keyof typeof KEYS_OF_API;
   /** False below feature level 6, where an importer cannot report. */
   readonly takesReports: boolean;
   /** These two are null until an importer has reported. */

@@ -125,7 +125,7 @@ test('a replay that fails leaves the cluster empty and open, and one that follow
   const { exit, said } = await kv(node, 'import a.aof');
   expect([exit, said]).toEqual([
     1,
-    expect.stringMatching(/^the cluster is empty again\nerror: .*WRONGTYPE/),
+    expect.stringMatching(/^the cluster is empty again in Redis' API\nerror: .*WRONGTYPE/),
   ]);
   expect(await node.run('SET b 1', 'KEYS *')).toEqual(['b']);
   await node.run('DEL b', 'FOLLOW BEGIN 0 other_1');

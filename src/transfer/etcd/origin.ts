@@ -47,7 +47,7 @@ export async function statusesOf(fence: Fence): Promise<Statuses> {
   const followsOther =
     marks.length > 0
       ? marks.some(({ source }) => source !== ETCD_SOURCE)
-      : following.length > 0 && totalOf(await countsOf(fence)) > 0;
+      : following.some(({ api }) => api === 'all') && totalOf(await countsOf(fence)) > 0;
   if (!followsOther) return statuses;
   const cause = `${fence.name} follows Redis or another cluster, and no etcd.`;
   throw new TransferFailure(EXIT.ERROR, `${cause} Name a new cluster with --to.`);

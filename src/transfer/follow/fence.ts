@@ -8,6 +8,7 @@ import { routesOf } from '../../client/endpoints.ts';
 import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import type { MovedApi } from '../../core/commands/follow/phases.ts';
 import { type FollowReport, readFollowReport } from '../../core/commands/follow/standby.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
@@ -65,6 +66,8 @@ export class Fence {
   readonly name: string;
   readonly reach: Reach;
   source: Named = SOME_SOURCE;
+  /** The API that this command moves keys into. Statuses leave out a move into the other one. */
+  api: MovedApi = 'all';
   readonly #client: ApexClient;
   readonly #connect: () => ClusterConnection;
   /** The importers that have begun through this fence, since it last opened the cluster. */
@@ -109,6 +112,13 @@ export class Fence {
     }
   }
 
+  /** Opens a fence for a move from Redis or etcd, which leaves the other API's keys alone. */
+  static async openFor(api: MovedApi, ...how: Parameters<typeof Fence.open>): Promise<Fence> {
+    const fence = await Fence.open(...how);
+    fence.api = api;
+    return fence;
+  }
+
   /** The ids of the cluster's groups. If there are several, the first has no keys. */
   get groups(): number[] {
     return Array.from({ length: this.ring.groups }, (_, group) => group);
@@ -119,7 +129,7 @@ export class Fence {
   }
 
   async status(group: number): Promise<GroupStatus> {
-    return statusIn(group, await this.#fieldsOf(group));
+    return statusIn(group, await this.#fieldsOf(group), this.api);
   }
 
   /** Returns the importer's latest report and the time by the same clocks, or null if there is no report. */

@@ -1,4 +1,4 @@
-/** Fills an empty cluster in one go. The cluster refuses other writers and holds expiry until the end. */
+/** Fills one empty API of a cluster in one go. That API refuses other writers and holds expiry until the end. */
 import { EXIT } from '../../base/exit.ts';
 import { isFollowing, ownerOf, type Statuses } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -15,7 +15,7 @@ export interface Filling {
   write(sink: CommandSink): Promise<void>;
 }
 
-/** After a failure the cluster is empty and open again, if it can be reached. */
+/** After a failure the API is empty and open again, if it can be reached. */
 export async function fill(fence: Fence, filling: Filling, progress: Progress): Promise<void> {
   const { importer } = filling;
   if ((await fence.statuses()).some((it) => isFollowing(it) && ownerOf(it) !== importer)) {
@@ -27,8 +27,11 @@ export async function fill(fence: Fence, filling: Filling, progress: Progress): 
     await filling.write(sink);
   } catch (error) {
     const isUndone = !isPassing(error) && (await undo(sink, filling).catch(() => false));
-    const state = isUndone ? 'is empty again' : 'may refuse writes until an import ends; repeat it';
-    progress.say(`the cluster ${state}`);
+    progress.say(
+      isUndone
+        ? `the cluster is empty again in ${fence.api === 'etcd' ? "etcd's" : "Redis'"} API`
+        : 'the cluster may refuse writes until an import ends; repeat it',
+    );
     throw error;
   }
   await fence.end(await ownStatuses(sink));

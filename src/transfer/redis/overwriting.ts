@@ -32,7 +32,8 @@ export async function guardImport(
   const history = infoIn((await source.send([['INFO', 'replication']]))[0]!).get('master_replid');
   if (history === undefined) return;
   const [status] = await cluster.send([['FOLLOW', 'STATUS', '0']]);
-  if (fieldOf(status!, 'phase') !== 'ended') return;
+  const isReplaced = fieldOf(status!, 'api') === 'etcd';
+  if (fieldOf(status!, 'phase') !== 'ended' && !isReplaced) return;
   const fence = await openFence();
   try {
     const statuses = await fence.statuses();

@@ -2,6 +2,7 @@
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
+import type { MovedApi } from '../../core/commands/follow/phases.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
 export interface Reach {
@@ -16,6 +17,8 @@ export interface Named {
   readonly name: string;
   /** How a cluster is reached. Other kinds of source lack this. */
   readonly reach?: Reach;
+  /** For a target: the API that the command moves keys into. */
+  readonly api?: MovedApi;
   /** Formats a difference of offsets. By default offsets count bytes. */
   readonly distanceText?: (offsets: number) => string;
 }

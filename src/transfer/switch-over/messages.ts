@@ -14,6 +14,7 @@ function textsOf(wording: Wording): Record<Reason, string> {
   const reopenTarget = commandText('reopen', reversed(wording), '--force');
   const follow = wording.source.reach === undefined ? '--follow' : commandText('follow', wording);
   const rejoin = commandText('go-back', wording, '--save FILE');
+  const { api = 'all' } = wording.target;
   const beforeEmptying =
     wording.source.reach === undefined
       ? 'Use'
@@ -24,7 +25,18 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${target} has the data of another source than the cluster that answers at ${source}. Check both addresses. ` +
       `If ${source} was formed again and the old cluster is gone, keep clients away from it and run ${promote}.`,
     'follows-cluster': `${target} follows another cluster, not ${source}. Use that cluster's apex:// URL.`,
-    'holds-keys': `${target} holds keys already. ${beforeEmptying} a new cluster, or empty this one with FLUSHALL and delete etcd's keys.`,
+    'holds-keys':
+      api === 'all'
+        ? `${target} holds keys already. ${beforeEmptying} a new cluster, or empty this one with FLUSHALL and delete etcd's keys.`
+        : `${target} holds keys already, and below feature level 7 a move needs a cluster without keys of either API. ` +
+          'Upgrade it and run `kv config set feature-level 7` there, or use a new cluster.',
+    'holds-keys-of-api':
+      api === 'etcd'
+        ? `${target} holds keys already in etcd's API. Use a new cluster, or delete them with \`etcdctl del --prefix ''\`. Its Redis keys can stay.`
+        : `${target} holds keys already in Redis' API. Use a new cluster, or delete them with FLUSHALL, which keeps etcd's keys.`,
+    'other-move':
+      `another move into ${target} is under way, and a cluster takes one at a time. ${statusText(wording.target)} names its source. ` +
+      'End that move with --cut-over, or repeat it if it was an import of a file. Then repeat this command.',
     'took-over':
       `${target} has taken over from its source, and may have clients. To make ${source} its standby, run ${goBackText(wording)}. ` +
       `If that was a rehearsal and the clients still use ${source}, run ${commandText('go-back', wording, '--save FILE --force')}, ` +

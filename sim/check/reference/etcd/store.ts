@@ -20,9 +20,8 @@ interface Host {
   readonly time: number;
   readonly settings: Settings;
   readonly isRestoring: boolean;
-  readonly refusesWrites: boolean;
-  /** The time by which deadlines are judged. */
-  readonly expiryTime: number;
+  readonly refusesEtcdWrites: boolean;
+  readonly holdsEtcdLeases: boolean;
   readonly keys: { logicalBytes: number; hasHadCollections: boolean };
 }
 
@@ -102,7 +101,7 @@ export class ReferenceEtcd {
         : checkRequest(kind, message, limitsAt(this.#host.settings.featureLevel));
     if ('code' in request || !isWrite(request)) return answer(STATUS.MALFORMED);
     if (this.#host.isRestoring) return answer(STATUS.RESTORING);
-    if (this.#host.refusesWrites) return answer(STATUS.READ_ONLY);
+    if (this.#host.refusesEtcdWrites) return answer(STATUS.READ_ONLY);
     this.#host.keys.hasHadCollections = true;
     const outcome = this.#run(kind, message);
     const { revision } = this.history;
@@ -457,7 +456,8 @@ export class ReferenceEtcd {
   }
 
   #expire(): void {
-    const due = [...this.leases].filter(([, { deadline }]) => deadline < this.#host.expiryTime);
+    const time = this.#host.holdsEtcdLeases ? 0 : this.#host.time;
+    const due = [...this.leases].filter(([, { deadline }]) => deadline < time);
     const unsigned = (id: bigint): bigint => BigInt.asUintN(64, id);
     due.sort(
       ([a, left], [b, right]) =>

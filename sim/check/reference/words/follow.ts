@@ -16,17 +16,21 @@ import { deleteUser, mergeUsers } from './users.ts';
 
 const RECORD = 'follow';
 const REPORT = 'follow-report';
+const EARLIER = 'follow-earlier';
 const USERS = 'follow-users';
 const EDITS = ['USERS', 'TOKEN', 'SPLICE'];
 const OTHER_ATTEMPT = 'this attempt is not the current one';
 
+type Api = 'redis' | 'etcd';
+
 const phaseOf = (keys: KeySpace) =>
   (keys.databases[CATALOG]!.get(RECORD)?.value as string | undefined)?.split(' ', 1)[0];
 
-export const isFollowing = (keys: KeySpace): boolean => phaseOf(keys) === 'following';
+export const isFollowing = (keys: KeySpace, api: Api = 'redis'): boolean =>
+  phaseOf(keys) === 'following' || phaseOf(keys) === `following/${api}`;
 
-export const refusesWrites = (keys: KeySpace): boolean =>
-  isFollowing(keys) || phaseOf(keys) === 'sealed';
+export const refusesWrites = (keys: KeySpace, api: Api = 'redis'): boolean =>
+  isFollowing(keys, api) || phaseOf(keys) === 'sealed';
 
 type Words = readonly string[];
 
@@ -41,37 +45,52 @@ export function fenceRefusalOf(
     const leads = upper(commands[0]!.slice(0, 2).join(' ')) === 'FOLLOW APPLY';
     return leads || commands.length === 1 ? null : STATUS.MALFORMED;
   }
+  if (isFollowing(keys, 'etcd') && has('BACKUP')) return STATUS.READ_ONLY;
   if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS', 'SETTINGS'))
     return null;
   if (commands.some((words) => upper(words.slice(0, 2).join(' ')) === 'AUDIT NOTE')) return null;
   return commands.some(mayWrite) ? STATUS.READ_ONLY : null;
 }
 
-function recordOf(draft: Draft) {
-  const [phase, attempt, count, ...rest] = draft.text(RECORD, CATALOG)?.split(' ') ?? [];
-  return { phase, attempt, count: Number(count), position: rest.join(' ') };
+/** `api` is missing in the record of a move into all keys. */
+function recordOf(draft: Draft, name = RECORD) {
+  const [head, attempt, count, ...rest] = draft.text(name, CATALOG)?.split(' ') ?? [];
+  const [phase, api] = head?.split('/') ?? [];
+  return { phase, api, attempt, count: Number(count), position: rest.join(' ') };
 }
 
-export const follows = (draft: Draft): boolean => recordOf(draft).phase === 'following';
+const isMoving = (draft: Draft): boolean => recordOf(draft).phase === 'following';
+
+/** Whether the keys of the databases follow a source. */
+export const follows = (draft: Draft): boolean => isMoving(draft) && recordOf(draft).api !== 'etcd';
+
+const headOf = (phase: string, api?: string): string => (api ? `${phase}/${api}` : phase);
 
 function put(draft: Draft, ...words: readonly (string | number)[]) {
   draft.put(RECORD, words.join(' '), NEVER, CATALOG);
   return OK;
 }
 
-function begin(draft: Draft, _group: string, attempt: string) {
-  const old = recordOf(draft);
+function begin(draft: Draft, _group: string, attempt: string, api?: string) {
+  const [old, head] = [recordOf(draft), headOf('following', api)];
   if (old.attempt === attempt) return OK;
-  if (old.phase === 'following') return put(draft, 'following', attempt, 0, old.position);
-  if (!draft.isEmpty) fail('CLUSTER_NOT_EMPTY the group holds keys');
-  return put(draft, 'following', attempt, 0, '');
+  if ((old.phase === 'following' || old.phase === 'sealed') && old.api !== api) fail(OTHER_ATTEMPT);
+  if (old.phase === 'following') return put(draft, head, attempt, 0, old.position);
+  const isEmpty = api === 'etcd' ? draft.etcd.isEmpty : api ? draft.hasNoRedisKeys : draft.isEmpty;
+  if (!isEmpty) fail('CLUSTER_NOT_EMPTY the group holds keys');
+  if (api && old.phase === 'ended' && old.api !== api)
+    draft.put(EARLIER, draft.text(RECORD, CATALOG)!, NEVER, CATALOG);
+  return put(draft, head, attempt, 0, '');
 }
 
-function takeOver(draft: Draft, group: string, ...[attempt, phase, previous]: string[]) {
-  const old = recordOf(draft);
+function takeOver(draft: Draft, group: string, ...[attempt, phase, previous, word]: string[]) {
+  const api = word?.toLowerCase();
+  if (api !== undefined && api !== 'redis' && api !== 'etcd') fail('the API must be REDIS or ETCD');
+  const latest = recordOf(draft);
+  const old = api && latest.api && latest.api !== api ? recordOf(draft, EARLIER) : latest;
   if (old.phase === 'following' && old.attempt === attempt) return OK;
   if ((old.phase ?? 'none') !== phase || (old.attempt ?? '') !== previous) fail(OTHER_ATTEMPT);
-  return begin(draft, group, attempt!);
+  return begin(draft, group, attempt!, api);
 }
 
 function apply(
@@ -85,7 +104,7 @@ function apply(
   if (Number(from) < old.count) fail('these changes are applied already');
   if (Number(from) > old.count) fail('earlier changes are missing');
   draft.revision = Math.max(draft.revision, Number(floor) + 1);
-  return put(draft, 'following', attempt!, to!, position!);
+  return put(draft, headOf('following', old.api), attempt!, to!, position!);
 }
 
 function end(draft: Draft, _group: string, attempt: string, floor?: string) {
@@ -97,7 +116,7 @@ function end(draft: Draft, _group: string, attempt: string, floor?: string) {
   if (users !== undefined)
     mergeUsers(draft, users, floor !== undefined && draft.level > LEVEL.FIVE);
   draft.remove(USERS, CATALOG);
-  return put(draft, 'ended', attempt, old.count, old.position);
+  return put(draft, headOf('ended', old.api), attempt, old.count, old.position);
 }
 
 function seal(draft: Draft, _group: string, attempt: string) {
@@ -124,7 +143,7 @@ function unseal(draft: Draft, _group: string, attempt: string, claims = '0') {
 function report(draft: Draft, _group: string, ...[source, answers, lag]: string[]) {
   const isValid = source!.length <= 256 && /^[01]$/.test(answers!) && Number(lag) >= -1;
   if (!isValid) fail('the report is not valid');
-  if (!follows(draft)) fail(OTHER_ATTEMPT);
+  if (!isMoving(draft)) fail(OTHER_ATTEMPT);
   const now = Math.floor(draft.clockMs);
   const kept = draft.text(REPORT, CATALOG)?.split(' ')[1] ?? 0;
   const current = lag === '-1' ? kept : Math.max(0, now - Number(lag));
@@ -151,7 +170,7 @@ const edit =
 const fenced =
   (run: Run): Run =>
   (draft, _group, attempt, ...words) => {
-    if (!follows(draft) || recordOf(draft).attempt !== attempt) fail(OTHER_ATTEMPT);
+    if (!isMoving(draft) || recordOf(draft).attempt !== attempt) fail(OTHER_ATTEMPT);
     return run(draft, ...words);
   };
 
@@ -197,13 +216,15 @@ function mirroredIn([kind, ...words]: string[]): (Mirrored | Copied)[] {
 
 function applyToEtcd(draft: Draft, _group: string, ...[attempt, floor, ...words]: string[]) {
   const old = recordOf(draft);
-  if (old.phase !== 'following' || old.attempt !== attempt) fail(OTHER_ATTEMPT);
+  if (old.phase !== 'following' || old.attempt !== attempt || old.api === 'redis')
+    fail(OTHER_ATTEMPT);
   if (draft.isChanged) fail('it cannot follow a write in its transaction');
   const fits = draft.etcd.mirror(Number(floor), mirroredIn(words) as Mirrored[]);
   return fits ? OK : fail('QUOTA_EXCEEDED the keys do not fit');
 }
 
 function copyToEtcd(draft: Draft, ...[revision, ...words]: string[]) {
+  if (recordOf(draft).api === 'redis') fail(OTHER_ATTEMPT);
   if (draft.isChanged) fail('it cannot follow a write in its transaction');
   const refusal = draft.etcd.copy(Number(revision), mirroredIn(words) as Copied[]);
   return refusal === null ? OK : fail(refusal);
@@ -212,6 +233,7 @@ function copyToEtcd(draft: Draft, ...[revision, ...words]: string[]) {
 export const FOLLOW_ROWS: Rows = {
   'FOLLOW BEGIN': [4, 'free', begin, LEVEL.FIVE],
   'FOLLOW TAKEOVER': [6, 'free', takeOver, LEVEL.SIX],
+  'FOLLOW MOVEIN': [7, 'free', takeOver, LEVEL.SEVEN],
   'FOLLOW APPLY': [-7, 'free', apply, LEVEL.FIVE],
   'FOLLOW END': [4, 'free', end, LEVEL.FIVE],
   'FOLLOW PROMOTE': [5, 'free', end, LEVEL.FIVE],

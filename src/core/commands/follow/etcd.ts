@@ -103,8 +103,9 @@ function changesIn<Kind extends Change['kind']>(
 ): ChangeOf<Kind>[] | string {
   const floor = args.integer(4) ?? -1;
   if (floor < 0 || floor > REVISION_FLOOR_MAX) return 'ERR the revision is out of range';
-  const { phase, attempt } = recordIn(keys);
-  if (phase !== 'following' || attempt !== attemptIn(args)) return NOT_APPLIED.OTHER_ATTEMPT;
+  const { phase, api, attempt } = recordIn(keys);
+  const isClosed = phase === 'following' && api !== 'redis';
+  if (!isClosed || attempt !== attemptIn(args)) return NOT_APPLIED.OTHER_ATTEMPT;
   const changes: Change[] = [];
   for (let at = FIRST_CHANGE; at < args.count; at += WORDS[changes.at(-1)!.kind]) {
     const change = changeAt(args, at, kinds, keys.level);

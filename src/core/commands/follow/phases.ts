@@ -5,18 +5,23 @@
  * The group's record `follow` has the phase, the importer's attempt, the number of changes that this
  * attempt has applied, and the position in the source. The store does not look into the position.
  * A seal's record counts its claims instead of changes.
+ *
+ * From feature level 7 on, a move from Redis or etcd closes only the keys of that API (ADR 0109).
  */
 
 import { asciiBytes } from '../../../base/text.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
+import { LEVEL_5, LEVEL_6, LEVEL_7 } from '../../settings.ts';
 import { type Arguments, latin1, latin1Bytes } from '../arguments.ts';
 import { auditAttempt } from '../audit/actions.ts';
 import { attemptIn, inGroup, REVISION_FLOOR_MAX } from '../backup.ts';
 import type { KeySpace } from '../key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import { mergeUsers } from '../users.ts';
+import type { RespWriter } from '../writer.ts';
 
 export const FOLLOW_RECORD = asciiBytes('follow');
+/** The record of a finished move, which a move into the other API has replaced. */
+const EARLIER_RECORD = asciiBytes('follow-earlier');
 /** The source's users. They wait for the end, so that they cannot lock the importer out. */
 export const AWAITING_USERS_RECORD = asciiBytes('follow-users');
 /** The importer's latest report (standby.ts). */
@@ -31,8 +36,12 @@ export const PHASES = {
   sealed: { refusesWrites: true, holdsExpiry: false },
 } as const;
 
+/** The API whose keys a move replaces. The libraries' protocol has the same keys as Redis'. */
+export type MovedApi = 'all' | 'redis' | 'etcd';
+
 export interface FollowRecord {
   readonly phase: keyof typeof PHASES;
+  readonly api: MovedApi;
   readonly attempt: string;
   readonly count: number;
   readonly position: string;
@@ -64,10 +73,12 @@ function lastNumberIn(args: Arguments, word: number): number | null {
 
 /** Decodes the record `follow`. Empty bytes stand for the phase `none`. */
 export function readFollowRecord(bytes: Uint8Array): FollowRecord {
-  if (bytes.length === 0) return { phase: 'none', attempt: '', count: 0, position: '' };
-  const [phase, attempt, count, ...rest] = latin1(bytes).split(' ');
+  if (bytes.length === 0) return { phase: 'none', api: 'all', attempt: '', count: 0, position: '' };
+  const [head, attempt, count, ...rest] = latin1(bytes).split(' ');
+  const [phase, api = 'all'] = head!.split('/');
   return {
     phase: phase as FollowRecord['phase'],
+    api: api as MovedApi,
     attempt: attempt!,
     count: Number(count),
     position: rest.join(' '),
@@ -77,15 +88,21 @@ export function readFollowRecord(bytes: Uint8Array): FollowRecord {
 export const recordIn = (keys: KeySpace): FollowRecord =>
   readFollowRecord(keys.bytes(keys.catalog(FOLLOW_RECORD)));
 
-export function setRecord(keys: KeySpace, { phase, attempt, count, position }: FollowRecord): void {
-  const text = `${phase} ${attempt} ${count} ${position}`;
-  keys.replace(keys.catalog(FOLLOW_RECORD), latin1Bytes(text));
+export function setRecord(keys: KeySpace, record: FollowRecord, name = FOLLOW_RECORD): void {
+  const { phase, api, attempt, count, position } = record;
+  const head = api === 'all' ? phase : `${phase}/${api}`;
+  keys.replace(keys.catalog(name), latin1Bytes(`${head} ${attempt} ${count} ${position}`));
 }
+
+/** Whether the record is that of a move into one API, and `api` is the other one. */
+export const isOfOtherApi = (record: Pick<FollowRecord, 'api'>, api: MovedApi): boolean =>
+  api !== 'all' && record.api !== 'all' && record.api !== api;
 
 const status: Run = (_, keys, out) => {
   const { group } = keys;
+  const { api, ...record } = recordIn(keys);
   const fields = Object.entries({
-    ...recordIn(keys),
+    ...record,
     empty: Number(group.isEmpty),
     groups: group.settings.groupCount,
     tagPatterns: group.settings.named.tagPatterns,
@@ -94,6 +111,12 @@ const status: Run = (_, keys, out) => {
     ...(keys.level >= LEVEL_6 && {
       cluster: group.settings.clusterId,
       report: latin1(keys.bytes(keys.catalog(REPORT_RECORD))),
+    }),
+    ...(keys.level >= LEVEL_7 && {
+      api,
+      earlier: latin1(keys.bytes(keys.catalog(EARLIER_RECORD))),
+      redisEmpty: Number(group.isEmptyIn('redis')),
+      etcdEmpty: Number(group.isEmptyIn('etcd')),
     }),
   });
   out.map(fields.length);
@@ -105,29 +128,45 @@ const status: Run = (_, keys, out) => {
 };
 
 /** A new attempt keeps the keys and the position of the one before, and locks that one out. */
-const begin: Run = (args, keys, out) => {
+function begin(args: Arguments, keys: KeySpace, out: RespWriter, api: MovedApi = 'all') {
   const attempt = attemptIn(args);
   if (!isAttempt(attempt)) return out.error(BAD_ATTEMPT);
   const record = recordIn(keys);
   if (record.attempt !== attempt) {
     const isFollowing = record.phase === 'following';
-    if (!isFollowing && !keys.group.isEmpty) {
+    // A move that is under way keeps its API, and only a move into all keys may replace a seal.
+    const isKept = isFollowing || record.phase === 'sealed';
+    if (isKept && record.api !== api) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+    if (!isFollowing && !keys.group.isEmptyIn(api)) {
       return out.error('ERR CLUSTER_NOT_EMPTY the group holds keys');
     }
+    if (api !== 'all' && record.phase === 'ended' && record.api !== api) {
+      setRecord(keys, record, EARLIER_RECORD);
+    }
     const position = isFollowing ? record.position : '';
-    setRecord(keys, { phase: 'following', attempt, count: 0, position });
+    setRecord(keys, { phase: 'following', api, attempt, count: 0, position });
   }
   out.raw('+OK\r\n');
-};
+}
 
 /** TAKEOVER names the record that its sender has read, so it cannot undo a cut-over or promotion since. */
-const takeOver: Run = (args, keys, out) => {
-  const { phase, attempt } = recordIn(keys);
+function takeOver(args: Arguments, keys: KeySpace, out: RespWriter, api: MovedApi = 'all'): void {
+  const record = recordIn(keys);
+  const { phase, attempt } = isOfOtherApi(record, api)
+    ? readFollowRecord(keys.bytes(keys.catalog(EARLIER_RECORD)))
+    : record;
   const isWord = (word: number, text: string): boolean =>
     args.bytes[word] === text.length && args.text(word) === text;
   const isAsRead = isWord(4, phase) && isWord(5, attempt);
   const isRepeated = phase === 'following' && isWord(3, attempt);
-  return isAsRead || isRepeated ? begin(args, keys, out) : out.error(NOT_APPLIED.OTHER_ATTEMPT);
+  if (isAsRead || isRepeated) begin(args, keys, out, api);
+  else out.error(NOT_APPLIED.OTHER_ATTEMPT);
+}
+
+const moveIn: Run = (args, keys, out) => {
+  const api = args.is(6, 'REDIS') ? 'redis' : args.is(6, 'ETCD') ? 'etcd' : null;
+  if (api === null) return out.error('ERR the API must be REDIS or ETCD');
+  takeOver(args, keys, out, api);
 };
 
 const apply: Run = (args, keys, out) => {
@@ -172,7 +211,9 @@ const seal: Run = (args, keys, out) => {
   if (!isAttempt(attempt)) return out.error(BAD_ATTEMPT);
   const { phase } = recordIn(keys);
   if (phase === 'following') return out.error('ERR the group follows another server');
-  if (phase !== 'sealed') setRecord(keys, { phase: 'sealed', attempt, count: 0, position: '' });
+  if (phase !== 'sealed') {
+    setRecord(keys, { phase: 'sealed', api: 'all', attempt, count: 0, position: '' });
+  }
   out.raw('+OK\r\n');
 };
 
@@ -233,4 +274,10 @@ const LEVEL_6_ROWS = commands('server', LEVEL_6, [
     'Acts as FOLLOW BEGIN, if the group still has this phase and this previous attempt', AUDITED],
 ]);
 
-export const FOLLOW_COMMANDS = [...LEVEL_5_ROWS, ...LEVEL_6_ROWS];
+// biome-ignore format: a table
+const LEVEL_7_ROWS = commands('server', LEVEL_7, [
+  ['FOLLOW|MOVEIN group attempt phase previous <REDIS | ETCD>', 7, FLAGS | FREES, NO_KEY, inGroup(moveIn),
+    'Acts as FOLLOW TAKEOVER for the keys of one API, while the other API goes on serving', AUDITED],
+]);
+
+export const FOLLOW_COMMANDS = [...LEVEL_5_ROWS, ...LEVEL_6_ROWS, ...LEVEL_7_ROWS];

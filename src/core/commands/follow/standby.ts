@@ -67,7 +67,7 @@ const rejoin: Run = (args, keys, out) => {
     const isNamed = args.bytes[4] === record.attempt.length && args.text(4) === record.attempt;
     if (record.phase !== 'sealed' || !isNamed) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
     keys.remove(keys.catalog(REPORT_RECORD));
-    setRecord(keys, { phase: 'following', attempt, count: 0, position: '' });
+    setRecord(keys, { phase: 'following', api: 'all', attempt, count: 0, position: '' });
   }
   out.raw('+OK\r\n');
 };

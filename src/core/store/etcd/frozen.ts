@@ -61,7 +61,7 @@ export class FrozenKeys {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
       if (isRestoring(space.state)) return ETCD_ERROR.RESTORING;
-      if (isCopying(space.state)) return COPYING;
+      if (space.state.fence.refusesEtcdWrites && isCopying(space.state)) return COPYING;
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);
       const steps = fill(listing, space);

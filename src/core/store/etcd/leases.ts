@@ -113,7 +113,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
  * `expiredPerEntryMax` leases and keys, but splits no lease.
  */
 export function* expireSome(space: EtcdSpace): Steps<void> {
-  let left = space.state.fence.holdsExpiry ? 0 : space.state.config.expiredPerEntryMax;
+  let left = space.state.fence.holdsEtcdLeases ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
     space.names.seekWithin(space.cell.of(LIST.DEADLINES), 1);
     yield* revoke(space, space.names.lastLease());

@@ -40,7 +40,7 @@ export function beginEtcdWrite(
   if (request === null || 'code' in request || !isWrite(request)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   } else if (isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
-  else if (state.fence.refusesWrites) lane.push(STATUS.READ_ONLY, 0, NONE, 0, 0);
+  else if (state.fence.refusesEtcdWrites) lane.push(STATUS.READ_ONLY, 0, NONE, 0, 0);
   else {
     const space = etcdSpace(state);
     space.job = applyRequest(space, request, lane);

@@ -42,7 +42,8 @@ export class Compactor {
     const byCount = count === 0 ? 0 : space.revision - count;
     const revision = Math.min(Math.max(byAge, byCount), this.#lastRevision);
     this.#lastRevision = space.revision;
-    if (raft.leading === null || revision <= space.compacted || store.fence.refusesWrites) return;
+    if (raft.leading === null || revision <= space.compacted || store.fence.refusesEtcdWrites)
+      return;
     const message = encodeMessage('CompactionRequest', { revision });
     node.etcd.writes.add({ kind: KIND.COMPACT, revision }, message, () => {});
   }

@@ -1,0 +1,73 @@
+/** Redis and etcd move into one cluster. A second node is the etcd, and an append-only file is Redis. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
+import { addressOf, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
+import { kv } from '../../cli/testing/file-commands.ts';
+import { ANONYMOUS } from '../../client/access.ts';
+import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { LEVEL_6 } from '../../core/settings.ts';
+import type { Settings } from '../../core/types.ts';
+import { Fence } from '../follow/fence.ts';
+import { follow } from '../follow/loop.ts';
+import { EtcdClient } from './client.ts';
+import { EtcdFeed } from './feed.ts';
+import { parseEtcdUrl } from './url.ts';
+
+const TIMEOUT_MS = 30_000;
+
+async function start(settings: Partial<Settings>) {
+  const [etcd, node] = [await LoneNode.boot(), await LoneNode.boot(settings)];
+  await put(etcd, '/mode', 'on');
+  writeFileSync(join(node.directory, 'a.aof'), encodeCommands([['SET', 'cart', 'book']]));
+  return { etcd, node, url: `etcd://${addressOf(etcd)}` };
+}
+
+test.each([1, 3])(
+  'etcd is followed after Redis, whose writers go on, in %d groups',
+  async (groupCount) => {
+    const { etcd, node, url } = await start({ groupCount });
+    expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
+    const client = new EtcdClient({ ...parseEtcdUrl(url)!, tls: null, timeoutMs: TIMEOUT_MS });
+    const to = parseEtcdUrl(`etcd://${addressOf(node)}`)!.members;
+    const [fence, progress] = [
+      await Fence.openFor('etcd', to, TIMEOUT_MS, ANONYMOUS),
+      new Transcript(),
+    ];
+    onTestFinished(() => fence.close().then(() => client.close()));
+    const following = follow(new EtcdFeed(client, fence, false, progress), fence, progress);
+    await Promise.race([following, progress.untilSaid(/caught up/)]);
+    await node.run('SET during 1');
+    await put(etcd, '/late');
+    expect((await put(node, '/early')).message).toContain('follows another server');
+    expect((await kv(node, 'import a.aof')).said).toContain('another move into');
+    expect(await kv(node, `import ${url} --cut-over`)).toMatchObject({ exit: 0 });
+    await following;
+    await put(node, '/own');
+    expect(await pairsIn(node)).toEqual(['/late=v', '/mode=on', '/own=v']);
+    expect(await node.run('EXISTS cart during')).toBe(2);
+  },
+);
+
+test.each([1, 3])(
+  'Redis comes after etcd, and a refusal names only its own keys, in %d groups',
+  async (groupCount) => {
+    const { node, url } = await start({ groupCount });
+    for (const source of [url, 'a.aof'])
+      expect(await kv(node, `import ${source}`)).toMatchObject({ exit: 0 });
+    expect((await kv(node, 'import a.aof')).said).toContain("holds keys already in Redis' API");
+    const { said } = await kv(node, `import ${url}`);
+    expect(said).toContain("holds keys already in etcd's API");
+    expect(said).not.toContain('FLUSHALL');
+    expect([await pairsIn(node), await node.run('EXISTS cart')]).toEqual([['/mode=on'], 1]);
+  },
+);
+
+test('below feature level 7 the second move names that level, and advises no deletion', async () => {
+  const { node, url } = await start({ featureLevel: LEVEL_6 });
+  expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
+  const { said } = await kv(node, `import ${url}`);
+  expect(said).toContain('kv config set feature-level 7');
+  expect(said).not.toContain('FLUSHALL');
+});

@@ -2,6 +2,7 @@
 import type { Progress } from '../terminal/progress.ts';
 import { type Archive, readArchives } from './archive.ts';
 import { BackupError } from './failure.ts';
+import { refuseForeignFiles } from './foreign-files.ts';
 import { shortId } from './manifest.ts';
 import type { Location } from './places/place.ts';
 import { faultsOf } from './timeline.ts';
@@ -20,6 +21,11 @@ export async function findArchives(
   let before = new Set<string>();
   for (let reading = 1; ; reading++) {
     const all = await readArchives(location, progress);
+    if (all.every(({ fulls, logs }) => fulls.length + logs.length === 0)) {
+      const { place, file } = location;
+      const isBare = all.length === 0 && file === null;
+      await refuseForeignFiles(place, isBare ? await place.list('') : all.flatMap(({ unreadable }) => unreadable));
+    }
     const found = all.filter(({ id }) => id.startsWith(shortId(cluster.toLowerCase())));
     if (found.length === 0) {
       const path = location.place.pathOf(location.file ?? '');

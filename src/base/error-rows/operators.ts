@@ -232,6 +232,11 @@ export const BACKUPS = {
     'A file of the backup is damaged, cut off or missing.',
     'Use another copy of the file, or restore a time that `kv backup verify` finds intact.',
   ),
+  NOT_A_BACKUP: notApplied(
+    EXIT.USAGE,
+    'The file is a snapshot of etcd, a file of Redis or an export, and no backup of `kv backup`.',
+    'Load it with `kv import`. A cluster that awaits a restore refuses that, so first empty its data directories and start it without `--await-restore`.',
+  ),
   BACKUP_GAP: notApplied(
     EXIT.PRECONDITION_FAILED,
     'The node has already discarded the log entries that the archive needs next.',

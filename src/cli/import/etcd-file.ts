@@ -2,10 +2,9 @@
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
-import { META } from '../../core/etcd/file/format.ts';
 import { countText } from '../../terminal/progress.ts';
 import { loadEtcdState } from '../../transfer/etcd/load.ts';
-import { startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
+import { START_BYTES, startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
 import { type EtcdSnapshot, readEtcdSnapshot } from '../../transfer/etcd-file/snapshot.ts';
 import { usage } from '../../transfer/failure.ts';
 import { Content } from '../../transfer/files/content.ts';
@@ -16,7 +15,7 @@ import { openTarget } from './etcd.ts';
 export const ONLY_FOR_SNAPSHOTS = "--skip-hash-check is only for etcd's snapshot file.";
 
 export const isEtcdFile = async (handle: FileHandle): Promise<boolean> =>
-  startsAsBolt(await (await Content.of(handle)).start(META.BYTES));
+  startsAsBolt(await (await Content.of(handle)).start(START_BYTES));
 
 export async function fromEtcdFile(
   path: string,
@@ -33,6 +32,11 @@ export async function fromEtcdFile(
   try {
     const snapshot = await snapshotIn(plain, job).catch(refusing(path, 'byte'));
     const { keyCount, leases, revision, userCount } = snapshot;
+    if (snapshot.hasTornMeta) {
+      progress.say(
+        `note: one of the file's two meta pages is damaged. As in etcd the other one counts, so writes after revision ${revision} may be missing`,
+      );
+    }
     if (!flags.dryRun) {
       const fence = await openTarget(flags, access);
       await loadEtcdState(fence, snapshot, progress).finally(() => fence.close());

@@ -24,6 +24,10 @@ import {
 import { FileFault } from '../files/records.ts';
 
 export const PAGE_BYTES_MIN = 512;
+/** etcd uses the page size of its machine, and no machine has larger pages. */
+const PAGE_BYTES_MAX = 256 * 1024;
+/** This many bytes include both meta pages. */
+export const START_BYTES = PAGE_BYTES_MAX + META.BYTES;
 const NODE_BYTES_MAX = 512 * 1024 * 1024;
 const DEPTH_MAX = 32;
 const BUCKET_NAME_BYTES_MAX = 64;
@@ -51,31 +55,74 @@ const cut = ({ size }: ByteSource, bytes: number): FileFault =>
     size,
   );
 
+const hasMagic = (page: Uint8Array): boolean =>
+  page.length >= META.VERSION && getU32(page, META.MAGIC) === MAGIC;
+
+const isIntact = (page: Uint8Array): boolean =>
+  page.length >= META.BYTES &&
+  hasMagic(page) &&
+  wordsOf(page).getBigUint64(META.CHECKSUM, true) === metaChecksum(page);
+
+/** Without the first meta page, the size of a page is unknown. So this tries each size, as bbolt does. */
+function findSecondMeta(read: ByteSource['read']): Uint8Array | null {
+  for (let at = PAGE_BYTES_MIN; at <= PAGE_BYTES_MAX; at *= 2) {
+    const page = read(at, META.BYTES);
+    if (isIntact(page) && getU32(page, META.PAGE_BYTES) === at) return page;
+  }
+  return null;
+}
+
+/** `start` has the first START_BYTES of a file, or all of a shorter one. */
 export const startsAsBolt = (start: Uint8Array): boolean =>
-  start.length >= META.VERSION && getU32(start, META.MAGIC) === MAGIC;
+  hasMagic(start) || findSecondMeta((at, length) => start.subarray(at, at + length)) !== null;
+
+/** Returns the intact meta pages, the newest first. A power cut may have torn one of the two. */
+function metaPagesOf(source: ByteSource): Uint8Array[] {
+  const first = source.read(0, META.BYTES);
+  if (first.length < META.BYTES) throw cut(source, META.BYTES);
+  const second = isIntact(first)
+    ? source.read(getU32(first, META.PAGE_BYTES), META.BYTES)
+    : findSecondMeta((at, length) => source.read(at, length));
+  const intact = (second === null ? [first] : [first, second]).filter(isIntact);
+  if (intact.length === 0) throw damaged('no meta page has the right checksum', 0);
+  const known = intact.filter((page) => getU32(page, META.VERSION) === FORMAT_VERSION);
+  if (known.length === 0) {
+    const version = getU32(intact[0]!, META.VERSION);
+    throw new FileFault(`it has bbolt's unknown format ${version}. Import from the running etcd`, 0);
+  }
+  return known.sort((a, b) => numberAt(b, META.TRANSACTION) - numberAt(a, META.TRANSACTION));
+}
 
 const numberAt = (bytes: Uint8Array, at: number): number =>
   isSafeU64(bytes, at) ? getU64(bytes, at) : Number.POSITIVE_INFINITY;
 
 export class BoltFile {
+  /** Only one meta page is intact, so the last transaction may be missing. */
+  readonly hasTornMeta: boolean;
   readonly #source: ByteSource;
   readonly #pageBytes: number;
   readonly #root: number;
+  /** The number of pages that the meta page names. Free ones at the end may be missing. */
+  readonly #pages: number;
   /** For each page: 1 if it was read. */
   readonly #visited: Uint8Array;
 
   constructor(source: ByteSource) {
     this.#source = source;
-    const first = this.#metaAt(0);
-    this.#pageBytes = getU32(first, META.PAGE_BYTES);
+    const [meta, other] = metaPagesOf(source) as [Uint8Array, Uint8Array?];
+    this.hasTornMeta = other === undefined;
+    this.#pageBytes = getU32(meta, META.PAGE_BYTES);
     if (this.#pageBytes < PAGE_BYTES_MIN) throw damaged('its pages are too small', META.PAGE_BYTES);
-    const second = this.#metaAt(this.#pageBytes);
-    const meta =
-      numberAt(second, META.TRANSACTION) > numberAt(first, META.TRANSACTION) ? second : first;
-    const pages = numberAt(meta, META.PAGES);
-    if (pages * this.#pageBytes > source.size) throw cut(source, pages * this.#pageBytes);
+    this.#pages = numberAt(meta, META.PAGES);
     this.#root = numberAt(meta, META.ROOT);
-    this.#visited = new Uint8Array(pages).fill(1, 0, META_PAGES);
+    const present = Math.min(this.#pages, Math.floor(source.size / this.#pageBytes));
+    this.#visited = new Uint8Array(present).fill(1, 0, META_PAGES);
+  }
+
+  /** Throws if the file ends before this page, by default its last. */
+  demandPage(page = this.#pages - 1): void {
+    const isCut = page >= this.#visited.length && page < this.#pages;
+    if (isCut) throw cut(this.#source, this.#pages * this.#pageBytes);
   }
 
   /** Returns the named buckets that exist. Each gives its entries in descending key order. */
@@ -95,19 +142,6 @@ export class BoltFile {
     return buckets;
   }
 
-  #metaAt(at: number): Uint8Array {
-    const page = this.#bytesAt(at, META.BYTES);
-    const checksum = wordsOf(page).getBigUint64(META.CHECKSUM, true);
-    if (!startsAsBolt(page) || checksum !== metaChecksum(page))
-      throw damaged('a meta page has a wrong checksum', at);
-    const version = getU32(page, META.VERSION);
-    if (version === FORMAT_VERSION) return page;
-    throw new FileFault(
-      `it has bbolt's unknown format ${version}. Import from the running etcd`,
-      at,
-    );
-  }
-
   #bytesAt(at: number, length: number): Uint8Array {
     const bytes = this.#source.read(at, length);
     if (bytes.length < length) throw cut(this.#source, at + length);
@@ -116,6 +150,7 @@ export class BoltFile {
 
   /** `parentAt` is the offset of what refers to the page. */
   *#tree(page: number, parentAt: number, depth: number): Generator<Entry> {
+    this.demandPage(page);
     if (this.#visited[page] !== 0 || depth > DEPTH_MAX)
       throw damaged('its pages do not form a tree', parentAt);
     const at = page * this.#pageBytes;
@@ -131,6 +166,7 @@ export class BoltFile {
     const head = this.#bytesAt(at, PAGE.BYTES);
     if (numberAt(head, PAGE.ID) !== page) throw damaged('a page has a wrong number', at);
     const pages = 1 + getU32(head, PAGE.OVERFLOW);
+    this.demandPage(page + pages - 1);
     const marks = this.#visited.subarray(page, page + pages);
     if (marks.length < pages || marks.includes(1) || pages * this.#pageBytes > NODE_BYTES_MAX) {
       throw damaged('a page has a wrong length', at);

@@ -15,6 +15,7 @@ import { writeEtcdFile } from '../../core/etcd/file/writer.ts';
 import { encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { obstacleOf } from '../etcd/target.ts';
 import { FileFault } from '../files/records.ts';
+import { startsAsBolt } from './bolt.ts';
 import { readEtcdSnapshot } from './snapshot.ts';
 import { readBytes, sourceOf } from './testing/files.ts';
 
@@ -35,6 +36,7 @@ describe.each([
       revision,
       keyCount: 3,
       userCount: 1,
+      hasTornMeta: false,
       leases: [{ id: 7n, ttlSeconds: 600, leftMs: 600_000 }],
     });
     expect(
@@ -50,6 +52,33 @@ describe.each([
     for (let at = file.length - 1; at >= 0; at -= 257) {
       expect(() => readBytes(file.subarray(0, at))).toThrow(/is cut|does not end/);
       expect(() => readBytes(file.with(at, file[at]! ^ 4))).toThrow('is damaged');
+    }
+  });
+
+  test.each([
+    ['its checksum', META.CHECKSUM, META.BYTES],
+    ['all its bytes', 0, PAGE_BYTES],
+  ])('is read with the other meta page if one has lost %s', (_, from, to) => {
+    const tear = (...pages: number[]): Buffer => {
+      const copy = Buffer.from(file);
+      for (const page of pages) copy.fill(0, page * PAGE_BYTES + from, page * PAGE_BYTES + to);
+      return copy;
+    };
+    for (const torn of [tear(0), tear(1)]) {
+      expect(startsAsBolt(torn)).toBe(true);
+      expect(readBytes(torn, false)).toEqual({ ...readBytes(file), hasTornMeta: true });
+      expect(() => readBytes(torn)).toThrow('SHA-256 does not match');
+    }
+    expect(() => readBytes(tear(0, 1), false)).toThrow('no meta page');
+  });
+
+  test('gives all its keys or is refused as cut, if it lacks pages and has no hash', () => {
+    for (let end = PAGE_BYTES; end < file.length; end += PAGE_BYTES) {
+      try {
+        expect(readBytes(file.subarray(0, end), false).keys).toEqual(readBytes(file).keys);
+      } catch (error) {
+        expect((error as Error).message).toContain('is cut');
+      }
     }
   });
 

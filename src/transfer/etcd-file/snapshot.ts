@@ -44,6 +44,8 @@ export interface EtcdSnapshot extends EtcdState {
   readonly keys: Iterable<KeyValue>;
   readonly leases: readonly EtcdLease[];
   readonly userCount: number;
+  /** One meta page is torn, so the file may lack the last writes of its etcd. */
+  readonly hasTornMeta: boolean;
 }
 
 export interface ReadOptions {
@@ -54,7 +56,10 @@ export interface ReadOptions {
 /** Throws FileFault. */
 export function readEtcdSnapshot(source: ByteSource, options: ReadOptions): EtcdSnapshot {
   const file = new BoltFile(source);
-  if (options.checksHash) checkDigest(source, options);
+  if (options.checksHash) {
+    file.demandPage();
+    checkDigest(source, options);
+  }
   const buckets = file.buckets([...NEEDED_BUCKETS, 'authUsers']);
   const missing = NEEDED_BUCKETS.find((name) => !buckets.has(name));
   if (missing !== undefined) {
@@ -72,6 +77,7 @@ export function readEtcdSnapshot(source: ByteSource, options: ReadOptions): Etcd
     keys: keysAt(places, source),
     leases: Array.from(buckets.get('lease')!, leaseIn),
     userCount: [...(buckets.get('authUsers') ?? [])].length,
+    hasTornMeta: file.hasTornMeta,
   };
 }
 

@@ -5,13 +5,15 @@
  * group applies a FLUSHALL at a time of its own.
  */
 import type { GroupRevision } from '../client/trail-types.ts';
+import type { StoreState } from '../core/store/state.ts';
 import { releaseKey } from '../core/store/transactions/held-key.ts';
 import { PHASE } from '../core/store/transactions/progress.ts';
+import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { timeText } from '../terminal/time.ts';
 import type { Archive } from './archive.ts';
 import { BackupError } from './failure.ts';
-import { loadBase, type Replica, replay } from './replica.ts';
+import { loadBase, type Replay, type Replica, replay } from './replica.ts';
 import { type GroupPlan, groupsOf, logsIn, type Plan, runsOf, stateIn } from './timeline.ts';
 
 /** Reads `57` or `1:57,2:91`. Null: the text is neither. */
@@ -43,29 +45,60 @@ export function planBefore(archive: Archive, revisions: readonly GroupRevision[]
 }
 
 export async function replicaBefore(archive: Archive, plan: GroupPlan, progress: Progress) {
-  const last = plan.before! - 1;
   const replica = await loadBase(plan, progress);
   const { state } = replica;
-  const apply = (entry: Uint8Array): boolean => {
-    if (state.revision < last) applyThrough(replica, entry, last);
-    return state.revision < last;
-  };
-  if (state.revision < last) await replay(replica, { archive, logs: plan.logs, progress, apply });
-  if (state.revision >= last) return replica;
-  const end = timeText(state.logTime - state.clockOffset);
-  const cause = `the archive has group ${plan.group} only up to revision ${state.revision}, of ${end}`;
-  const advice = 'Wait for `kv backup follow`, or restore an earlier state without --before';
-  throw new BackupError('BACKUP_NOT_FOUND', `${cause}. ${advice}`);
+  const isEarly = (): boolean => state.revision < plan.before! - 1;
+  await replayWhile(isEarly, replica, { archive, logs: plan.logs, progress });
+  if (isEarly()) throw endsEarly(`group ${plan.group}`, state.revision, state);
+  return replica;
 }
 
-/** Leaves the entry unfinished if a command before its end brings the store to revision `last`. */
-function applyThrough(replica: Replica, entry: Uint8Array, last: number): void {
+/** A plan with all of group 0's latest log. Manifests lack etcd's revision, so only a replay finds it. */
+export const planOfEtcdRevisions = (archive: Archive): Plan =>
+  planBefore(archive, [{ group: CATALOG_GROUP, revision: Number.MAX_SAFE_INTEGER }]);
+
+const etcdRevisionOf = ({ etcd }: StoreState): number => etcd?.revision ?? 1;
+
+/** Returns group 0 as it was before this revision of etcd's keys. It tries the snapshots, newest first. */
+export async function replicaBeforeEtcd(archive: Archive, before: number, progress: Progress) {
+  for (let count = archive.fulls.length; count > 0; count--) {
+    const [plan] = planOfEtcdRevisions({ ...archive, fulls: archive.fulls.slice(0, count) }).groups;
+    const replica = await loadBase(plan!, progress);
+    const { state } = replica;
+    if (etcdRevisionOf(state) >= before) continue;
+    const isEarly = (): boolean => etcdRevisionOf(state) < before - 1;
+    await replayWhile(isEarly, replica, { archive, logs: plan!.logs, progress });
+    if (isEarly()) throw endsEarly("etcd's keys", etcdRevisionOf(state), state);
+    if (etcdRevisionOf(state) < before) return replica;
+    break;
+  }
+  const cause = `the archive does not have etcd's keys as they were at revision ${before - 1}`;
+  throw new BackupError('BACKUP_NOT_FOUND', `${cause}. Name a time with --at`);
+}
+
+async function replayWhile(isEarly: () => boolean, replica: Replica, job: Omit<Replay, 'apply'>) {
+  const apply = (entry: Uint8Array): boolean => {
+    if (isEarly()) applyWhile(isEarly, replica, entry);
+    return isEarly();
+  };
+  if (isEarly()) await replay(replica, { ...job, apply });
+}
+
+function endsEarly(what: string, revision: number, state: StoreState): BackupError {
+  const end = timeText(state.logTime - state.clockOffset);
+  const cause = `the archive has ${what} only up to revision ${revision}, of ${end}`;
+  const advice = 'Wait for `kv backup follow`, or restore an earlier state without --before';
+  return new BackupError('BACKUP_NOT_FOUND', `${cause}. ${advice}`);
+}
+
+/** Leaves the entry unfinished if a command before its end brings the store to the wanted revision. */
+function applyWhile(isEarly: () => boolean, replica: Replica, entry: Uint8Array): void {
   const { state } = replica;
   const { progress } = state.scratch.transaction;
   // With so small a budget, apply pauses before each command.
   state.budget.limit = 1;
   replica.apply(entry);
-  while (state.paused !== null && (state.revision < last || progress.phase !== PHASE.IDLE)) {
+  while (state.paused !== null && (isEarly() || progress.phase !== PHASE.IDLE)) {
     replica.step({ kind: 'resume' });
   }
   state.budget.limit = Number.POSITIVE_INFINITY;

@@ -24,7 +24,10 @@ export async function findArchives(
     if (all.every(({ fulls, logs }) => fulls.length + logs.length === 0)) {
       const { place, file } = location;
       const isBare = all.length === 0 && file === null;
-      await refuseForeignFiles(place, isBare ? await place.list('') : all.flatMap(({ unreadable }) => unreadable));
+      await refuseForeignFiles(
+        place,
+        isBare ? await place.list('') : all.flatMap(({ unreadable }) => unreadable),
+      );
     }
     const found = all.filter(({ id }) => id.startsWith(shortId(cluster.toLowerCase())));
     if (found.length === 0) {

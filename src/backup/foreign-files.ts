@@ -27,10 +27,15 @@ function kindOf(stored: Buffer): string | null {
 }
 
 /** Throws NOT_A_BACKUP if one of these files is for `kv import`. */
-export async function refuseForeignFiles(place: Place, files: readonly { readonly name: string }[]): Promise<void> {
+export async function refuseForeignFiles(
+  place: Place,
+  files: readonly { readonly name: string }[],
+): Promise<void> {
   const names = files.map(({ name }) => name);
   for (const name of names.sort().reverse().slice(0, FILES_MAX)) {
-    const start = await place.read(name, 0, START_BYTES).catch(expecting('BACKUP_COLD', 'PLACE_FAILED', 'BAD_PLACE'));
+    const start = await place
+      .read(name, 0, START_BYTES)
+      .catch(expecting('BACKUP_COLD', 'PLACE_FAILED', 'BAD_PLACE'));
     const kind = start === null || start instanceof BackupError ? null : kindOf(start);
     if (kind === null) continue;
     const path = place.pathOf(name);

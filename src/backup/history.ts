@@ -6,9 +6,11 @@ import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
 import { countOfTyped } from '../core/store/collections/typed-value.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { newRecordView, type RecordView, readRecord } from '../core/store/table/record.ts';
+import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Archive, Full, LogFile } from './archive.ts';
 import { expiryOf, leasedAmong, recordsOf } from './contents.ts';
+import { EtcdKeyTrace } from './etcd-history.ts';
 import { loadFull, type Replica, replay } from './replica.ts';
 import { groupsOf, logsIn, runsOf, stateIn } from './timeline.ts';
 
@@ -29,11 +31,16 @@ export interface KeyEvent {
   readonly event: 'snapshot' | 'write' | 'delete' | 'expire' | 'flush';
   /** Null: the key is missing afterwards. */
   readonly state: KeyState | null;
+  /** Only the events of one of etcd's keys have this. It is 0 for a key that a snapshot lacks. */
+  readonly etcdRevision?: number;
 }
 
 export interface Question {
   readonly key: Buffer;
-  readonly database: number;
+  /** The database of the Redis key. Null: only etcd's key is wanted. */
+  readonly database: number | null;
+  /** Whether etcd's key of this name is wanted too. */
+  readonly wantsEtcd?: boolean;
   readonly since: number;
   readonly until: number;
   readonly progress: Progress;
@@ -48,11 +55,21 @@ const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
 };
 
 export async function historyOf(archive: Archive, question: Question): Promise<void> {
-  const { key, since, until } = question;
+  const { key, database, wantsEtcd = false } = question;
   // The patterns of an encrypted snapshot are known only with its key.
   const readable = archive.fulls.find(({ keyFault }) => keyFault === null);
   const tagPatterns = readable?.manifest.groups[0]?.tagPatterns;
   const group = keyRing(groupsOf(archive).length, tagPatterns).ownerOf(key, 0, key.length);
+  const isShared = group === CATALOG_GROUP;
+  if (isShared || database !== null) {
+    await historyIn(archive, group, { ...question, wantsEtcd: wantsEtcd && isShared });
+  }
+  if (wantsEtcd && !isShared)
+    await historyIn(archive, CATALOG_GROUP, { ...question, database: null });
+}
+
+async function historyIn(archive: Archive, group: number, question: Question): Promise<void> {
+  const { since, until } = question;
   const runs = runsOf(archive, group);
   const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;
   for (const full of archive.fulls.filter((it) => clockOf(it) <= until)) {
@@ -62,11 +79,21 @@ export async function historyOf(archive: Archive, question: Question): Promise<v
     const end = last === undefined ? clockOf(full) : last.time - last.offset;
     if (full !== first || end < since) continue;
     const replica = await loadFull(full, group, question.progress);
-    const table = tableIn(replica.state, question.database);
-    const state = stateOf(replica.state, question, table ? recordsOf(table) : []);
-    if (clockOf(full) >= since) question.report({ time: clockOf(full), event: 'snapshot', state });
+    if (clockOf(full) >= since) reportSnapshot(replica.state, clockOf(full), question);
     if (run !== undefined) await followKey(replica, archive, logsIn(run), question);
   }
+}
+
+function reportSnapshot(store: StoreState, time: number, question: Question): void {
+  const { key, database, wantsEtcd, report } = question;
+  if (database !== null) {
+    const table = tableIn(store, database);
+    const state = stateOf(store, question, table ? recordsOf(table) : []);
+    report({ time, event: 'snapshot', state });
+  }
+  if (!wantsEtcd) return;
+  const state = new EtcdKeyTrace(store, key).look();
+  report({ time, event: 'snapshot', state, etcdRevision: state?.revision ?? 0 });
 }
 
 async function followKey(replica: Replica, archive: Archive, logs: LogFile[], question: Question) {
@@ -78,15 +105,20 @@ async function followKey(replica: Replica, archive: Archive, logs: LogFile[], qu
   /** The current entry's events, from its changes before `row`. */
   const events: KeyEvent[] = [];
   let row = 0;
+  const trace = question.wantsEtcd ? new EtcdKeyTrace(state, key) : null;
+  trace?.look();
   const note = (logTime: number): void => {
+    const time = logTime - state.clockOffset;
+    const isWanted = time >= since && time <= until;
+    const change = trace?.takeChange() ?? null;
+    if (change !== null && isWanted) report({ time, ...change });
     for (; row < changes.count; row++) {
       const kind = changes.kind[row]!;
       if (changes.database[row] !== database) continue;
       if (kind === CHANGE.FLUSH ? !exists : !key.equals(changes.key(row))) continue;
       exists = kind === CHANGE.SET;
-      const time = logTime - state.clockOffset;
       const after = exists ? stateOf(state, question, []) : null;
-      if (time >= since && time <= until) events.push({ time, event: EVENTS[kind]!, state: after });
+      if (isWanted) events.push({ time, event: EVENTS[kind]!, state: after });
     }
   };
   /** A key joins a lease in a command that writes both. */
@@ -111,10 +143,10 @@ async function followKey(replica: Replica, archive: Archive, logs: LogFile[], qu
   await replay(replica, { archive, logs: logs.slice(0, end), progress, apply });
 }
 
-const tableIn = ({ tables }: StoreState, database: number) =>
+const tableIn = ({ tables }: StoreState, database: number | null) =>
   tables.find((each) => each.database === database);
 
-function recordOf(state: StoreState, database: number, key: Uint8Array): RecordView | null {
+function recordOf(state: StoreState, database: number | null, key: Uint8Array): RecordView | null {
   const [table, { slab }] = [tableIn(state, database), state];
   if (table?.locate(key, 0, key.length) !== true) return null;
   const record = newRecordView();

@@ -60,7 +60,8 @@ interface Flags extends AccessFlags, PlaceFlags {
   readonly keep: number;
   readonly buffer: number;
   readonly metrics?: Address;
-  readonly db: number;
+  readonly db?: number;
+  readonly etcd?: true;
   readonly since?: Moment;
   readonly until?: Moment;
 }
@@ -104,7 +105,12 @@ export function register(program: Command): void {
     add('history', "print a key's changes, with their times", history)
       .argument('<key>', 'the key whose changes to print')
       .addOption(identityOption())
-      .option('--db <number>', "the key's database", databaseNumber, 0)
+      .option(
+        '--db <number>',
+        "show only the Redis key in this database (default: database 0, and etcd's key)",
+        databaseNumber,
+      )
+      .addOption(new Option('--etcd', "show only etcd's key").conflicts('db'))
       .option('--since <time>', 'leave out the changes before this time', moment)
       .option('--until <time>', 'leave out the changes after this time', moment)
       .addOption(clusterOption())
@@ -203,18 +209,50 @@ const history: Action = async (command, flags, progress) => {
   }
   for (const { error } of archive.unreadable) progress.say(`note: ${error.detail}`);
   let wasLeased = false;
-  const report = (event: KeyEvent): void => {
+  const print = (event: KeyEvent): void => {
     wasLeased ||= event.state?.isLeased === true;
     progress.print(flags.output === 'jsonl' ? eventJson(event) : eventText(event));
   };
+  const [ofRedis, ofEtcd] = [new KeyLines(print), new KeyLines(print)];
+  const report = (event: KeyEvent) =>
+    (event.etcdRevision === undefined ? ofRedis : ofEtcd).add(event);
   const key = Buffer.from(command.args[1]!);
-  await historyOf(archive, { key, database: flags.db, since, until, progress, report });
+  const apis = { database: flags.etcd ? null : (flags.db ?? 0), wantsEtcd: flags.db === undefined };
+  await historyOf(archive, { key, ...apis, since, until, progress, report });
+  if (!ofRedis.hasKey && !ofEtcd.hasKey) (flags.etcd ? ofEtcd : ofRedis).flush();
   if (wasLeased) progress.say('note: a restore leaves the key out while it is leased');
 };
 
+/** Holds back the snapshots that lack the key until it appears. So an API without that key prints nothing. */
+class KeyLines {
+  hasKey = false;
+  readonly #held: KeyEvent[] = [];
+  readonly #print: (event: KeyEvent) => void;
+
+  constructor(print: (event: KeyEvent) => void) {
+    this.#print = print;
+  }
+
+  add(event: KeyEvent): void {
+    this.#held.push(event);
+    this.hasKey ||= event.state !== null || event.event !== 'snapshot';
+    if (this.hasKey) this.flush();
+  }
+
+  flush(): void {
+    for (const event of this.#held.splice(0)) this.#print(event);
+  }
+}
+
 const expiryText = (ms: number): string => (ms > DATE_MS_MAX ? `${ms}` : timeText(ms));
 
-function eventText({ time, event, state }: KeyEvent): string {
+function eventText(event: KeyEvent): string {
+  const { etcdRevision } = event;
+  if (etcdRevision === undefined) return changeText(event);
+  return `${changeText(event)}\t${etcdRevision === 0 ? 'etcd' : `etcd revision ${etcdRevision}`}`;
+}
+
+function changeText({ time, event, state }: KeyEvent): string {
   if (state === null)
     return `${timeText(time)}\t${event}${event === 'snapshot' ? '\tmissing' : ''}`;
   const { type, value, expiresAt, isLeased } = state;
@@ -229,8 +267,9 @@ function eventText({ time, event, state }: KeyEvent): string {
   );
 }
 
-function eventJson({ time, event, state }: KeyEvent): string {
-  if (state === null) return printableJson({ time: timeText(time), event, type: null });
+function eventJson({ time, event, state, etcdRevision }: KeyEvent): string {
+  const ofEtcd = etcdRevision === undefined ? {} : { api: 'etcd', revision: etcdRevision || null };
+  if (state === null) return printableJson({ time: timeText(time), event, type: null, ...ofEtcd });
   const { type, revision, value, expiresAt, isLeased: leased } = state;
   const content =
     typeof value === 'number'
@@ -247,5 +286,6 @@ function eventJson({ time, event, state }: KeyEvent): string {
     ...content,
     expires,
     leased,
+    ...ofEtcd,
   });
 }

@@ -3,7 +3,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
-import { parseRevisions, planBefore } from '../backup/before.ts';
+import { parseRevisions, planBefore, planOfEtcdRevisions } from '../backup/before.ts';
 import { decryptablePlan } from '../backup/encryption/plan.ts';
 import { entryNameText } from '../backup/entries/names.ts';
 import { planWithout } from '../backup/entries/plan.ts';
@@ -12,6 +12,7 @@ import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { shortId } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { EtcdTarget } from '../backup/restore/etcd-target.ts';
 import { type MatchReport, type Move, restoreMatching } from '../backup/restore/match.ts';
 import { Target } from '../backup/restore/target.ts';
 import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
@@ -54,6 +55,8 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly match?: string;
   readonly prefix?: string;
   readonly db?: number;
+  readonly etcd?: true;
+  readonly deleteNewer?: true;
   readonly toPrefix?: string;
   readonly toDb?: number;
   readonly overwrite?: true;
@@ -101,6 +104,18 @@ export function register(program: Command): void {
       'with --match or --prefix: restore only the keys of this database',
       databaseNumber,
     )
+    .addOption(
+      new Option(
+        '--etcd',
+        "with --match or --prefix: restore only etcd's keys; --before then takes a revision of etcd",
+      ).conflicts(['db', 'toDb']),
+    )
+    .addOption(
+      new Option(
+        '--delete-newer',
+        'with --etcd: also delete the matching keys that were created since, unless they have a lease',
+      ).conflicts('toPrefix'),
+    )
     .option(
       '--to-prefix <text>',
       'rename the restored keys: this text replaces --prefix, or with --match goes before each name',
@@ -147,12 +162,29 @@ export function register(program: Command): void {
         'error: --keep-users and --trust-clock have no effect with --match or --prefix',
       );
     }
-    if (match !== undefined && flags.keepEtcdLeases) {
-      command.error('error: --keep-etcd-leases has no effect with --match or --prefix');
-    }
+    const misuse = etcdMisuseIn(flags);
+    if (misuse !== null) command.error(`error: ${misuse}`);
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
     return runAction((progress) => withWatchdog(() => restore(place, flags, http, progress)));
   });
+}
+
+function etcdMisuseIn({
+  etcd,
+  deleteNewer,
+  keepEtcdLeases,
+  match,
+  db,
+  before,
+}: Flags): string | null {
+  if (etcd && match === undefined) return '--etcd needs --match or --prefix';
+  if (deleteNewer && !etcd) return '--delete-newer needs --etcd';
+  if (etcd && before?.some(({ group }) => group !== 0))
+    return 'with --etcd, --before takes one revision of etcd';
+  const isOnlyRedis = !etcd && (db ?? before) !== undefined;
+  return keepEtcdLeases && isOnlyRedis
+    ? '--keep-etcd-leases has no effect on a restore of Redis keys'
+    : null;
 }
 
 function revisions(text: string): GroupRevision[] {
@@ -176,6 +208,7 @@ async function restore(
     new WrittenKeys(),
     new ClusterConnection(flags.nodes, timeoutMs, access),
   ];
+  const etcdTarget = new EtcdTarget(routes.addresses, routes.access, timeoutMs);
   try {
     const target = new Target(client);
     const omissions = omissionsOf(flags, progress);
@@ -216,22 +249,34 @@ async function restore(
         !overwrites &&
         (await askYesOrNo('Restore the other keys in place?')) === false;
       const choices = { pattern, database, overwrites, move: moveOf(flags), stopsAtQueues };
-      const report = await restoreMatching({ ...job, ...choices, written });
+      const etcd = {
+        target: etcdTarget,
+        isAlone: flags.etcd === true,
+        before: before?.[0]?.revision ?? null,
+        keepsLeases: flags.keepEtcdLeases === true,
+        deletesNewer: flags.deleteNewer === true,
+      };
+      const report = await restoreMatching({ ...job, ...choices, written, etcd });
       await written.demandPresent(connection, progress);
       reportMatch(report, flags, progress);
     }
   } finally {
     connection.close();
+    etcdTarget.close();
     await Promise.all([client.close(), written.close()]);
   }
 }
 
 /** The flags that decide which keys a restore writes, for its record. */
-function choicesOf({ db, toPrefix, toDb, overwrite, skipEntry, beforeEntry }: Flags): string[] {
+function choicesOf(flags: Flags): string[] {
+  const { db, toPrefix, toDb, overwrite, skipEntry, beforeEntry } = flags;
   const given = Object.entries({ '--db': db, '--to-prefix': toPrefix, '--to-db': toDb });
   const words = given.flatMap(([flag, value]) => (value === undefined ? [] : [flag, `${value}`]));
   for (const name of skipEntry ?? []) words.push('--skip-entry', entryNameText(name));
   for (const name of beforeEntry ?? []) words.push('--before-entry', entryNameText(name));
+  if (flags.etcd) words.push('--etcd');
+  if (flags.deleteNewer) words.push('--delete-newer');
+  if (flags.keepEtcdLeases) words.push('--keep-etcd-leases');
   return overwrite ? [...words, '--overwrite'] : words;
 }
 
@@ -249,7 +294,8 @@ async function planOf(
   progress: Progress,
 ): Promise<Plan> {
   const ms = flags.at === undefined ? null : msOf('--at', flags.at, progress);
-  const status = archives.length > 1 ? await target.status(0).catch(expecting('FORBIDDEN')) : null;
+  const status =
+    archives.length > 1 ? await target.status(0).catch(expecting('FORBIDDEN', 'READ_ONLY')) : null;
   const own = status === null || status instanceof BackupError ? null : shortId(status.cluster);
   const isOwn = ({ id }: Archive): boolean => id === own;
   const hasTime = (archive: Archive): boolean => ms !== null && covers(archive, ms);
@@ -257,6 +303,7 @@ async function planOf(
     flags.match === undefined
       ? chooseArchive(archives, (it) => !isOwn(it), hasTime)
       : chooseArchive(archives, hasTime, isOwn);
+  if (flags.before !== undefined && flags.etcd) return planOfEtcdRevisions(archive);
   if (flags.before !== undefined) return planBefore(archive, flags.before);
   const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
   for (const { name } of archive.unreadable.filter(isCold)) {
@@ -291,7 +338,8 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
 const tooLongText = ({ tooLong }: WholeReport | MatchReport): string =>
   tooLong === 0 ? '' : `; left out ${countText(tooLong, 'key')} with too long a name or element`;
 
-function reportMatch(report: MatchReport, { dryRun, at, before }: Flags, progress: Progress): void {
+function reportMatch(report: MatchReport, flags: Flags, progress: Progress): void {
+  const { dryRun, at, before, etcd } = flags;
   const { restored, overwritten, equal, conflict, expired, leased } = report;
   if (leased > 0) progress.say(leasedText(leased));
   const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
@@ -299,7 +347,11 @@ function reportMatch(report: MatchReport, { dryRun, at, before }: Flags, progres
   progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);
   if (restored + overwritten + equal + conflict + expired + leased + report.tooLong === 0) {
     const advice = (at ?? before) === undefined ? '; name a time before the mistake with --at' : '';
-    throw new BackupError('BACKUP_NOT_FOUND', `no key matched the pattern at that time${advice}`);
+    const hint = before !== undefined && !etcd ? '; for a revision of etcd, add --etcd' : '';
+    throw new BackupError(
+      'BACKUP_NOT_FOUND',
+      `no key matched the pattern at that time${advice}${hint}`,
+    );
   }
   if (conflict === 0 || dryRun) return;
   throw new BackupError(

@@ -1,21 +1,24 @@
-/** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
+/** Restores the keys that match a pattern into a cluster that serves. It deletes none of Redis' keys. */
 
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
-import { replicaBefore } from '../before.ts';
+import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
+import { countEtcdMatches, type EtcdChoices, EtcdRestore, literalStartOf } from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
 import { ChangedQueues, mayBeQueue } from './queues.ts';
@@ -46,6 +49,8 @@ export interface MatchJob extends Job {
   readonly stopsAtQueues?: () => Promise<boolean>;
   /** It collects the restored keys, for the caller's check. */
   readonly written?: WrittenKeys;
+  /** Without it, etcd's keys are left out. */
+  readonly etcd?: EtcdChoices;
 }
 
 export interface Move {
@@ -66,7 +71,8 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
     leased: 0,
     tooLong: 0,
   };
-  await restoreAll(job, report).catch((error) => {
+  const restoring = job.etcd?.isAlone ? restoreEtcdAlone : restoreAll;
+  await restoring(job, report).catch((error) => {
     const written = report.restored + report.overwritten;
     if (written > 0 && !job.isDryRun) {
       const count = `${countText(written, 'key')}${unsureText(error)}`;
@@ -77,8 +83,12 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
   return report;
 }
 
-/** The matching keys of one group. They can be walked several times. */
-type Matches = () => Iterable<Item>;
+/** The matching keys of one group. */
+interface Matches {
+  readonly state: StoreState;
+  /** The keys of the databases. They can be walked several times. */
+  items(): Iterable<Item>;
+}
 
 async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   const { plan, progress, database } = job;
@@ -86,7 +96,7 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const isByTime = group.before === undefined;
   const { state } = await (isByTime ? replicaAt : replicaBefore)(plan.archive, group, progress);
-  return () => itemsOf(state, isByTime ? group.time : state.logTime, wants);
+  return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
 
 /** Looks at all groups before the first write. */
@@ -97,7 +107,7 @@ async function warnOfQueues(job: MatchJob, only: Matches | null): Promise<void> 
   const looking = { ...job, isDryRun: true, overwrites: false };
   let seen = 0;
   for (const group of plan.groups) {
-    for (const stored of (only ?? (await matchesIn(job, group)))()) {
+    for (const stored of (only ?? (await matchesIn(job, group))).items()) {
       used.add(stored.database);
       const item = move === null ? stored : moved(stored, move);
       if (!mayBeQueue(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
@@ -120,11 +130,12 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const only = plan.groups.length === 1 ? await matchesIn(job, plan.groups[0]!) : null;
   await warnOfQueues(job, only);
   const window = new Window(BYTES_AT_ONCE);
-  for (const group of plan.groups) {
+  // Group 0 comes last, so that a refusal of etcd's API does not keep the other keys from coming back.
+  for (const group of plan.groups.toSorted((left, right) => right.group - left.group)) {
     const matches = only ?? (await matchesIn(job, group));
     let [done, total] = [0, 0];
-    for (const _ of matches()) total++;
-    for (const stored of matches()) {
+    for (const _ of matches.items()) total++;
+    for (const stored of matches.items()) {
       const item = job.move === null ? stored : moved(stored, job.move);
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
         const verdict = await restoreItem(job, item);
@@ -141,7 +152,37 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
       });
     }
     await window.drain();
+    if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
   }
+}
+
+async function restoreEtcdAlone(job: MatchJob, report: MatchReport): Promise<void> {
+  const { plan, progress } = job;
+  const { before } = job.etcd!;
+  const { state } = await (before === null
+    ? replicaAt(plan.archive, plan.groups[CATALOG_GROUP]!, progress)
+    : replicaBeforeEtcd(plan.archive, before, progress));
+  await restoreEtcd(job, state, report);
+}
+
+/**
+ * Without --etcd, etcd's keys come back only if the pattern starts with a prefix and the moment is a time.
+ * Otherwise the undo of a FLUSHALL would bring back what Kubernetes has deleted since.
+ */
+async function restoreEtcd(job: MatchJob, state: StoreState, report: MatchReport): Promise<void> {
+  const { etcd, pattern, database, plan, progress } = job;
+  const count = countEtcdMatches(state, pattern);
+  if (count === 0) return;
+  const isByTime = plan.groups.every(({ before }) => before === undefined);
+  const isMeant = isByTime && database === null && literalStartOf(pattern).length > 0;
+  if (etcd !== undefined && (etcd.isAlone || isMeant)) {
+    return await new EtcdRestore(job, etcd, state, report).run(count);
+  }
+  const keys = `${count} of etcd's keys, which only a restore with --etcd brings back`;
+  if (Object.values(report).every((it) => it === 0)) {
+    throw new BackupError('BACKUP_NOT_FOUND', `no Redis key matched the pattern, but ${keys}`);
+  }
+  if (database === null) progress.say(`note: the pattern also matched ${keys}`);
 }
 
 const moved = (item: Item, { prefix, cutBytes, database }: Move): Item => ({

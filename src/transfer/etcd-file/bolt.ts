@@ -88,7 +88,10 @@ function metaPagesOf(source: ByteSource): Uint8Array[] {
   const known = intact.filter((page) => getU32(page, META.VERSION) === FORMAT_VERSION);
   if (known.length === 0) {
     const version = getU32(intact[0]!, META.VERSION);
-    throw new FileFault(`it has bbolt's unknown format ${version}. Import from the running etcd`, 0);
+    throw new FileFault(
+      `it has bbolt's unknown format ${version}. Import from the running etcd`,
+      0,
+    );
   }
   return known.sort((a, b) => numberAt(b, META.TRANSACTION) - numberAt(a, META.TRANSACTION));
 }

@@ -1,4 +1,4 @@
-/** Reads from an etcd: it logs in, changes to another member, and words etcd's errors. It never writes. */
+/** A client of etcd's API: it logs in, changes to another member, and words etcd's errors. */
 import type { ConnectionOptions } from 'node:tls';
 import { EXIT } from '../../base/exit.ts';
 import { type Address, addressText } from '../../client/address.ts';
@@ -11,7 +11,15 @@ import { TransferFailure } from '../failure.ts';
 import { GrpcStatus, Link, type Responses } from './link.ts';
 import type { EtcdUrl } from './url.ts';
 
-type Unary = 'Range' | 'LeaseLeases' | 'LeaseTimeToLive' | 'Status' | 'Authenticate';
+/** A call may be sent twice. Only a restore writes, and never to the source of an import. */
+type Unary =
+  | 'Range'
+  | 'LeaseLeases'
+  | 'LeaseTimeToLive'
+  | 'Status'
+  | 'Authenticate'
+  | 'Txn'
+  | 'LeaseGrant';
 
 /** etcd answers so to a token from before a change of its users. */
 const OLD_TOKEN = 'revision of auth store is old';
@@ -20,6 +28,13 @@ const DENIALS = [ETCD_ERROR.USER_EMPTY, ETCD_ERROR.AUTH_FAILED, ETCD_ERROR.PERMI
 export interface EtcdAccess extends EtcdUrl {
   readonly tls: ConnectionOptions | null;
   readonly timeoutMs: number;
+}
+
+/** What differs if the server is one of our clusters. The client then also waits out an election. */
+export interface OwnCluster {
+  tlsOf(node: Address): ConnectionOptions | null;
+  /** Null: another node, or a later attempt, may succeed. */
+  refusalOf(status: GrpcStatus): Error | null;
 }
 
 /** The source cannot give what was asked for: the revision is gone or has not come, or it is too much. */
@@ -41,12 +56,14 @@ export class EtcdClient {
   /** In hexadecimal, as etcd shows it. It is empty before the first response. */
   clusterId = '';
   readonly #access: EtcdAccess;
+  readonly #own: OwnCluster | null;
   readonly #connections = new Map<Address, Connection>();
   /** The member that has answered last. */
   #current: Address;
   #isClosed = false;
 
-  constructor(access: EtcdAccess) {
+  constructor(access: EtcdAccess, own: OwnCluster | null = null) {
+    this.#own = own;
     this.#access = access;
     this.#current = access.members[0]!;
     this.name = `etcd at ${access.members.map(addressText).join(',')}`;
@@ -100,9 +117,10 @@ export class EtcdClient {
   async #atSomeMember<Result>(use: (link: Link) => Promise<Result>): Promise<Result> {
     const members = () => new Set([this.#current, ...this.#access.members]);
     try {
-      return await failOver(members, { isRepeatable: true }, (member) => this.#at(member, use));
+      const rules = { isRepeatable: true, retryForMs: this.#own === null ? 0 : this.timeoutMs };
+      return await failOver(members, rules, (member) => this.#at(member, use));
     } catch (error) {
-      if (!(error instanceof Unserved)) throw error;
+      if (!(error instanceof Unserved) || this.#own !== null) throw error;
       const suspects =
         this.#access.tls === null ? 'whether it needs etcds://' : '--cacert, --cert and --key';
       const remedy = this.clusterId === '' ? ` Check the address, and ${suspects}.` : '';
@@ -125,9 +143,10 @@ export class EtcdClient {
       return result;
     } catch (error) {
       if (!(error instanceof GrpcStatus)) throw error;
-      const refusal = this.refusalOf(error);
+      const refusal = (this.#own ?? this).refusalOf(error);
+      const isHarmless = this.#own === null ? refusal instanceof OutOfRange : refusal !== null;
       // This also ends a watch, which would not notice a silent member by itself.
-      if (!(refusal instanceof OutOfRange)) link.close();
+      if (!isHarmless) link.close();
       throw refusal ?? new NodeFault('unanswered', 'UNAVAILABLE', error.message);
     }
   }
@@ -137,7 +156,7 @@ export class EtcdClient {
     const known = this.#connections.get(member);
     if (known?.link.isOpen) return known;
     known?.link.close();
-    const link = new Link(member, this.#access.tls);
+    const link = new Link(member, this.#own?.tlsOf(member) ?? this.#access.tls);
     const connection = { link, login: this.#logIn(link) };
     this.#connections.set(member, connection);
     return connection;

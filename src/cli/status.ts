@@ -61,6 +61,8 @@ export interface NodeStatus {
   readonly appliedIndex: number | null;
   readonly keys: number | null;
   readonly bytes: number | null;
+  /** The keys of etcd's API, which `keys` leaves out. Missing: there are none. */
+  readonly etcdKeys?: number;
   /** The pinned data of its fullest group, as a share of the limit. */
   readonly fill: number | null;
   readonly featureLevel: number | null;
@@ -103,6 +105,8 @@ export function register(program: Command): void {
         const name = clusterName ?? `the cluster of ${address}`;
         process.stderr.write(`note: ${name} ${standbyText(standby)}\n`);
       }
+      const etcdKeys = Math.max(0, ...nodes.map((node) => node.etcdKeys ?? 0));
+      if (etcdKeys > 0) process.stderr.write(`note: keys in etcd's API: ${etcdKeys}\n`);
       const note = levelNote(nodes);
       if (note !== null) process.stderr.write(`note: ${note}\n`);
       process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
@@ -135,6 +139,7 @@ async function statusOf(
   const isReached = typeof readiness !== 'string';
   const groups = readMetric(text, 'apex_groups') > 1 ? reading(text, 'apex_groups_held') : null;
   const { clusterName } = (typeof config === 'string' ? null : fieldsIn(config.body)) ?? {};
+  const etcdKeys = reading(text, 'apex_etcd_keys');
   const isFenced = /^apex_standby_phase\{.*\} 1$/m.test(text);
   const page = isFenced ? await httpGet(address, '/api/v1/status', timeoutMs, access) : '';
   const { standby } = (typeof page === 'string' ? null : fieldsIn(page.body)) ?? {};
@@ -149,6 +154,7 @@ async function statusOf(
     appliedIndex: reading(text, 'apex_raft_applied_index'),
     keys: reading(text, 'apex_store_keys'),
     bytes: reading(text, 'apex_store_bytes'),
+    ...(etcdKeys ? { etcdKeys } : {}),
     fill: fillIn(text),
     featureLevel: numberIn(config, 'featureLevel'),
     ...(clusterName ? { clusterName: `${clusterName}` } : {}),

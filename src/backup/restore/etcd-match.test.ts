@@ -58,7 +58,10 @@ test.each([1, 3])(
     const changes = await Changes.open(client, { after });
     expect((await restore('--prefix /c/ --dry-run')).listed).toContain('restore\tetcd\t/c/b\n');
     expect(await revisionOf(node)).toBe(after);
-    expect(await restore('--prefix /c/')).toMatchObject({ exit: 0, said: expect.stringContaining('restored 3 keys') });
+    expect(await restore('--prefix /c/')).toMatchObject({
+      exit: 0,
+      said: expect.stringContaining('restored 3 keys'),
+    });
     await changes.wait(true);
     expect(changes.take().map(({ kv }) => kv!.modRevision)).toEqual([after + 1, after + 1]);
     expect([await pairsIn(node), await node.run('EXISTS /c/a')]).toEqual([

@@ -99,6 +99,8 @@ test.each([
   ['+select|0', 'Unknown command'],
   ['-@nosuch', 'Unknown command or category'],
   ['(~a +@read)', 'Syntax error'],
+  ['db=0,1', 'no list of databases'],
+  ['resetdbs', 'no list of databases'],
   ['-~a', 'no such grant'],
   ['#abc', 'The hash must be'],
   ['>password', 'Syntax error'],
@@ -106,6 +108,12 @@ test.each([
   const account = newAccount();
   expect(applyRule(account, rule)).toContain(cause);
   expect(account).toEqual(newAccount());
+});
+
+test.each(['alldbs', 'ALLDBS', 'clearselectors'])('%s changes nothing, from level 7 on', (word) => {
+  const rules = ['on', '%RW3~app:*', '+@read'];
+  expect(accountOf([...rules, word])).toEqual(accountOf(rules));
+  for (const rule of [word, 'db=0']) expect(applyRule(newAccount(), rule, 6)).toBe('Syntax error');
 });
 
 test('a login does not pass to a later user of the same name', () => {

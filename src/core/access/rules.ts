@@ -3,7 +3,7 @@
  * docs/reference/security.md lists them. Apply runs this code, so its results and errors are
  * replicated.
  */
-import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6 } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6, LEVEL_7 } from '../settings.ts';
 import { DATABASES } from '../types.ts';
 import { applyCommandRule, type CommandRules, commandRules } from './command-rules.ts';
 import { applyEtcdRule, type EtcdRules, etcdRules, isEtcdRule } from './etcd-rules.ts';
@@ -70,6 +70,15 @@ const WORDS: ReadonlyMap<string, Partial<Account>> = new Map<string, Partial<Acc
   ['skip-sanitize-payload', {}],
 ]);
 
+/**
+ * From level 7 on, these words are accepted and change nothing: a user has neither selectors nor a
+ * list of databases. Valkey 9.1 lists `alldbs` for every user.
+ */
+export const isIdleWord = (rule: string): boolean => /^(alldbs|clearselectors)$/i.test(rule);
+
+const DATABASE_LIST = /^(resetdbs$|db=)/i;
+const NO_DATABASE_LIST = 'A user has no list of databases. Give keys in one, as with %RW0~*';
+
 const ETCD = ':etcd';
 const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(?:(\d{1,2})|(:etcd))?)?~)(.*)$/is;
 
@@ -85,6 +94,8 @@ export function applyRule(
 ): string | null {
   if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
   if (level >= LEVEL_6 && isEtcdRule(rule)) return applyEtcdRule(account, rule);
+  if (level >= LEVEL_7 && isIdleWord(rule)) return null;
+  if (level >= LEVEL_7 && DATABASE_LIST.test(rule)) return NO_DATABASE_LIST;
   const isLevel5 = level >= LEVEL_5;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);

@@ -8,6 +8,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf16"
 )
 
 // A login waits for the node to hash passwords. It may take this many stall timeouts.
@@ -88,6 +90,9 @@ func (o *Options) login() ([]string, error) {
 		if password = strings.TrimRight(string(content), "\r\n"); password == "" {
 			return nil, badArgument("the password file %s is empty", o.PasswordFile)
 		}
+		if 4*strings.Count(password, "\x00") > len(password) {
+			return nil, badArgument("the password file %s looks like UTF-32, or like UTF-16 without a BOM; save it as UTF-8", o.PasswordFile)
+		}
 	}
 	if password == "" {
 		return nil, nil
@@ -159,7 +164,22 @@ func readFile(path, code string) ([]byte, error) {
 	if err != nil {
 		return nil, notApplied(code, fmt.Sprintf("%s cannot be read (%v)", path, errors.Unwrap(err)))
 	}
-	return bytes.TrimPrefix(content, []byte("\ufeff")), nil
+	return asUTF8(content), nil
+}
+
+// asUTF8 removes a byte-order mark. It converts UTF-16 with such a mark, as Windows PowerShell writes it.
+func asUTF8(content []byte) []byte {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if len(content) < 2 || len(content)%2 == 1 || order.Uint16(content) != 0xfeff {
+			continue
+		}
+		var units []uint16
+		for unit := range slices.Chunk(content[2:], 2) {
+			units = append(units, order.Uint16(unit))
+		}
+		return []byte(string(utf16.Decode(units)))
+	}
+	return bytes.TrimPrefix(content, []byte("\ufeff"))
 }
 
 // causeOf says why a connection ended. An error of the network is UNAVAILABLE.

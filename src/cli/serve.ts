@@ -30,7 +30,7 @@ import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
 import { explainForeignFlags } from './configuration/foreign-flags.ts';
-import { firstUsersOf } from './serve/admin.ts';
+import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import { chooseImplementations } from './serve/implementations.ts';
 import {
@@ -83,14 +83,19 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   const chosen = chooseImplementations(flags);
   if ('code' in chosen) return logFailure(log, chosen);
   const { disk, net } = chosen;
-  const firstUsers = await firstUsersOf(flags);
+  const passwords = new PasswordFindings();
+  const firstUsers = await firstUsersOf(flags, process.env, passwords);
   if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
   const directory = openDataDirectory(flags.walDir, flags.id);
   if ('code' in directory) return logFailure(log, directory);
   try {
     // A node with data uses its cluster's settings and ignores the flags.
-    const problem = hasStore(directory) ? null : formationProblem(flags.settings);
+    const problem = hasStore(directory)
+      ? null
+      : (passwords.problem ?? formationProblem(flags.settings));
     if (problem !== null) return logFailure(log, problem);
+    for (const text of passwords.warnings)
+      log.warn({ component: 'node', event: 'node.warning' }, text);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
     if ('code' in listeners) return logListenFailure(log, listeners);
     return await runTraced(flags, { log, disk, net, directory, listeners, tls, firstUsers });

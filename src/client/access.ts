@@ -13,6 +13,7 @@ import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/err
 import { EXIT } from '../base/exit.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
+import { SAVE_AS_UTF_8, type SavedText, savedTextOf } from './saved-text.ts';
 import { reasonOf } from './socket-error.ts';
 import { expectingHost } from './trust.ts';
 
@@ -61,13 +62,40 @@ export function asFailure(error: unknown): Failure {
 export const isDenial = (code: unknown): code is ErrorCode =>
   typeof code === 'string' && isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;
 
-/** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
-export function passwordOf(login: Login): string {
-  if ('password' in login) return login.password;
-  const password = read(login.passwordFile, 'BAD_FLAG').replace(/^\ufeff|[\r\n]+$/g, '');
-  if (password !== '') return password;
-  throw new AccessError('BAD_FLAG', `the password file ${login.passwordFile} is empty`);
+export interface Password {
+  readonly text: string;
+  /** Why no other program would send this password. It is accepted only where it is already in use. */
+  readonly fault: string | null;
+  /** What the password contains, although its writer has probably not meant that. */
+  readonly doubt: string | null;
 }
+
+/** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
+export function readPassword(login: Login): Password {
+  if ('password' in login) return { text: login.password, fault: null, doubt: null };
+  const file = login.passwordFile;
+  const saved = read(file, 'BAD_FLAG');
+  const text = saved.text.replace(/[\r\n]+$/, '');
+  if (text === '') throw new AccessError('BAD_FLAG', `the password file ${file} is empty`);
+  const isUndecoded = text.includes('\ufffd') || text.includes('\0');
+  const cause =
+    saved.fault ?? (isUndecoded ? `the file is neither UTF-8 nor UTF-16. ${SAVE_AS_UTF_8}` : null);
+  const doubt = PASSWORD_DOUBTS.find(([pattern]) => pattern.test(text))?.[1];
+  return {
+    text,
+    fault: cause && `the password in ${file} cannot be decoded: ${cause}`,
+    doubt: doubt ? `the password in ${file} ${doubt}, which are a part of it` : null,
+  };
+}
+
+const PASSWORD_DOUBTS = [
+  [/[\r\n]/, 'has line breaks'],
+  [/\s$/, 'ends in spaces'],
+  [/^\s/, 'begins with spaces'],
+] as const;
+
+/** Throws AccessError. */
+export const passwordOf = (login: Login): string => readPassword(login).text;
 
 /** The same for the JavaScript library. */
 export function clientOptionsOf({ tls, login }: Access): AccessOptions {
@@ -103,7 +131,7 @@ export function pemsOf({ caFile, certFile, keyFile }: TlsFiles) {
     throw bad(certFile, `expired on ${first.validToDate.toISOString()}`);
   }
   const file = keyFile ?? certFile;
-  const key = read(file, 'BAD_CERTIFICATE');
+  const key = pemIn(file);
   if (key.includes('ENCRYPTED')) throw bad(file, 'has an encrypted key; use `openssl pkey` on it');
   const parsed = attempt(() => createPrivateKey(key));
   if (parsed === null) throw bad(file, 'has no private key in PEM format');
@@ -113,15 +141,21 @@ export function pemsOf({ caFile, certFile, keyFile }: TlsFiles) {
 
 /** OpenSSL would skip an authority in another format in silence. */
 function certificatesIn(file: string): { text: string; first: X509Certificate } {
-  const text = read(file, 'BAD_CERTIFICATE').replace(/^\ufeff/, '');
+  const text = pemIn(file);
   const first = attempt(() => new X509Certificate(text));
   if (first === null) throw bad(file, 'has no certificate in PEM format');
   return { text, first };
 }
 
-function read(file: string, code: ErrorCode): string {
+function pemIn(file: string): string {
+  const { text, fault } = read(file, 'BAD_CERTIFICATE');
+  if (fault === null) return text;
+  throw bad(file, `cannot be decoded: ${fault}`);
+}
+
+function read(file: string, code: ErrorCode): SavedText {
   try {
-    return readFileSync(file, 'utf8');
+    return savedTextOf(readFileSync(file));
   } catch (error) {
     throw new AccessError(code, `cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
   }

@@ -135,6 +135,8 @@ export const LOGINS: Script[] = [
       for (const [content, password] of [
         ['one\n', 'one'],
         ['\ufefftwö\r\n', 'twö'],
+        [Buffer.from('\ufeffthrée\r\n', 'utf16le'), 'thrée'],
+        [Buffer.from('\ufefffoür\r\n', 'utf16le').swap16(), 'foür'],
         [' with spaces ', ' with spaces '],
       ] as const) {
         writeFileSync(passwordFile, content);

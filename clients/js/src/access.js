@@ -1,6 +1,6 @@
 /** A client's TLS settings and login. Its files are read for each new connection. */
-const { readFileSync } = require('node:fs');
 const { badArgument } = require('./errors.js');
+const { readTextFile } = require('./text-file.js');
 
 /** @import { ClientOptions } from '../apex_kv.js' */
 /**
@@ -67,13 +67,19 @@ function tlsOf(given, env) {
 function readPassword(path) {
   let text;
   try {
-    text = readFileSync(path, 'latin1');
+    text = readTextFile(path).toString('latin1');
   } catch (error) {
     const { code } = /** @type {NodeJS.ErrnoException} */ (error);
     throw badArgument(`the password file ${path} cannot be read (${code})`);
   }
-  const password = text.replace(/^\xef\xbb\xbf/, '').replace(/[\r\n]+$/, '');
+  const password = text.replace(/[\r\n]+$/, '');
   if (password === '') throw badArgument(`the password file ${path} is empty`);
+  const zeros = password.split('\0').length - 1;
+  if (4 * zeros > password.length) {
+    throw badArgument(
+      `the password file ${path} looks like UTF-32, or like UTF-16 without a BOM; save it as UTF-8`,
+    );
+  }
   return Buffer.from(password, 'latin1');
 }
 

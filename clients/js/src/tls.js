@@ -1,9 +1,9 @@
 /** Opens TLS sockets, and says what is wrong with a file or a handshake. */
 const { createPrivateKey, X509Certificate } = require('node:crypto');
-const { readFileSync } = require('node:fs');
 const { isIP } = require('node:net');
 const tls = require('node:tls');
 const { errorOf, failure } = require('./errors.js');
+const { readTextFile } = require('./text-file.js');
 
 /** @import { TcpNetConnectOpts } from 'node:net' */
 /** @import { Tls } from './access.js' */
@@ -78,7 +78,7 @@ function parseKey(path, pem) {
 /** @param {string} path */
 function read(path) {
   try {
-    return readFileSync(path, 'utf8').replace(/^\ufeff/, '');
+    return readTextFile(path).toString();
   } catch (error) {
     throw bad(path, `cannot be read (${/** @type {NodeJS.ErrnoException} */ (error).code})`);
   }

@@ -33,9 +33,14 @@ def read_login(options: Options) -> tuple[bytes, bytes] | None:
     password = (options.password or "").encode(errors="surrogateescape")
     if options.password_file:
         content = read_file(options.password_file, "BAD_ARGUMENT")
-        password = content.removeprefix(codecs.BOM_UTF8).rstrip(b"\r\n")
+        password = as_utf8(content).rstrip(b"\r\n")
         if not password:
             raise bad_argument(f"The password file {options.password_file} is empty.")
+        if 4 * password.count(0) > len(password):
+            raise bad_argument(
+                f"The password file {options.password_file} looks like UTF-32, "
+                "or like UTF-16 without a BOM. Save it as UTF-8."
+            )
     user = (options.user or "default").encode(errors="surrogateescape")
     return (user, password) if password else None
 
@@ -54,6 +59,13 @@ def _resolve_tls(given: bool | Tls | None, variables: dict[str, str]) -> Tls | N
     if given or ca or cert or name or variables.get("APEX_TLS", "").lower() not in _OFF:
         return Tls(ca_file=ca, cert_file=cert, key_file=key, server_name=name)
     return None
+
+
+def as_utf8(content: bytes) -> bytes:
+    """Removes a byte-order mark. Converts UTF-16 with one, as Windows PowerShell writes it."""
+    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) and len(content) % 2 == 0:
+        return content.decode("utf-16", errors="replace").encode()
+    return content.removeprefix(codecs.BOM_UTF8)
 
 
 def read_file(path: Path, code: str) -> bytes:

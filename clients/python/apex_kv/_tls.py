@@ -9,7 +9,7 @@ import re
 import ssl
 from typing import NoReturn
 
-from ._access import read_file
+from ._access import as_utf8, read_file
 from ._errors import ApexError, NotAppliedError, bad_argument
 from ._options import Path, Tls, split_address
 
@@ -71,7 +71,7 @@ def _reason(error: OSError) -> str:
 
 
 @functools.lru_cache(maxsize=8)
-def _context(tls: Tls, ca: bytes, cert: bytes, _key: bytes) -> ssl.SSLContext:
+def _context(tls: Tls, ca: bytes, cert: bytes, key_bytes: bytes) -> ssl.SSLContext:
     """Cached by the files' content, because loading the system's authorities is slow."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -86,6 +86,10 @@ def _context(tls: Tls, ca: bytes, cert: bytes, _key: bytes) -> ssl.SSLContext:
             _refuse(tls.ca_file, f"has a damaged certificate ({_reason(error)})")
     if tls.cert_file and (key := tls.key_file):
         _certificates(tls.cert_file, cert)
+        # OpenSSL reads these two files by itself.
+        for path, content in (tls.cert_file, cert), (key, key_bytes):
+            if b"-\0-\0-" in content:
+                _refuse(path, "is UTF-16; save it as UTF-8")
         try:
             # Without a callback, OpenSSL would ask the terminal for a passphrase.
             context.load_cert_chain(
@@ -100,7 +104,7 @@ def _context(tls: Tls, ca: bytes, cert: bytes, _key: bytes) -> ssl.SSLContext:
 
 def _certificates(path: Path, content: bytes) -> str:
     """Leaves out the text around them, which need not be ASCII."""
-    found = b"\n".join(_CERTIFICATE.findall(content))
+    found = b"\n".join(_CERTIFICATE.findall(as_utf8(content)))
     return found.decode() if found else _refuse(path, "has no certificate in PEM form")
 
 

@@ -111,13 +111,29 @@ impl Access {
             let message = format!("the password file {} is empty", path.display());
             return Err(Error::bad_argument(message));
         }
+        if 4 * password.iter().filter(|byte| **byte == 0).count() > password.len() {
+            let cause = "looks like UTF-32, or like UTF-16 without a BOM; save it as UTF-8";
+            let message = format!("the password file {} {cause}", path.display());
+            return Err(Error::bad_argument(message));
+        }
         Ok(Some([user, password]))
     }
 }
 
+/// Removes a byte-order mark. Converts UTF-16 with one, as Windows PowerShell writes it.
+fn as_utf8(content: &[u8]) -> Vec<u8> {
+    let (unit_of, text): (fn([u8; 2]) -> u16, _) = match content {
+        [0xff, 0xfe, text @ ..] if text.len() & 1 == 0 => (u16::from_le_bytes, text),
+        [0xfe, 0xff, text @ ..] if text.len() & 1 == 0 => (u16::from_be_bytes, text),
+        [0xef, 0xbb, 0xbf, text @ ..] | text => return text.to_vec(),
+    };
+    let units: Vec<u16> = text.as_chunks().0.iter().copied().map(unit_of).collect();
+    String::from_utf16_lossy(&units).into_bytes()
+}
+
 pub(crate) fn read_file(path: &Path, code: &str) -> Result<Vec<u8>> {
     match fs::read(path) {
-        Ok(content) => Ok(content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&content).to_vec()),
+        Ok(content) => Ok(as_utf8(&content)),
         Err(error) => {
             Err(Error::not_applied(code, format!("{} cannot be read ({error})", path.display())))
         }

@@ -5,9 +5,10 @@
  * a line of a key file or an error of the library, because either may contain a private key.
  */
 import { createReadStream } from 'node:fs';
-import { text as textOf } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import type { Decrypter, Encrypter } from 'age-encryption';
 import { CommandError } from '../../client/access.ts';
+import { savedTextOf } from '../../client/saved-text.ts';
 import { BackupError, damaged } from '../failure.ts';
 
 /** Files and messages name a public key by its first characters. */
@@ -57,11 +58,13 @@ async function keysIn(flag: string, file: string): Promise<{ key: string; where:
     const wanted = flag === '--identity' ? 'the name of a file' : 'a public key';
     throw badKey(`${flag} takes ${wanted}, but got a private key`);
   }
-  const text = await textOf(createReadStream(file, { end: KEY_FILE_BYTES_MAX })).catch((error) => {
+  const bytes = await buffer(createReadStream(file, { end: KEY_FILE_BYTES_MAX })).catch((error) => {
     throw badKey(`${flag} cannot read the file "${file}": ${error.code}`);
   });
+  const { text, fault } = savedTextOf(bytes);
+  if (fault !== null) throw badKey(`${flag} cannot decode ${file}: ${fault}`);
   const keys = text
-    .split('\n')
+    .split(/\r\n?|\n/)
     .map((line, at) => ({ key: line.trim(), where: `line ${at + 1} of ${file}` }))
     .filter(({ key }) => key !== '' && !key.startsWith('#'));
   if (keys.length === 0) throw badKey(`${flag} finds no key in ${file}`);

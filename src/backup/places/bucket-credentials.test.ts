@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -105,6 +106,13 @@ test("a profile's file is read again when its keys have expired", async () => {
   s3.keys.add('new').delete('made-up');
   await place.list('');
   expect(s3.signers).toEqual(['made-up', 'made-up', 'new']);
+});
+
+test('a file of credentials in UTF-16 is named as the cause', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  const text = ['\ufeff[default]', ...keysOf('made-up')].join('\r\n');
+  writeFileSync(s3.writeFile('credentials'), text, 'utf16le');
+  await expect(s3.place({}, {})).rejects.toThrow(/credentials looks like UTF-16/);
 });
 
 test('a profile can run a program, and assume a role with its keys', async () => {

@@ -4,8 +4,12 @@
  * The library's own search ends at a metadata address, so it is not used. We choose one of its
  * providers. `container` and `instance` run only if the user names them, also behind a profile.
  */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { getProfileName, parseKnownFiles } from '@smithy/core/config';
+import { SAVE_AS_UTF_8 } from '../../client/saved-text.ts';
+import { homeFolder } from '../../terminal/home.ts';
 import { BackupError } from '../failure.ts';
 import { causeOf } from './bucket-failure.ts';
 import { CREDENTIAL_SOURCES, type CredentialSource } from './credential-source.ts';
@@ -56,6 +60,7 @@ async function usualSource(): Promise<CredentialSource> {
   if (AWS_PROFILE) return 'profile';
   if (AWS_WEB_IDENTITY_TOKEN_FILE) return 'web-identity';
   if ((await readProfiles()).length > 0) return 'profile';
+  await demandUtf8Files();
   const usual = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a web identity';
   throw badPlace(`s3:// needs ${usual}. ${ROLE_HINT}`);
 }
@@ -77,6 +82,18 @@ async function readProfiles() {
     name = next;
   }
   return chain;
+}
+
+/** The library finds no profile in a file of UTF-16, as Windows PowerShell writes it, and does not say why. */
+async function demandUtf8Files(): Promise<void> {
+  const { AWS_SHARED_CREDENTIALS_FILE, AWS_CONFIG_FILE } = process.env;
+  for (const path of [
+    AWS_SHARED_CREDENTIALS_FILE || join(homeFolder(), '.aws', 'credentials'),
+    AWS_CONFIG_FILE || join(homeFolder(), '.aws', 'config'),
+  ]) {
+    const bytes = await readFile(path).catch(() => null);
+    if (bytes?.includes(0)) throw badPlace(`${path} looks like UTF-16. ${SAVE_AS_UTF_8}`);
+  }
 }
 
 /** The client keeps credentials until five minutes before they expire, and then calls this for every request. */
@@ -114,7 +131,10 @@ async function usesProfile(source: CredentialSource): Promise<boolean> {
   const chain = await readProfiles();
   const asking = chain.filter(({ asks }) => asks !== null);
   if (source !== 'profile') return asking.length > 0 && asking.every(({ asks }) => asks === source);
-  if (chain.length === 0) throw badPlace(`AWS's files have no profile ${getProfileName({})}`);
+  if (chain.length === 0) {
+    await demandUtf8Files();
+    throw badPlace(`AWS's files have no profile ${getProfileName({})}`);
+  }
   if (asking.length === 0) return true;
   const { name, asks } = asking[0]!;
   throw badPlace(

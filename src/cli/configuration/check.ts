@@ -18,7 +18,7 @@ import {
   printFailure,
   textIn,
 } from '../../terminal/output.ts';
-import { firstUsersOf } from '../serve/admin.ts';
+import { firstUsersOf, PasswordFindings } from '../serve/admin.ts';
 import { readServeFlags, type ServeFlags, serveOptions } from '../serve/flags.ts';
 import { chooseImplementations } from '../serve/implementations.ts';
 import { exposureOf, warningsOf } from '../serve/node-config.ts';
@@ -56,11 +56,14 @@ async function examine(flags: ServeFlags): Promise<Failure | string[]> {
   tls?.close();
   const chosen = chooseImplementations(flags);
   if ('code' in chosen) return chosen;
-  const users = await firstUsersOf(flags);
+  const passwords = new PasswordFindings();
+  const users = await firstUsersOf(flags, process.env, passwords);
   if (typeof users !== 'string') return users;
   const exposure = users === '' ? exposureOf(flags) : null;
   return (
+    passwords.problem ??
     formationProblem(flags.settings) ?? [
+      ...passwords.warnings,
       ...warningsOf(flags),
       ...(tls?.certificates.warnings ?? []),
       ...(exposure === null ? [] : [`${exposure}, unless the cluster has users already`]),

@@ -9,6 +9,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { CommandError } from '../../client/access.ts';
+import { savedTextOf } from '../../client/saved-text.ts';
 
 export interface TextFile {
   readonly path: string;
@@ -30,7 +31,7 @@ export const loadYaml = (): typeof Yaml => createRequire(import.meta.url)('yaml'
 export const lineError = (path: string, line: number, cause: string): CommandError =>
   new CommandError('BAD_CONFIG', `${path}:${line}: ${cause}`);
 
-/** Reads UTF-8, or UTF-16 with its byte-order mark, as Windows PowerShell writes it. */
+/** Throws BAD_CONFIG. */
 export function readTextFile(path: string): TextFile {
   let bytes: Buffer;
   try {
@@ -38,8 +39,9 @@ export function readTextFile(path: string): TextFile {
   } catch (error) {
     throw new CommandError('BAD_CONFIG', `cannot read ${path}: ${(error as Error).message}`);
   }
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, '\n');
+  const saved = savedTextOf(bytes);
+  if (saved.fault !== null) throw lineError(path, 1, saved.fault);
+  const text = saved.text.replace(/\r\n?/g, '\n');
   // A failed `command > kv.yaml` leaves such a file, and it would start an open node.
   if (text.trim() === '') throw lineError(path, 1, 'the file is empty. Add a key or a comment');
   return { path, text };

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Command } from 'commander';
+import { type SavedText, savedTextOf } from '../../client/saved-text.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { STRICT_TLS } from '../../client/trust.ts';
 import { usage } from '../../transfer/failure.ts';
@@ -70,18 +71,21 @@ function contextOf(flags: TlsFlags) {
 }
 
 /** The PEM files that a flag names. OpenSSL would skip a CA file in another format in silence. */
-function read(flags: TlsFlags, name: 'cacert' | 'cacertdir' | 'cert' | 'key'): Buffer[] {
+function read(flags: TlsFlags, name: 'cacert' | 'cacertdir' | 'cert' | 'key'): string[] {
   const path = flags[name];
   if (path === undefined) return [];
-  let files: Buffer[];
+  let files: SavedText[];
   try {
-    files = (name === 'cacertdir' ? filesIn(path) : [path]).map((file) => readFileSync(file));
+    files = (name === 'cacertdir' ? filesIn(path) : [path]).map((file) =>
+      savedTextOf(readFileSync(file)),
+    );
   } catch (error) {
     throw usage(`cannot read --${name}: ${(error as Error).message}.`);
   }
   const label = name === 'key' ? 'PRIVATE KEY' : 'CERTIFICATE';
-  const found = files.filter((bytes) => bytes.includes(`${label}-----`));
-  if (found.length > 0) return found;
+  const found = files.filter(({ text }) => text.includes(`${label}-----`));
+  if (found.length > 0) return found.map(({ text }) => text);
+  if (files[0]?.fault) throw usage(`cannot decode --${name} ${path}: ${files[0].fault}.`);
   throw usage(`--${name} ${path} has no ${label.toLowerCase()} in PEM format.`);
 }
 

@@ -4,8 +4,9 @@ import {
   type Access,
   AccessError,
   type Login,
-  passwordOf,
+  type Password,
   pemsOf,
+  readPassword,
   type TlsFiles,
 } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
@@ -102,19 +103,13 @@ export async function accessOf(
   if (tls !== null) pemsOf(tls);
   const { APEX_PASSWORD = '' } = environment;
   const login = await loginOf(given('user'), given('passwordFile'), APEX_PASSWORD);
-  if (login !== null) notedPassword(login);
+  if (login !== null) notePassword(readPassword(login));
   return { tls, login };
 }
 
-/** For a command's first reading of a password. Spaces around one in a file are seldom meant. */
-export function notedPassword(login: Login): string {
-  const password = passwordOf(login);
-  const where = /\s$/.test(password) ? 'ends in' : /^\s/.test(password) ? 'begins with' : null;
-  if (where !== null && 'passwordFile' in login) {
-    const text = `the password in ${login.passwordFile} ${where} spaces, which are a part of it`;
-    process.stderr.write(`note: ${text}\n`);
-  }
-  return password;
+/** For a command's first reading of a password. A file with a fault may have made the user's password. */
+export function notePassword({ fault, doubt }: Password): void {
+  if (fault !== null || doubt !== null) process.stderr.write(`note: ${fault ?? doubt}\n`);
 }
 
 function tlsOf(given: (name: Name) => string | null): TlsFiles | null {

@@ -1,6 +1,6 @@
 /** The users that a cluster has from its start: `admin`, or `default` with a password, or both. */
 import type { Failure } from '../../base/errors.ts';
-import { AccessError, type Login, passwordOf } from '../../client/access.ts';
+import { AccessError, type Login, type Password, readPassword } from '../../client/access.ts';
 import { DEFAULT_USER, recordOf, writeLine } from '../../core/access/record.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import { deriveHash, digestOf, newSalt } from '../../runtime/access/hashes.ts';
@@ -14,34 +14,51 @@ export interface PasswordFlags {
 
 const DEFAULT_IS_OFF = writeLine({ name: DEFAULT_USER, created: 0, rules: ['off', '-@all'] });
 
+/** What is wrong with password files that can be read. */
+export class PasswordFindings {
+  /** It stops a new node. A node with data only warns, because it has started with that file before. */
+  problem: Failure | null = null;
+  readonly warnings: string[] = [];
+
+  add(origin: string, { fault, doubt }: Password): void {
+    if (fault !== null) this.problem ??= { code: 'BAD_FLAG', detail: `${origin}: ${fault}` };
+    if (fault !== null || doubt !== null) this.warnings.push(`${origin}: ${fault ?? doubt}`);
+  }
+}
+
 /** Returns the record of users for the node's configuration. It is empty without a password. */
 export async function firstUsersOf(
   { adminPasswordFile, requirepassFile }: PasswordFlags,
   { APEX_REQUIREPASS: password } = process.env,
+  findings = new PasswordFindings(),
 ): Promise<string | Failure> {
   const lines: (string | Failure)[] = [];
+  const add = async (origin: string, login: Login) =>
+    lines.push(await lineOf(origin, login, findings));
   if (requirepassFile) {
-    lines.push(
-      await lineOf('--requirepass-file', { user: DEFAULT_USER, passwordFile: requirepassFile }),
-    );
+    await add('--requirepass-file', { user: DEFAULT_USER, passwordFile: requirepassFile });
   } else if (password !== undefined) {
-    lines.push(await lineOf('APEX_REQUIREPASS', { user: DEFAULT_USER, password }));
+    await add('APEX_REQUIREPASS', { user: DEFAULT_USER, password });
   } else if (adminPasswordFile) lines.push(DEFAULT_IS_OFF);
   else if (requirepassFile === '') {
     lines.push({ code: 'BAD_FLAG', detail: '--requirepass-file: the name of the file is empty' });
   }
   if (adminPasswordFile) {
-    lines.push(
-      await lineOf('--admin-password-file', { user: FIRST_ADMIN, passwordFile: adminPasswordFile }),
-    );
+    await add('--admin-password-file', { user: FIRST_ADMIN, passwordFile: adminPasswordFile });
   }
   return lines.find((line) => typeof line !== 'string') ?? recordOf(lines as string[]);
 }
 
 /** An empty password is refused: a secret that was not filled in must not start an open node. */
-async function lineOf(origin: string, login: Login): Promise<string | Failure> {
+async function lineOf(
+  origin: string,
+  login: Login,
+  findings: PasswordFindings,
+): Promise<string | Failure> {
   try {
-    const text = Buffer.from(passwordOf(login)).toString('latin1');
+    const password = readPassword(login);
+    findings.add(origin, password);
+    const text = Buffer.from(password.text).toString('latin1');
     if (text === '') throw new AccessError('BAD_FLAG', 'the password is empty');
     if (text.length > PASSWORD_BYTES_MAX) {
       throw new AccessError('BAD_FLAG', `the password has over ${PASSWORD_BYTES_MAX} bytes`);

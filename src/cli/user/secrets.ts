@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, globSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { AccessError, type Login } from '../../client/access.ts';
+import { AccessError, type Login, readPassword } from '../../client/access.ts';
 import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import { LOCAL_SECRET_FILE } from '../../runtime/access/local-secret.ts';
-import { notedPassword } from '../options/access-flags.ts';
+import { notePassword } from '../options/access-flags.ts';
 import { askSecret } from '../options/ask-secret.ts';
 
 export interface PasswordFlags {
@@ -37,7 +37,12 @@ export async function newPassword(user: string, flags: PasswordFlags): Promise<s
   const { newPasswordFile: passwordFile, generate, password } = flags;
   if (!password) return null;
   if (generate === true) return randomBytes(24).toString('base64url');
-  if (passwordFile !== undefined) return notedPassword({ user, passwordFile });
+  if (passwordFile !== undefined) {
+    const read = readPassword({ user, passwordFile });
+    if (read.fault !== null) throw new AccessError('BAD_FLAG', read.fault);
+    notePassword(read);
+    return read.text;
+  }
   const { APEX_NEW_PASSWORD = '' } = process.env;
   if (APEX_NEW_PASSWORD !== '') return APEX_NEW_PASSWORD;
   const typed = await askSecret(`New password for ${user}: `);

@@ -3,6 +3,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { attempt } from '../../base/attempt.ts';
+import { savedTextOf } from '../../client/saved-text.ts';
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)(-----END \1-----|(?=-----BEGIN )|$)/gs;
@@ -91,6 +92,8 @@ const encrypted = (file: TlsFile): BadFile =>
 
 function missing(file: TlsFile, what: string, blocks: readonly Block[]): BadFile {
   if (file.bytes.length === 0) return new BadFile(file, 'the file is empty');
+  const { fault } = savedTextOf(file.bytes);
+  if (fault !== null) return new BadFile(file, fault);
   const labels = [...new Set(blocks.map(({ label }) => label))].join(' and ');
   if (labels !== '') return new BadFile(file, `it has no ${what}, only ${labels}`);
   const hint = file.bytes[0] === DER_SEQUENCE ? `. ${BINARY_HINT}` : '';
@@ -98,17 +101,10 @@ function missing(file: TlsFile, what: string, blocks: readonly Block[]): BadFile
 }
 
 function blocksIn(file: TlsFile): Block[] {
-  return [...textOf(file.bytes).matchAll(BLOCK)].map(([, label = '', body = '', end]) => {
+  return [...savedTextOf(file.bytes).text.matchAll(BLOCK)].map(([, label = '', body = '', end]) => {
     if (end === '') throw new BadFile(file, `it is cut off: BEGIN ${label} has no END line`);
     return { label, body };
   });
-}
-
-/** Windows PowerShell writes UTF-16. */
-function textOf(bytes: Buffer): string {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return bytes.toString('utf16le');
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) return bytes.subarray(1).toString('utf16le');
-  return bytes.toString('utf8');
 }
 
 /** A block that was pasted from YAML or JSON has indentation, or `\n` for its line ends. */

@@ -1,6 +1,7 @@
 /** Finds the files of an append-only folder, as Redis has them since 7.0. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { savedTextOf } from '../../client/saved-text.ts';
 import { readQuoted } from '../../terminal/quoting.ts';
 import { usage } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
@@ -46,7 +47,11 @@ export async function manifestAt(path: string): Promise<string | null> {
 /** The paths of the base and of the files that continue it, in order. Throws FileFault with a line. */
 export async function readManifest(path: string): Promise<string[]> {
   if ((await stat(path)).size > MANIFEST_BYTES_MAX) throw new FileFault('it is no manifest');
-  const lines = (await readFile(path, 'latin1')).replace(/^\xef\xbb\xbf/, '').split(/\r\n?|\n/);
+  const { text, fault } = savedTextOf(await readFile(path));
+  if (fault !== null) throw new FileFault(fault);
+  const lines = Buffer.from(text)
+    .toString('latin1')
+    .split(/\r\n?|\n/);
   const [bases, increments]: [string[], string[]] = [[], []];
   let sequence = 0;
   for (const [at, line] of lines.entries()) {

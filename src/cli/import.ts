@@ -39,7 +39,14 @@ import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/ao
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
 import { fromEtcdFile, isEtcdFile, ONLY_FOR_SNAPSHOTS } from './import/etcd-file.ts';
-import { addLiveFlags, isClusterUrl, type LiveFlags, runStep, stepOf } from './import/live.ts';
+import {
+  addLiveFlags,
+  isClusterUrl,
+  type LiveFlags,
+  runStep,
+  stepOf,
+  type TargetFlags,
+} from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
   ACCESS_HEADING,
@@ -52,7 +59,12 @@ import { addresses, databaseNumber, timeoutOption, valueParser } from './options
 
 const TIMEOUT_MS = 30_000;
 
-interface ImportFlags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
+interface ImportFlags
+  extends TargetFlags,
+    TlsFlags,
+    LiveFlags,
+    FileFlags,
+    Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
   readonly http?: readonly Address[];
 }
@@ -101,7 +113,10 @@ export function register(program: Command): void {
     return runTransfer((progress) => {
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
       if (flags.skipHashCheck && from !== fromFile) throw usage(ONLY_FOR_SNAPSHOTS);
-      return from(source, flags, progress);
+      const isTargetNamed = ['to', 'nodes'].some((name) =>
+        ['cli', 'env'].includes(command.getOptionValueSource(name) ?? ''),
+      );
+      return from(source, { ...flags, isTargetNamed }, progress);
     });
   });
 }
@@ -129,7 +144,12 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH, sentinelPassword };
   const to = flags.nodes ?? flags.to;
   if (step !== null) {
-    return await runStep(step, { redis, to, access, isForced: flags.force === true }, progress);
+    const { isTargetNamed, force } = flags;
+    return await runStep(
+      step,
+      { redis, to, access, isTargetNamed, isForced: force === true },
+      progress,
+    );
   }
   const address = (await masterBySentinel(redis)) ?? url.address;
   const source = new Source({ ...url, address }, tls, flags.timeout);

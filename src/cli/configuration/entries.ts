@@ -33,6 +33,15 @@ export const lineError = (path: string, line: number, cause: string): CommandErr
 
 /** Throws BAD_CONFIG. */
 export function readTextFile(path: string): TextFile {
+  const file = readPossiblyEmptyFile(path);
+  // A failed `command > kv.yaml` leaves such a file, and it would start an open node.
+  if (file.text.trim() === '')
+    throw lineError(path, 1, 'the file is empty. Add a key or a comment');
+  return file;
+}
+
+/** Throws BAD_CONFIG. */
+export function readPossiblyEmptyFile(path: string): TextFile {
   let bytes: Buffer;
   try {
     bytes = readFileSync(path);
@@ -41,10 +50,7 @@ export function readTextFile(path: string): TextFile {
   }
   const saved = savedTextOf(bytes);
   if (saved.fault !== null) throw lineError(path, 1, saved.fault);
-  const text = saved.text.replace(/\r\n?/g, '\n');
-  // A failed `command > kv.yaml` leaves such a file, and it would start an open node.
-  if (text.trim() === '') throw lineError(path, 1, 'the file is empty. Add a key or a comment');
-  return { path, text };
+  return { path, text: saved.text.replace(/\r\n?/g, '\n') };
 }
 
 export function entriesIn({ path, text }: TextFile): Entry[] {

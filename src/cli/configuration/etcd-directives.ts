@@ -15,6 +15,7 @@ export function directivesInYaml(file: TextFile): Directive[] {
     );
   }
   return entriesIn(file).map(({ line, key, value }) => ({
+    path: file.path,
     line,
     name: key.replace('client-transport-security.', '').replace('-transport-security.', '-'),
     value: [value ?? ''].flat().join(),
@@ -41,16 +42,23 @@ export function directivesInEnvironment({ path, text }: TextFile): Directive[] {
         .toLowerCase();
       // Debian's unit passes DAEMON_ARGS as flags.
       if (value.trim().startsWith('-') && /_(ARGS|OPTS)$/.test(variable)) {
-        directives.push(...flagsIn(value, line));
-      } else directives.push({ line, name: variable.startsWith('ETCD_') ? name : variable, value });
+        directives.push(...flagsIn(value, path, line));
+      } else
+        directives.push({
+          path,
+          line,
+          name: variable.startsWith('ETCD_') ? name : variable,
+          value,
+        });
     }
   }
   return directives;
 }
 
-function flagsIn(text: string, line: number): Directive[] {
+function flagsIn(text: string, path: string, line: number): Directive[] {
   const flags = text.matchAll(/--?([\w-]+)(?:(?:=|\s+(?=[^\s-]))("[^"]*"|'[^']*'|\S*))?/g);
   return [...flags].map(([, name, value = 'true']) => ({
+    path,
     line,
     name: name!,
     value: value.replace(/^(["'])(.*)\1$/, '$2'),

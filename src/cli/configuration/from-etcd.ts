@@ -6,8 +6,15 @@ import { addressText, isLoopback } from '../../client/address.ts';
 import type { NumberKind } from '../../core/setting-kinds.ts';
 import { SETTING_ROWS, settingText } from '../../core/setting-table.ts';
 import { checkQuota } from '../../core/settings.ts';
+import { quotaForEtcd } from '../../transfer/carried-settings.ts';
 import { adviceOn } from './foreign-names.ts';
-import { type Directive, SECRETS_FOLDER, Translation } from './translation.ts';
+import {
+  type Directive,
+  LOOPBACK,
+  SECRETS_FOLDER,
+  type Source,
+  Translation,
+} from './translation.ts';
 
 interface Endpoint {
   /** The member's name, in `initial-cluster`. */
@@ -21,20 +28,37 @@ const DEFAULT_PEER: Endpoint = { ...DEFAULT_CLIENT, port: 2380 };
 
 /** etcd's sample file lists every option, many without a value or turned off. */
 const isUnset = ({ name, value }: Directive): boolean =>
-  value === '' ||
-  (/(cert-auth|auto-tls|^debug)$/.test(name) && /^(false|f|no|off|0)$/i.test(value));
+  value === '' || (/(cert-auth|auto-tls|^debug)$/.test(name) && isOff(value));
 
-export function translateEtcd(all: readonly Directive[], options: readonly Option[]): Translation {
-  const to = new Translation(
-    'etcd',
-    all.filter((it) => !isUnset(it)),
-    options,
-  );
+const isOff = (value: string): boolean => /^(false|f|no|off|0)$/i.test(value);
+
+/** With these values, an option of security asks for nothing that a node lacks. */
+const HARMLESS: Readonly<Record<string, string>> = {
+  cors: '*',
+  'host-whitelist': '*',
+  'tls-min-version': 'TLS1.2',
+  'tls-max-version': 'TLS1.3',
+};
+
+export function translateEtcd(source: Source, options: readonly Option[]): Translation {
+  const last = new Map(source.directives.map((it) => [it.name, it]));
+  const directives = source.directives.filter((it) => !isUnset(it) && !isUnset(last.get(it.name)!));
+  const to = new Translation('etcd', { ...source, directives }, options);
   to.remarks.push(
-    'etcd keeps its users with its data, so this file has none: if `etcdctl user list` shows any, set admin-password-file and use `kv user add`.',
+    'etcd keeps its users with its data, so this file has none.',
     '`kv import etcd://…` copies the keys.',
   );
-  const client = chosenEndpoint(to, 'listen-client-urls') ?? DEFAULT_CLIENT;
+  for (const each of directives) {
+    if (HARMLESS[each.name] === each.value) to.note(each, adviceOn('etcd', each.name)!.text);
+  }
+  const listening = chosenEndpoint(to, 'listen-client-urls');
+  if (listening === null) {
+    to.close(
+      to.find('listen-client-urls'),
+      'A node always has a TCP port, which every local user can reach.',
+    );
+  }
+  const client = listening ?? DEFAULT_CLIENT;
   to.set('listen', client.host);
   to.set('port', `${DEFAULT_CLIENT.port}`);
   to.carry(to.find('listen-client-urls'), 'port', `${client.port}`);
@@ -50,10 +74,36 @@ export function translateEtcd(all: readonly Directive[], options: readonly Optio
   translateLimit(to, 'max-txn-ops', SETTING_ROWS.etcdTxnOperationsMax);
   if (to.find('log-level')?.value === 'debug') to.carry(to.find('log-level'), 'debug', 'true');
   to.carry(to.find('debug'), 'debug');
-  to.close(to.find('config-file'));
+  translateLogins(to);
+  warnOfOtherRoles(to);
+  return to;
+}
+
+function translateLogins(to: Translation): void {
+  // With this option etcd ignores all others, so its addresses are unknown.
+  const file = to.find('config-file');
+  if (file !== null) to.set('listen', LOOPBACK);
+  to.close(file);
+  // Only an etcd with users has a reason to choose other tokens than the default.
+  const tokens = to.find('auth-token');
+  if (tokens?.value === 'simple') to.note(tokens, adviceOn('etcd', tokens.name)!.text);
+  else to.close(tokens);
   // Bitnami's image turns on authentication with these variables.
   to.close(to.find('root-password', 'root-password-file'));
-  return to;
+}
+
+/** A node would serve more than this etcd does. */
+function warnOfOtherRoles(to: Translation): void {
+  const [proxy, gateway] = [to.find('proxy'), to.find('enable-grpc-gateway')];
+  if (proxy !== null && !isOff(proxy.value)) {
+    to.warn(
+      proxy,
+      'This etcd is a proxy, but the node is a member. Translate the members instead.',
+    );
+  }
+  if (gateway !== null && isOff(gateway.value)) {
+    to.warn(gateway, 'A node always serves the API as JSON too, with the same logins and rights.');
+  }
 }
 
 function endpointsIn(to: Translation, directive: Directive | null): Endpoint[] {
@@ -75,12 +125,11 @@ function endpointsIn(to: Translation, directive: Directive | null): Endpoint[] {
 function chosenEndpoint(to: Translation, name: string): Endpoint | null {
   const all = endpointsIn(to, to.find(name));
   const chosen = all.find(({ host }) => !isLoopback(host)) ?? all[0] ?? null;
-  if (all.length > 1) {
-    to.note(
-      to.find(name),
-      `A node has one address, here ${addressText(chosen!)}. Set listen to "::" to be reached at all addresses.`,
-    );
-  }
+  if (all.length <= 1) return chosen;
+  const text = `A node has one address, here ${addressText(chosen!)}. Set listen to "::" to be reached at all addresses.`;
+  const isLost = (it: Endpoint) => !isLoopback(it.host) && addressText(it) !== addressText(chosen!);
+  if (all.some(isLost)) to.warn(to.find(name), text);
+  else to.note(to.find(name), text);
   return chosen;
 }
 
@@ -126,22 +175,32 @@ function translateMembers(to: Translation, client: Endpoint): void {
   to.cover(advertised);
 }
 
+/** Clients and peers share one address. It must not open the peers' port, which has no logins, to more machines. */
 function translatePeerAddress(to: Translation, client: Endpoint, peer: Endpoint): void {
   const urls = to.find('listen-peer-urls');
   to.set('peer-port', `${peer.port}`);
   to.cover(urls);
   if (peer.host === client.host) return;
   const shared = 'Clients and peers share one address';
+  const about = urls ?? to.find('listen-client-urls');
   if (isLoopback(client.host) && !isLoopback(peer.host)) {
     to.set('listen', peer.host);
-    to.close(urls, `${shared}, so other machines now reach the client port.`);
+    to.close(about, `${shared}, so other machines now reach the client port.`);
+  } else if (isWildcard(peer.host) || isLoopback(client.host)) {
+    to.warn(about, `${shared}, now ${client.host}. Check that the peers reach it.`);
+  } else if (isWildcard(client.host)) {
+    to.set('listen', peer.host);
+    to.warn(about, `${shared}, now ${peer.host}. Check that the clients reach it.`);
   } else {
+    to.set('listen', null);
     to.warn(
-      urls,
-      `${shared}, now ${client.host}. Check that the peers reach it, and that strangers do not reach peer-port.`,
+      about,
+      `${shared}. Fill in listen with one that both reach, and keep strangers from peer-port.`,
     );
   }
 }
+
+const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 function translateTls(to: Translation): void {
   const urls = to.find('listen-client-urls');
@@ -185,14 +244,27 @@ function translateQuota(to: Translation): void {
     );
   } else if (bytes === null || checkQuota(bytes) !== null) {
     to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 16GiB.");
-  } else to.carry(quota, 'quota', exactSizeText(bytes));
+  } else to.carry(quota, 'quota', exactSizeText(quotaForEtcd(bytes)));
 }
 
+/** A value outside our range becomes the nearest one, and not the default. */
 function translateElectionTimeout(to: Translation): void {
   const timeout = to.find('election-timeout');
-  const ms = Number(timeout?.value);
-  if (SETTING_ROWS.electionTimeoutMs.kind.accepts(ms))
-    to.carry(timeout, 'election-timeout', `${ms}ms`);
+  if (timeout === null) return;
+  const setting = SETTING_ROWS.electionTimeoutMs;
+  const ms = Number(timeout.value);
+  const nearest = Math.min(Math.max(ms, setting.kind.low), setting.kind.high);
+  if (Number.isNaN(ms))
+    to.warn(timeout, 'The value is no number of milliseconds. Set election-timeout.');
+  else if (nearest === ms) to.carry(timeout, setting.name, `${ms}ms`);
+  else {
+    const text = settingText(setting, nearest);
+    to.set(setting.name, text);
+    to.warn(
+      timeout,
+      `${setting.name} is ${setting.kind.help}, so it is now ${text}. Check that this suits your network.`,
+    );
+  }
 }
 
 /** In the default mode, `periodic`, a number without a unit means hours. */

@@ -10,11 +10,13 @@ import { translateRedis } from './from-redis.ts';
 import type { Translation } from './translation.ts';
 
 export function printTranslation(path: string): void {
-  const { text, warnings } = translate(readTextFile(path)).finish();
+  const { text, warnings, cautions } = translate(readTextFile(path)).finish();
   process.exitCode = warnings.length === 0 ? EXIT.OK : EXIT.ERROR;
   exitOnClosedStdout(process.exitCode);
   process.stdout.write(text);
-  for (const { about, text } of warnings) note(`${path}:${about.line}: ${about.name}: ${text}`);
+  for (const { about, text } of warnings)
+    note(`${about.path}:${about.line}: ${about.name}: ${text}`);
+  for (const caution of cautions) note(`note: ${caution}`);
 }
 
 /** The first line that is no comment tells the format. Debian's file for etcd has only comments. */
@@ -24,8 +26,9 @@ export function translate(file: TextFile): Translation {
   if (
     first === undefined ? /etcd/i.test(basename(file.path) + file.text) : ASSIGNMENT.test(first)
   ) {
-    return translateEtcd(directivesInEnvironment(file), options);
+    return translateEtcd({ path: file.path, directives: directivesInEnvironment(file) }, options);
   }
   const isYaml = /^\s*(---|[{%]|["']?[\w-]+["']?\s*:(\s|$))/.test(first ?? '');
-  return isYaml ? translateEtcd(directivesInYaml(file), options) : translateRedis(file, options);
+  if (!isYaml) return translateRedis(file, options);
+  return translateEtcd({ path: file.path, directives: directivesInYaml(file) }, options);
 }

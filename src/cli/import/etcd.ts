@@ -15,6 +15,7 @@ import { ETCD_URL_FORM, parseEtcdUrl, withLoginOf } from '../../transfer/etcd/ur
 import { usage } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { follow } from '../../transfer/follow/loop.ts';
+import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
 import { type AccessFlags, accessOf } from '../options/access-flags.ts';
 import type { FileFlags } from './aof.ts';
 import {
@@ -23,11 +24,12 @@ import {
   reportCheck,
   reportOpened,
   stepOf,
+  type TargetFlags,
   untilCutOver,
 } from './live.ts';
 import { type TlsFlags, tlsOptionsOf } from './tls.ts';
 
-interface Flags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
+interface Flags extends TargetFlags, TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
 }
 
@@ -38,7 +40,8 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
   const client = clientOf(text, flags);
   let fence: Fence | null = null;
   try {
-    if (step === 'check') return reportCheck(await checkEtcd(client, progress), progress);
+    if (step === 'check')
+      return reportCheck(await checkEtcd(client, await namedQuota(flags), progress), progress);
     fence = await openTarget(flags, await accessOf({ ...flags, tls: flags.toTls }));
     fence.source = { name: client.name };
     if (step === null) return await copy(client, fence, progress);
@@ -54,6 +57,12 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
     client.close();
     await fence?.close();
   }
+}
+
+async function namedQuota(flags: Flags): Promise<KnownQuota> {
+  if (!flags.isTargetNamed) return null;
+  const access = await accessOf({ ...flags, tls: flags.toTls });
+  return await quotaAt(flags.nodes ?? flags.to, flags.timeout, access);
 }
 
 function clientOf(text: string, flags: Flags): EtcdClient {

@@ -13,6 +13,7 @@ import { Comparison } from '../../transfer/follow/compare.ts';
 import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin } from '../../transfer/follow/origin.ts';
+import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
 import { type Following, followRedis } from '../../transfer/redis/importer.ts';
 import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
@@ -42,6 +43,11 @@ const STEPS = {
 export type Step = keyof typeof STEPS;
 
 export type LiveFlags = { readonly [Name in Step | 'force']?: true };
+
+export interface TargetFlags {
+  /** False: the target has its default address, which a check does not ask. */
+  readonly isTargetNamed: boolean;
+}
 
 export const openedText = (source: string, target: string): string =>
   `cut over: ${target} takes writes, and the clients of ${source} may change to it now`;
@@ -81,7 +87,7 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
   return step;
 }
 
-export interface Move {
+export interface Move extends TargetFlags {
   readonly redis: RedisAccess;
   readonly to: readonly Address[];
   readonly access: Access;
@@ -99,7 +105,10 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
   let fence: Fence | null = null;
   try {
-    if (step === 'check') return await check(origin, progress);
+    if (step === 'check') {
+      const target = move.isTargetNamed ? await quotaAt(to, redis.timeoutMs, access) : null;
+      return await check(origin, target, progress);
+    }
     await connection.open('--to');
     if (step !== 'compare') connection.close();
     fence = await Fence.openFor('redis', to, redis.timeoutMs, access);
@@ -118,9 +127,9 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
   }
 }
 
-async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
+async function check(origin: RedisOrigin, target: KnownQuota, progress: Progress): Promise<number> {
   const check = new RedisCheck(origin, progress);
-  await check.run();
+  await check.run(target);
   return reportCheck(check.obstacles, progress);
 }
 

@@ -33,7 +33,13 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
   await miss(async () => {});
   const url = parseRedisUrl(`redis://${HOST}:${addressOf(source, 'port').port}`)!;
   const redis = { url, tls: null, timeoutMs: TIMEOUT_MS, password: '' };
-  const move = { redis, to: [addressOf(target, 'port')], access: ANONYMOUS, isForced: false };
+  const move = {
+    redis,
+    to: [addressOf(target, 'port')],
+    access: ANONYMOUS,
+    isTargetNamed: true,
+    isForced: false,
+  };
   await expect(runStep('follow', move, new Transcript())).rejects.toThrow(
     /follows another cluster/,
   );

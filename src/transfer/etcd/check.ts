@@ -4,18 +4,20 @@ import { storedBytesMax } from '../../core/store/etcd/changes.ts';
 import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
+import { ETCD_DEFAULT_QUOTA_BYTES, quotaForEtcd } from '../carried-settings.ts';
 import { unlessRefused } from '../failure.ts';
+import { adviseQuota, type KnownQuota } from '../quota-advice.ts';
 import type { EtcdClient } from './client.ts';
 import { pagesOf, revisionOf } from './keys.ts';
 import { leaseIdsOf } from './leases.ts';
 import { keyText, obstacleOf } from './target.ts';
 
-const GIB = 1024 ** 3;
-/** The advised quota leaves as much room again for the history. */
-const HEADROOM = 2;
-
 /** Returns the number of keys that cannot move. */
-export async function checkEtcd(client: EtcdClient, progress: Progress): Promise<number> {
+export async function checkEtcd(
+  client: EtcdClient,
+  target: KnownQuota,
+  progress: Progress,
+): Promise<number> {
   const print = (topic: string, text: string) =>
     progress.print(`${topic.padEnd(10)}${escapeControls(text)}`);
   const revision = await revisionOf(client);
@@ -40,8 +42,23 @@ export async function checkEtcd(client: EtcdClient, progress: Progress): Promise
     progress.show("reading etcd's keys", keys, keys + page.remaining);
   }
   print('keys', `${keys}, of which ${leased} belong to ${countText(leases, 'lease')}`);
-  const quota = `kv config set quota ${Math.max(1, Math.ceil((HEADROOM * bytes) / GIB))}GiB`;
-  print('quota', `they count up to ${sizeText(bytes)}; \`${quota}\` leaves room for their history`);
+  // etcd tells its quota from version 3.6 on.
+  const told = Number(status?.dbSizeQuota ?? 0);
+  const own = told === ETCD_DEFAULT_QUOTA_BYTES ? 0 : Math.max(0, told);
+  const need = {
+    keyBytes: quotaForEtcd(0, bytes),
+    limitBytes: quotaForEtcd(own),
+    isOneGroup: true,
+  };
+  const limit = told > 0 ? `, and etcd allows ${sizeText(told)}` : '';
+  const { text } = adviseQuota(need, target);
+  print(
+    'quota',
+    `they count up to ${sizeText(bytes)}${limit}; for them and their history, ${text}`,
+  );
+  if (told === 0)
+    print('unknown', "etcd's own quota: if it has quota-backend-bytes, keep that size");
+  if (typeof target === 'string') print('unknown', target);
   if (largestBytes > REQUEST_BYTES_MAX) {
     const remedy = 'clients can write it again only after `kv config set etcd-max-request SIZE`';
     print('settings', `the largest key has ${sizeText(largestBytes)}; ${remedy}`);

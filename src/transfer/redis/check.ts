@@ -6,15 +6,18 @@ import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
+import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import { neededMemoryText } from '../../runtime/memory/rule.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
+import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-settings.ts';
 import { TransferFailure } from '../failure.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, whyTooLarge } from '../parts.ts';
+import { adviseQuota, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
-import { refusedRulesOf } from './acl-rules.ts';
+import { isStockUser, listedUserOf } from './acl-rules.ts';
 import type { RedisOrigin } from './origin.ts';
 import { QuotaEstimate } from './quota-estimate.ts';
 import { psyncRefusalOf } from './replica-link.ts';
@@ -22,8 +25,6 @@ import type { Source } from './source.ts';
 import { type Info, infoIn } from './survey.ts';
 
 const MIB = 1024 * 1024;
-/** Room for growth, and for the error of the estimate. */
-const QUOTA_FACTOR = 1.5;
 const BACKLOG_BYTES_WANTED = 64 * MIB;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 /** Only operators and other servers send these commands. */
@@ -41,7 +42,7 @@ export class RedisCheck {
   /** The report's lines, by topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
   #expiring = 0;
-  /** The summed maxmemory and the policy of the masters that evict. A cluster has one limit for all keys. */
+  /** The summed maxmemory of the masters, and the policy of the first that evicts. A cluster has one limit for all keys. */
   readonly #cache = { bytes: 0, policy: '' };
 
   constructor(origin: RedisOrigin, progress: Progress) {
@@ -49,7 +50,7 @@ export class RedisCheck {
     this.#progress = progress;
   }
 
-  async run(): Promise<void> {
+  async run(target: KnownQuota): Promise<void> {
     const origin = this.#origin;
     // Without the right to INFO, the check still tells about the server in the URL.
     const masters = await origin.masters().catch(async (error) => {
@@ -67,7 +68,7 @@ export class RedisCheck {
       const replica = addressText(origin.access.url.address);
       this.#add('follow', `${replica} is a replica; it sends the snapshot while it is in sync`);
     }
-    this.#summarize();
+    this.#summarize(target);
     for (const [topic, lines] of this.#lines) {
       for (const line of lines) this.#progress.print(`${topic.padEnd(10)}${escapeControls(line)}`);
     }
@@ -96,6 +97,8 @@ export class RedisCheck {
     this.#lines.set('moves', this.#lines.get('moves') ?? new Set());
     await this.#checkLibraries(source, info);
     await this.#checkUse(source, info);
+    // The quota comes before the settings, because maxmemory must fit into it.
+    this.#lines.set('quota', this.#lines.get('quota') ?? new Set());
     await this.#checkSettings(source);
     const refusal = await psyncRefusalOf(source);
     this.#add('follow', refusal?.message ?? 'Redis offers PSYNC, which --follow needs');
@@ -157,28 +160,24 @@ export class RedisCheck {
     }
     const [users] = await source.send([['ACL', 'LIST']]);
     if (users!.kind === '-') this.#add('unknown', 'users: Redis refused ACL LIST');
-    for (const rules of users!.items.map((item) => textOf(item)!)) {
-      const name = rules.split(' ')[1];
-      for (const refused of refusedRulesOf(rules)) {
-        this.#add('refused', `of the user ${name}, ${refused}`);
-      }
-      if (/^user default on .*nopass/.test(rules)) continue;
-      this.#add('stays', `the user ${name}; create it with \`kv user\` or ACL SETUSER`);
+    for (const user of users!.items.map((item) => listedUserOf(textOf(item)!))) {
+      for (const refused of user.refused)
+        this.#add('refused', `of the user ${user.name}, ${refused}`);
+      if (isStockUser(user)) continue;
+      this.#add('stays', `the user ${user.name}; create it with \`kv user\` or ACL SETUSER`);
     }
   }
 
   async #checkSettings(source: Source): Promise<void> {
-    const names = ['maxmemory', 'maxmemory-policy', 'notify-keyspace-events', 'repl-backlog-size'];
+    const names = ['maxmemory', 'repl-backlog-size', ...SETTINGS_OF_REDIS.keys()];
     const replies = await source.send(names.map((name) => ['CONFIG', 'GET', name]));
     if (replies[0]!.kind === '-') return this.#add('unknown', 'settings: Redis refused CONFIG GET');
-    const [memory, policy, events, backlog] = replies.map(
-      ({ items }) => items[1] && textOf(items[1]),
-    );
-    if (Number(memory) > 0 && policy !== 'noeviction') {
-      this.#cache.bytes += Number(memory);
-      this.#cache.policy ||= policy!;
+    const [memory, backlog, ...values] = replies.map(({ items }) => items[1] && textOf(items[1]));
+    this.#cache.bytes += Number(memory ?? 0);
+    for (const [at, [option, setting]] of [...SETTINGS_OF_REDIS].entries()) {
+      const text = values[at];
+      if (text) this.#checkSetting(option, setting, text);
     }
-    if (events) this.#add('settings', `CONFIG SET notify-keyspace-events ${events}`);
     if (Number(backlog) < BACKLOG_BYTES_WANTED) {
       const risk = 'if more is written while the link is down, --follow copies everything again';
       this.#add(
@@ -186,6 +185,18 @@ export class RedisCheck {
         `raise Redis' repl-backlog-size from ${sizeText(Number(backlog))}: ${risk}`,
       );
     }
+  }
+
+  #checkSetting(option: string, setting: Setting, text: string): void {
+    const value = parseSetting(setting, text, 'redis');
+    if (value === setting.usual) return;
+    if (value === null) {
+      this.#add(
+        'refused',
+        `the setting ${option} ${text}: ${setting.name} is ${setting.kind.help}`,
+      );
+    } else if (setting.key === 'maxmemoryPolicy') this.#cache.policy ||= text;
+    else this.#add('settings', `CONFIG SET ${setting.name} ${text}`);
   }
 
   async #checkKeys(source: Source, database: number, total: number): Promise<void> {
@@ -241,37 +252,34 @@ export class RedisCheck {
     this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
   }
 
-  /**
-   * Advises and returns a maxmemory, or returns 0 if Redis does not evict. Keys may count much more
-   * in a cluster, so Redis' own limit could evict them.
-   */
-  #adviseMaxmemory(keyBytes: number): number {
+  #adviseEviction(maxmemory: number): void {
     const { bytes, policy } = this.#cache;
-    if (bytes === 0) return 0;
-    const limit = Math.max(bytes, Math.ceil((QUOTA_FACTOR * keyBytes) / MIB) * MIB);
-    this.#add('settings', `CONFIG SET maxmemory ${limit} maxmemory-policy ${policy}`);
-    if (limit > bytes) {
+    const changes = [
+      ...(maxmemory > 0 ? [`maxmemory ${maxmemory}`] : []),
+      ...(policy === '' ? [] : [`maxmemory-policy ${policy}`]),
+    ];
+    if (changes.length > 0) this.#add('settings', `CONFIG SET ${changes.join(' ')}`);
+    if (maxmemory === 0 && policy !== '') this.#add('quota', EVICTS_AT_QUOTA);
+    if (maxmemory > bytes) {
       this.#add('quota', `Redis' maxmemory of ${sizeText(bytes)} is too tight for its keys here`);
     }
-    return limit;
   }
 
-  #summarize(): void {
+  #summarize(target: KnownQuota): void {
     const types = [...this.#types].sort(([, left], [, right]) => right.bytes - left.bytes);
     for (const [type, { keys, bytes }] of types) {
       this.#add('moves', `${countText(keys, 'key')} of the type ${type}, ${sizeText(bytes)}`);
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
-    const limit = this.#adviseMaxmemory(bytes);
-    // A cluster refuses a maxmemory above its quota.
-    const wanted = Math.max(1, Math.ceil((QUOTA_FACTOR * Math.max(bytes, limit)) / MIB));
-    const grown = limit > bytes ? `, and may grow to ${sizeText(limit)}` : '';
-    this.#add(
-      'quota',
-      `the keys need about ${sizeText(bytes)}${grown}; give all groups together ${wanted} MiB or more`,
-    );
-    const needed = neededMemoryText(wanted * MIB, (size) => `${Math.ceil(size / MIB)} MiB`);
+    const { maxmemory, quota } = limitsForRedis(this.#cache.bytes, bytes);
+    const need = { keyBytes: limitsForRedis(0, bytes).quota, limitBytes: quota, isOneGroup: false };
+    const { text, totalBytes } = adviseQuota(need, target);
+    const grown = maxmemory > bytes ? `, and may grow to ${sizeText(maxmemory)}` : '';
+    this.#add('quota', `the keys need about ${sizeText(bytes)}${grown}; ${text}`);
+    if (typeof target === 'string') this.#add('unknown', target);
+    this.#adviseEviction(maxmemory);
+    const needed = neededMemoryText(totalBytes, (size) => `${Math.ceil(size / MIB)} MiB`);
     this.#add('memory', `a node that holds this quota needs ${needed}`);
   }
 }

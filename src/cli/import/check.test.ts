@@ -1,0 +1,70 @@
+/** The advice of `kv import --check`. A node stands in for Redis, since it answers the same commands. */
+import { expect, test } from 'vitest';
+import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { ANONYMOUS } from '../../client/access.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { adviseQuota } from '../../transfer/quota-advice.ts';
+import { entriesIn } from '../configuration/entries.ts';
+import { translate } from '../configuration/translate.ts';
+import * as importing from '../import.ts';
+import { runToExit } from '../testing/captured.ts';
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+
+const addressOf = (node: LoneNode): string => `${HOST}:${node.members[0]!.listeners.ports.port}`;
+
+/** Sends the lines in Redis' protocol, and returns the texts of the last reply. */
+async function send(node: LoneNode, ...lines: string[]) {
+  const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
+  const connection = new ClusterConnection([address], 60_000, ANONYMOUS);
+  const texts: (string | null)[][] = [];
+  for (const line of lines) {
+    const [reply] = await connection.send([line.split(' ')]);
+    expect(reply!.kind, line).not.toBe('-');
+    texts.push(reply!.items.map(textOf));
+  }
+  connection.close();
+  return texts.at(-1);
+}
+
+const check = async (url: string, ...flags: string[]): Promise<string> =>
+  (await runToExit([importing], ['import', url, '--check', ...flags])).text;
+
+test('the check advises the settings that the translation has, and only ever a higher quota', async () => {
+  const [source, target] = [await LoneNode.boot({ quotaBytes: 3 * GIB }), await LoneNode.boot()];
+  const url = `redis://${addressOf(source)}`;
+  expect(await check(url)).toMatch(/^quota .*; the default quota of 1GiB is enough$/m);
+
+  const lines = ['maxmemory 2gb', 'timeout 300', 'maxclients 500', 'notify-keyspace-events AK'];
+  await send(source, ...lines.map((line) => `CONFIG SET ${line}`));
+  expect(await check(url)).toMatch(/^quota .* 2048 MiB or more$/m);
+  const report = await check(url, '--to', addressOf(target));
+  const [, quota] = /`kv config set quota (\S+) /.exec(report)!;
+  await send(target, `CONFIG SET quota ${quota}`, ...report.match(/CONFIG SET .*/g)!);
+  const { text } = translate({ path: 'redis.conf', text: lines.join('\n') }).finish();
+  const advised = await send(target, 'CONFIG GET *');
+  expect(advised).toContain('2147483648');
+  for (const { key, value } of entriesIn({ path: 'kv.yaml', text })) {
+    if (key !== 'listen' && key !== 'port') await send(target, `CONFIG SET ${key} ${value}`);
+  }
+  expect(await send(target, 'CONFIG GET *')).toEqual(advised);
+
+  await send(target, 'CONFIG SET quota 4GiB');
+  for (const from of [url, `etcd://${addressOf(source)}`]) {
+    const enough = await check(from, '--to', addressOf(target));
+    expect(enough).toMatch(/^quota .* has a quota of 4GiB, which is enough$/m);
+  }
+  expect(await check(`etcd://${addressOf(source)}`)).toMatch(/^quota .* 3072 MiB or more$/m);
+});
+
+test.each([
+  [{ groups: 1, usedBytes: 900 * MIB }, false, 'quota 1400MiB'],
+  [{ groups: 3, usedBytes: 2900 * MIB }, false, 'quota 1134MiB'],
+  [{ groups: 3, usedBytes: 2900 * MIB }, true, 'is enough'],
+])('the advice for %j counts the keys that share the quota', (held, isOneGroup, advice) => {
+  const need = { keyBytes: 500 * MIB, limitBytes: 0, isOneGroup };
+  expect(adviseQuota(need, { name: 'new:7001', quota: GIB, ...held }).text).toContain(advice);
+});

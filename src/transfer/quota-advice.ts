@@ -1,0 +1,107 @@
+/**
+ * What `kv import --check` says about the cluster's quota.
+ *
+ * 1. It advises a command only for a cluster whose quota it has read, and only to raise that quota.
+ * 2. Without a cluster it names a lower bound, and only one above the default.
+ */
+import { exactSizeText } from '../base/quantities.ts';
+import { type Access, AccessError } from '../client/access.ts';
+import { type Address, addressText } from '../client/address.ts';
+import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../core/settings.ts';
+import { sizeText } from '../terminal/progress.ts';
+import { exceedsDefaultQuota } from './carried-settings.ts';
+import { ClusterConnection } from './connection.ts';
+import { TransferFailure } from './failure.ts';
+import { fieldOf, infoIn } from './redis/survey.ts';
+
+const MIB = 1024 * 1024;
+
+export interface TargetQuota {
+  /** The cluster's addresses. */
+  readonly name: string;
+  /** The quota of one group, in bytes. */
+  readonly quota: number;
+  /** The number of groups that hold Redis' keys. */
+  readonly groups: number;
+  readonly usedBytes: number;
+}
+
+/** The cluster's quota, a sentence on why it is unknown, or null if the user has named no cluster. */
+export type KnownQuota = TargetQuota | string | null;
+
+/** A check needs no cluster, so one that cannot be asked does not end it. */
+export async function quotaAt(
+  to: readonly Address[],
+  timeoutMs: number,
+  access: Access,
+): Promise<TargetQuota | string> {
+  const name = to.map(addressText).join();
+  const connection = new ClusterConnection(to, timeoutMs, access);
+  try {
+    await connection.open('--to');
+    const [setting, reply] = await connection.send([['CONFIG', 'GET', 'quota'], ['INFO']]);
+    const [quota, info] = [Number(fieldOf(setting!, 'quota')), infoIn(reply!)];
+    const groups = Number(info.get('apex_quota')) / quota;
+    if (!Number.isInteger(groups)) return `the quota of ${name}: only an admin may read it`;
+    return { name, quota, groups, usedBytes: Number(info.get('used_memory')) };
+  } catch (error) {
+    if (!(error instanceof TransferFailure || error instanceof AccessError)) throw error;
+    return `the quota of ${name}: ${error.message}`;
+  } finally {
+    connection.close();
+  }
+}
+
+export interface Need {
+  /** What the new keys need. */
+  readonly keyBytes: number;
+  /** The source's own limit. It also covers the keys that the cluster holds already. */
+  readonly limitBytes: number;
+  /** etcd's keys lie in one group. With several groups, they have that one to themselves. */
+  readonly isOneGroup: boolean;
+}
+
+export interface QuotaAdvice {
+  readonly text: string;
+  /** The quota of the groups that hold the keys, once the advice has been followed. */
+  readonly totalBytes: number;
+}
+
+export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
+  if (known === null || typeof known === 'string') return forNewCluster(need);
+  const { name, quota } = known;
+  const groups = need.isOneGroup ? 1 : known.groups;
+  const usedBytes = need.isOneGroup && known.groups > 1 ? 0 : known.usedBytes;
+  const totalBytes = Math.max(need.limitBytes, need.keyBytes + usedBytes);
+  const has = `${name} has a quota of ${exactSizeText(quota)}${groups > 1 ? ` in each of ${groups} groups` : ''}`;
+  if (totalBytes <= quota * groups)
+    return { text: `${has}, which is enough`, totalBytes: quota * groups };
+  const wanted = inMib(totalBytes / groups) * MIB;
+  const holds = usedBytes < MIB ? '' : ` and holds ${sizeText(usedBytes)}`;
+  const remedy =
+    wanted > QUOTA_BYTES_MAX
+      ? tooLargeText(need, totalBytes)
+      : `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${name}\``;
+  return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
+}
+
+function forNewCluster(need: Need): QuotaAdvice {
+  const totalBytes = Math.max(need.limitBytes, need.keyBytes);
+  if (!exceedsDefaultQuota(totalBytes)) {
+    const { quotaBytes } = DEFAULT_SETTINGS;
+    const text = `the default quota of ${exactSizeText(quotaBytes)} is enough`;
+    return { text, totalBytes: quotaBytes };
+  }
+  if (totalBytes > QUOTA_BYTES_MAX) return { text: tooLargeText(need, totalBytes), totalBytes };
+  const whom = need.isOneGroup ? 'the cluster a quota of' : 'all groups together';
+  return { text: `give ${whom} ${inMib(totalBytes)} MiB or more`, totalBytes };
+}
+
+function tooLargeText({ isOneGroup }: Need, totalBytes: number): string {
+  const most = `a group holds at most ${exactSizeText(QUOTA_BYTES_MAX)}`;
+  return isOneGroup
+    ? `${most}, so give the cluster that quota, and check that it is enough`
+    : `${most}, so form a cluster with enough --groups, and give all groups together ${inMib(totalBytes)} MiB or more`;
+}
+
+const inMib = (bytes: number): number => Math.ceil(bytes / MIB);

@@ -77,7 +77,7 @@ const rows: readonly Row[] = [
     id: 'MOVE6',
     also: SPLIT,
     note: 'A takeover has no condition, so a late one closes an empty group after the cut-over.',
-    edits: [edit('target', 'const isTaken = hasLevel6(status)', 'const isTaken = false')],
+    edits: [edit('target', 'if (hasLevel6(status)) return', 'if (false) return')],
   },
   {
     id: 'MOVE7',

@@ -1,9 +1,10 @@
 /** The entry point: `kv COMMAND …`. cli/command-table.ts lists the commands. */
 
 import { ALIASED_COMMANDS, DEFAULT_COMMAND, withCommand } from './cli/options/command-aliases.ts';
-import { keepDebuggerClosed } from './cli/serve/signals.ts';
+import { keepDebuggerClosed, obeySignalsAsInit } from './cli/serve/signals.ts';
 
 keepDebuggerClosed();
+obeySignalsAsInit();
 
 const args = withCommand(process.argv.slice(2), ALIASED_COMMANDS);
 const isNode = args[0] === DEFAULT_COMMAND;

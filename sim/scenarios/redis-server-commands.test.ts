@@ -28,6 +28,11 @@ test.each(['leader', 'follower'] as const)(
       '+PONG\r\n',
       expect.stringContaining('role:slave\r\nmaster_link_status:down\r\n'),
     ]);
+    const downSeconds = (): number =>
+      Number(/master_link_down_since_seconds:(\d+)/.exec(client.ask('INFO replication')[0]!)![1]);
+    const before = downSeconds();
+    scenario.pass(2000);
+    expect(downSeconds() - before).toBeGreaterThanOrEqual(2);
     scenario.heal();
     scenario.pass(scenario.timeouts(4));
     expect(roleAt(client)).toBe('master');

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
-import { examineCluster, judgeCluster } from './doctor/cluster.ts';
+import { examineCluster, judgeCluster, judgeGivenNodes } from './doctor/cluster.ts';
 import type { Diagnosis } from './doctor/findings.ts';
 import { judgeThisMachine } from './doctor/machine.ts';
 import { DOCTOR_FORMS, type DoctorForm, doctorText } from './doctor/text.ts';
@@ -46,9 +46,15 @@ const withFlags = (command: Command): Command =>
     );
 
 async function checkCluster(flags: Flags, command: Command): Promise<void> {
-  const found = await examineCluster(nodesOf(command), await accessOf(flags), flags.timeout);
-  if ('code' in found) process.exitCode = printFailure(found);
-  else report(judgeCluster(found), found.members, flags);
+  const [nodes, access] = [nodesOf(command), await accessOf(flags)];
+  const found = await examineCluster(nodes, access, flags.timeout);
+  if ('code' in found) {
+    process.exitCode = printFailure(found);
+    return;
+  }
+  const diagnosis = judgeCluster(found);
+  await judgeGivenNodes(diagnosis, nodes, access);
+  report(diagnosis, found.members, flags);
 }
 
 async function checkMachine(flags: Flags, command: Command): Promise<void> {

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
@@ -36,6 +36,8 @@ import {
 } from './serve/node-config.ts';
 import * as serve from './serve.ts';
 import { VERSION } from './version.ts';
+
+const SOURCE_MAIN = join(import.meta.dirname, '../main.ts');
 
 function requestBytes(requests: readonly Partial<RequestView>[]): Uint8Array {
   const writer = new FrameWriter(0);
@@ -230,6 +232,29 @@ describe('the process', () => {
     expect(status).toBe(0);
     good(openDataDirectory(walDirectory, 1)).release();
   });
+
+  const AS_INIT = ['--map-root-user', '--pid', '--fork', '--kill-child'];
+
+  test.runIf(spawnSync('unshare', [...AS_INIT, 'true']).status === 0)(
+    'as process 1 it obeys a SIGTERM that comes while its code loads',
+    async () => {
+      const hook = `import { registerHooks } from 'node:module';
+        registerHooks({ load(url, context, next) {
+          if (url.endsWith('/serve/main.ts')) process.kill(1, 'SIGTERM');
+          return next(url, context);
+        } });`;
+      const node = [
+        process.execPath,
+        '--import',
+        `data:text/javascript,${encodeURIComponent(hook)}`,
+      ];
+      const flags = ['--port', `${await freePort(taken)}`, '--wal-dir', walDirectory];
+      const child = spawn('unshare', [...AS_INIT, ...node, SOURCE_MAIN, 'serve', ...flags]);
+      const ended = once(child, 'close');
+      started.push({ child, ended });
+      expect((await ended)[0]).toBe(143);
+    },
+  );
 
   const nets = [
     { kind: 'node', thread: 'off' },

@@ -33,6 +33,7 @@ import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import { chooseImplementations } from './serve/implementations.ts';
+import { JOIN_REMEDY, joinProblem } from './serve/join-check.ts';
 import {
   askedOf,
   endpointsOf,
@@ -42,12 +43,11 @@ import {
   warningsOf,
 } from './serve/node-config.ts';
 import { formationProblem } from './serve/settings.ts';
-import { ignoreSignals } from './serve/signals.ts';
+import { ignoreSignals, SIGNAL_STATUS } from './serve/signals.ts';
 import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 export const STOP_WITHIN_MS = 4500;
-const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
 /** At boot an address, its interface or its name may arrive after the node. */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;
 
@@ -96,6 +96,8 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
     if (problem !== null) return logFailure(log, problem);
     for (const text of passwords.warnings)
       log.warn({ component: 'node', event: 'node.warning' }, text);
+    const misplaced = await joinProblem(flags, directory.path, tls);
+    if (misplaced !== null) return logFailure(log, misplaced, JOIN_REMEDY);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
     if ('code' in listeners) return logListenFailure(log, listeners);
     return await runTraced(flags, { log, disk, net, directory, listeners, tls, firstUsers });

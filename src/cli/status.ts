@@ -1,6 +1,6 @@
 /**
- * `kv status`: prints one line per member. Exits with 9 unless the given nodes are ready and every
- * group is served, and with 7 if one of them refuses the caller.
+ * `kv status`: prints one line per member. Exits with 9 unless the given nodes are ready, belong to
+ * one cluster, and every group is served. Exits with 7 if one of them refuses the caller.
  *
  * Their data comes from their /readyz?verbose, /health, /metrics and /api/v1/config.
  */
@@ -34,6 +34,7 @@ import {
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import { moreAddresses, outputOption, timeoutOption } from './options/arguments.ts';
 import { withNodeFlags } from './options/http-nodes.ts';
+import { clusterIn, mixedClustersText } from './status/clusters.ts';
 import { askGivenNodes } from './status/given-nodes.ts';
 import { type GivenNode, otherMembers } from './status/other-members.ts';
 
@@ -66,6 +67,8 @@ export interface NodeStatus {
   /** The pinned data of its fullest group, as a share of the limit. */
   readonly fill: number | null;
   readonly featureLevel: number | null;
+  /** The id of its cluster. Missing: it has none yet, or has not told it. */
+  readonly cluster?: string;
   /** Missing: its cluster has no name. */
   readonly clusterName?: string;
   /** Missing: its cluster takes writes. */
@@ -110,6 +113,11 @@ export function register(program: Command): void {
       const note = levelNote(nodes);
       if (note !== null) process.stderr.write(`note: ${note}\n`);
       process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      const mixed = mixedClustersText(nodes);
+      if (mixed !== null) {
+        process.stderr.write(`error: WRONG_CLUSTER: ${mixed}\n`);
+        process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+      }
       if (denial !== null) process.exitCode = printFailure(denial);
     });
 }
@@ -120,9 +128,9 @@ function namesText(nodes: readonly NodeStatus[]): string {
   return [...names].map((name) => `cluster ${name}\n`).join('');
 }
 
-/** A node stays ready while some of several groups have no leader. */
+/** A node stays ready while some of several groups have no leader, or a peer is of another cluster. */
 const isHealthy = ({ state, notes }: NodeStatus): boolean =>
-  state === 'ready' && !notes.some((note) => note.startsWith('GROUP_UNAVAILABLE'));
+  state === 'ready' && !notes.some((note) => /^(GROUP_UNAVAILABLE|WRONG_CLUSTER)/.test(note));
 
 async function statusOf(
   address: Address,
@@ -143,6 +151,7 @@ async function statusOf(
   const isFenced = /^apex_standby_phase\{.*\} 1$/m.test(text);
   const page = isFenced ? await httpGet(address, '/api/v1/status', timeoutMs, access) : '';
   const { standby } = (typeof page === 'string' ? null : fieldsIn(page.body)) ?? {};
+  const cluster = clusterIn(health);
   const status: NodeStatus = {
     address: addressText(address),
     node: numberIn(health, 'node'),
@@ -157,6 +166,7 @@ async function statusOf(
     ...(etcdKeys ? { etcdKeys } : {}),
     fill: fillIn(text),
     featureLevel: numberIn(config, 'featureLevel'),
+    ...(cluster === null ? {} : { cluster }),
     ...(clusterName ? { clusterName: `${clusterName}` } : {}),
     ...(standby ? { standby: standby as StandbyView } : {}),
     ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),

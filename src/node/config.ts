@@ -40,6 +40,8 @@ export interface NodeConfig extends RaftTuning {
   readonly advertised: string | null;
   /** Addresses as the record of members has them, where they are not those in `addresses`. */
   readonly listed: readonly (readonly [NodeId, string])[];
+  /** Whether `--peers` names this node too. Without that or `advertised`, it guesses its own address. */
+  readonly listsItself: boolean;
   /** The role that the node asks for when it joins. Null: it may form a cluster instead. */
   readonly joinAs: Role | null;
   /** The net accepts only peers with a node's certificate, so whoever asks to join may. */
@@ -142,6 +144,7 @@ const MIB = 1024 * 1024;
 export const NODE_DEFAULTS = {
   advertised: null,
   listed: [],
+  listsItself: false,
   joinAs: null,
   arePeersCertified: false,
   savedRoster: null,

@@ -206,10 +206,10 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   else receiveMessages(node, view, from);
 }
 
-/** Records which peers belong to another cluster, for health reports. */
+/** Records which peers belong to another cluster. One that was emptied since then belongs to none. */
 function noteCluster(node: NodeState, from: NodeId, cluster: ClusterId): void {
-  if (node.cluster === null || cluster === NO_ID || !node.roster.ids.includes(from)) return;
-  if (cluster === node.cluster) node.foreign.delete(from);
+  if (node.cluster === null || !node.roster.ids.includes(from)) return;
+  if (cluster === node.cluster || cluster === NO_ID) node.foreign.delete(from);
   else node.foreign.set(from, cluster);
 }
 

@@ -55,6 +55,7 @@ import type { Asked } from './log/ignored-flags.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
+import { FlagWatch } from './members/flag-watch.ts';
 import { RevocationHost } from './members/revocation-host.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
@@ -152,6 +153,7 @@ export class Daemon {
   readonly #watch: Watch;
   readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
+  readonly #flags: FlagWatch;
   readonly #revocations: RevocationHost | null;
   readonly #history: History;
   readonly #memory: MemoryCheck;
@@ -190,6 +192,7 @@ export class Daemon {
       wakeUps: this.#loop,
       // The first dials start before the node exists.
       stretch: (limitMs) => stretched(limitMs, this.node?.state.config ?? config),
+      cluster: () => this.node?.state.cluster ?? null,
       reportNoise: (peer) => this.#reportNoise(peer),
     });
     this.access = new AccessHost({
@@ -207,6 +210,7 @@ export class Daemon {
     this.#backupNotes = new BackupNotes(new TrailWriter({ node: node.state, openLocal }), options);
     this.#entryNote = new EntryNote(node.state, directory, log);
     this.#roster = new RosterHost(node.state, this.net, options);
+    this.#flags = new FlagWatch(node.state, this.net.peers, options);
     const parts = { node: node.state, peers: this.net.peers, directory, log };
     this.#revocations = this.tls && new RevocationHost({ ...parts, tls: this.tls });
     this.#supervisor = this.#supervise();
@@ -356,6 +360,7 @@ export class Daemon {
       surroundings: () => this.#surroundings(),
       warnings: () => [
         ...this.#watch.progress,
+        ...this.#flags.warnings,
         ...this.#exposure(),
         ...this.#options.warnings,
         ...this.#watch.warnings,
@@ -384,6 +389,7 @@ export class Daemon {
       lastSyncedAt: this.#disk.lastSyncedAt,
       lastAppliedAt: this.#watch.lastAppliedAt,
       linksDown: this.#linksDown(),
+      links: this.net.peers.links,
       diagnosis: this.net.peers.diagnose(this.node.state.roster.record !== null),
       helpers: this.helpers(),
     };
@@ -411,6 +417,7 @@ export class Daemon {
   #afterTurn(now: number): void {
     this.#watch.look(now);
     this.#roster.look(now);
+    this.#flags.look(now);
     this.#revocations?.look(now);
     const { failure, state } = this.node;
     if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();

@@ -42,7 +42,7 @@ export const MEMBERSHIP = {
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,
     'The peer belongs to another cluster. A data directory always stays with the cluster that it first joined.',
-    'Correct the addresses in `--peers`, or start the node on its own directory. Start it on an empty one only while the other nodes are ready.',
+    'Correct the addresses in `--peers` or `--join`, or start the node on its own directory. Only an empty directory joins another cluster. Empty it only while the other nodes are ready.',
   ),
   WRONG_VERSION: notApplied(
     EXIT.ERROR,

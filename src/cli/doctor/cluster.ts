@@ -3,7 +3,8 @@
 import { type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
 import { type Access, asFailure, isDenial } from '../../client/access.ts';
-import type { Address } from '../../client/address.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { httpGet } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { DOCTOR_PATH } from '../../runtime/doctor/routes.ts';
@@ -13,10 +14,13 @@ import type {
   ExaminedMember,
 } from '../../runtime/doctor/types.ts';
 import { newestView, standbyText, standbyTroubleOf } from '../../runtime/standby/view.ts';
+import { clusterIn, mixedClustersText } from '../status/clusters.ts';
 import { Diagnosis } from './findings.ts';
 import { judgeGroups } from './groups.ts';
 import { judgeClock, judgeMachine, judgeTls } from './rules.ts';
 import { judgeStore } from './store.ts';
+
+const HEALTH_WITHIN_MS = 2000;
 
 /** Prefers the answer of a member. A node that joins or was removed may not know all of them. */
 export async function examineCluster(
@@ -45,8 +49,10 @@ function examinationIn(body: string): ClusterExamination | null {
   return Array.isArray(found?.members) ? found : null;
 }
 
-export function judgeCluster({ self, members, groups = null }: ClusterExamination): Diagnosis {
+export function judgeCluster({ self, members: all, groups = null }: ClusterExamination): Diagnosis {
   const to = new Diagnosis();
+  const members = all.filter(({ foreignCluster }) => foreignCluster === undefined);
+  const foreign = all.filter((one) => !members.includes(one));
   const examined = members.flatMap(({ examination }) => examination ?? []);
   const { quotaBytes } = examined.find(({ settings }) => settings)?.settings ?? DEFAULT_SETTINGS;
   for (const one of examined) {
@@ -64,13 +70,51 @@ export function judgeCluster({ self, members, groups = null }: ClusterExaminatio
     to.find('NO_ANSWER', node, `node ${self} gets no report from the HTTP port of ${address}`);
   }
   judgeClocks(to, members);
-  judgeReach(to, examined, silent);
+  judgeFlags(to, examined, foreign);
+  judgeReach(to, examined, silent, foreign);
   judgeModes(to, examined);
   judgeVersions(to, members, examined);
   judgeGroups(to, groups);
   judgeStore(to, examined);
   judgeStandby(to, examined);
   return to;
+}
+
+/** Finds the nodes that are in another cluster, or at another address, than they should be. */
+function judgeFlags(
+  to: Diagnosis,
+  examined: readonly Examination[],
+  foreign: readonly ExaminedMember[],
+): void {
+  for (const { node, address, foreignCluster } of foreign) {
+    to.find(
+      'WRONG_CLUSTER',
+      node,
+      `the node at ${address} belongs to another cluster (${foreignCluster})`,
+    );
+  }
+  for (const { node, warnings = [] } of examined) {
+    for (const { code, detail } of warnings) {
+      // Every member warns of a foreign one, which is named above.
+      const isNews = code === 'WRONG_CLUSTER' && foreign.length === 0;
+      if (isNews || code === 'ADDRESS_OUTDATED') to.find(code, node, detail);
+    }
+  }
+}
+
+/** `examineCluster` asks only one of the given nodes, so this compares the clusters of all. */
+export async function judgeGivenNodes(
+  to: Diagnosis,
+  nodes: readonly Address[],
+  access: Access,
+): Promise<void> {
+  if (nodes.length < 2 || to.findings.some(({ code }) => code === 'WRONG_CLUSTER')) return;
+  const asked = nodes.map(async (address) => ({
+    address: addressText(address),
+    cluster: clusterIn(await httpGet(address, '/health', HEALTH_WITHIN_MS, access)),
+  }));
+  const mixed = mixedClustersText(await Promise.all(asked));
+  if (mixed !== null) to.find('WRONG_CLUSTER', null, mixed);
 }
 
 function judgeStandby(to: Diagnosis, examined: readonly Examination[]): void {
@@ -96,8 +140,12 @@ function judgeReach(
   to: Diagnosis,
   examined: readonly Examination[],
   silent: readonly ExaminedMember[],
+  foreign: readonly ExaminedMember[],
 ): void {
-  const all = examined.flatMap(({ node: from, reach }) => reach.map((one) => ({ from, ...one })));
+  // A node of another cluster drops gossip, which is no fault of the network.
+  const all = examined
+    .flatMap(({ node: from, reach }) => reach.map((one) => ({ from, ...one })))
+    .filter((path) => foreign.every(({ node }) => node !== path.node));
   // NO_ANSWER says it all about a node that nobody can connect to.
   const isDown = (id: number): boolean =>
     silent.some(({ node }) => node === id) &&

@@ -4,6 +4,7 @@
 
 import { errorRow } from '../../base/errors.ts';
 import { FILL_REMEDIES } from '../../runtime/health/fill-texts.ts';
+import { ADDRESS_REMEDY } from '../../runtime/health/membership.ts';
 
 export const CHECKS = [
   'sync',
@@ -58,6 +59,8 @@ export const FINDINGS = {
   IMPORTER_SILENT: ['standby', 'error', errorRow('IMPORTER_SILENT').remedy],
   SOURCE_SILENT: ['standby', 'error', errorRow('SOURCE_SILENT').remedy],
   STANDBY_LAGS: ['standby', 'warning', errorRow('STANDBY_LAGS').remedy],
+  WRONG_CLUSTER: ['health', 'error', errorRow('WRONG_CLUSTER').remedy],
+  ADDRESS_OUTDATED: ['health', 'warning', ADDRESS_REMEDY],
   NO_ANSWER: ['health', 'error', 'Start the node, or repair the network. If it is gone for good, replace it.'],
   NOT_READY: ['health', 'error', "Read the node's log."],
 } as const satisfies Record<string, readonly [Check, Severity, remedy: string]>;

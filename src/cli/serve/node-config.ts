@@ -29,6 +29,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     ids: [...ids].sort((left, right) => left - right),
     addresses: addressesOf(flags),
     listed: listedOf(flags),
+    listsItself: flags.peers.some(({ id }) => id === flags.id),
     joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
     advertised:
       flags.advertise === null ? null : addressText({ host: flags.advertise, port: flags.port }),

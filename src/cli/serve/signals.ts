@@ -11,6 +11,21 @@ export function keepDebuggerClosed(): void {
   process.on('SIGUSR1', () => {});
 }
 
+export const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
+
+/**
+ * For every command, as early as possible. The kernel drops a signal for which process 1 of a container
+ * has no handler. So this ends the process as the default action would, unless the command listens too.
+ */
+export function obeySignalsAsInit(): void {
+  if (process.pid !== 1) return;
+  for (const [signal, status] of Object.entries(SIGNAL_STATUS)) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit(status);
+    });
+  }
+}
+
 export function ignoreSignals(report: (signal: NodeJS.Signals) => void): void {
   for (const signal of ['SIGHUP', 'SIGUSR1'] as const) process.on(signal, report);
   const wasOpen = closeUnaskedDebugger();

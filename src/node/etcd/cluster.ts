@@ -1,9 +1,11 @@
 /** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
+import { allMembers } from '../../core/members.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { ETCD_VERSION } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { leaderOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
@@ -46,12 +48,19 @@ export function status(node: NodeState): Outcome {
   return responseOf(node, fields);
 }
 
-/** Every port takes TLS if one does, so the URLs have the scheme that the caller has used. */
+/**
+ * Every port takes TLS if one does, so the URLs have the scheme that the caller has used. As in etcd,
+ * a member that has never run has neither a name nor a client URL.
+ */
 export function memberList(node: NodeState, call: Call): Outcome {
-  const { ids, addresses } = node.roster;
+  const { ids, addresses, record } = node.roster;
+  const started = new Set(allMembers(currentConfiguration(groupOf(node).raft)).map(({ id }) => id));
   const scheme = call.login.isEncrypted ? 'https' : 'http';
-  const members = ids.map((id) => {
+  // Without a record the ids are those of `--peers`, which may name other nodes too.
+  const listed = record === null ? ids.filter((id) => started.has(id)) : ids;
+  const members = listed.map((id) => {
     const urls = addresses.has(id) ? [`${scheme}://${addresses.get(id)}`] : [];
+    if (!started.has(id)) return { id: BigInt(id), peerUrls: urls, isLearner: true };
     const name = `node-${id}`;
     return {
       id: BigInt(id),

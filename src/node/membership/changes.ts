@@ -86,6 +86,7 @@ export function prepareMemberChange(
   const plan = planChange(record, change, {
     voters: plannedVoters(node, record, change) ?? voters.map(({ id }) => id),
     reachable: [node.config.id, ...node.memberWatch.linksUp],
+    addressOf: (id) => node.roster.addressOf(id),
   });
   const refusal = 'code' in plan ? plan : replicaShortage(node, record, change);
   if (refusal === null) return loggedWords(node, change, record);

@@ -1,5 +1,6 @@
 /** The steps that a change of members will take, what each survives, and whether it is refused. */
 import { type Failure, failure } from '../../base/errors.ts';
+import type { NodeId } from '../../base/units.ts';
 import { majorityOf } from '../../core/raft/quorum.ts';
 import { applyChange, type MemberChange } from '../../core/roster/change.ts';
 import { isLoopbackAddress, lineOf, type MemberRecord } from '../../core/roster/record.ts';
@@ -7,6 +8,8 @@ import { isLoopbackAddress, lineOf, type MemberRecord } from '../../core/roster/
 export interface Situation {
   readonly voters: readonly number[];
   readonly reachable: readonly number[];
+  /** The addresses that the planning node uses. Its flags may be newer than the record. */
+  readonly addressOf?: (id: NodeId) => string | null;
 }
 
 export interface PlanStep {
@@ -65,11 +68,12 @@ function stepFor(ids: readonly number[], verb: string, situation: Situation): Pl
   return [{ text: `${verb} ${nodesText(ids)}`, voters, survives: survivesOf(situation) }];
 }
 
-/** A lone voter has no peer that could lose it. */
-function planMove(id: number, address: string, now: Situation): readonly PlanStep[] | Failure {
+/** A lone voter has no peer that could lose it, and a node that is there already needs no restart. */
+function planMove(id: NodeId, address: string, now: Situation): readonly PlanStep[] | Failure {
   const { voters } = now;
   const others = now.reachable.filter((other) => other !== id);
-  const away = { voters, reachable: voters.length === 1 ? now.reachable : others };
+  const staysUp = voters.length === 1 || now.addressOf?.(id) === address;
+  const away = { voters, reachable: staysUp ? now.reachable : others };
   if (survivesOf(away) < 0) {
     return failure('UNSAFE_CHANGE', `while it moves, ${shortfallText(away)}`);
   }

@@ -29,6 +29,22 @@ test('a flag wins over the address that the record began with', () => {
   expect([...start(null, roster.saved()).links]).toEqual([[2, 'first:1/2']]);
 });
 
+test.each([
+  ['new:1', true, 'new:1'],
+  ['new:1', false, 'a:1'],
+  ['0.0.0.0:1', true, 'a:1'],
+  ['localhost:1', true, 'a:1'],
+])('a node with the address %s, in --peers: %s, announces %s', (own, listsItself, announced) => {
+  const roster = new Roster({
+    ...NODE_DEFAULTS,
+    id: ONE,
+    ids: [ONE],
+    addresses: new Map([[ONE, own]]),
+    listsItself,
+  });
+  expect(adopt(roster, 5, '2 voter b:1 0 0').addresses.get(ONE)).toBe(announced);
+});
+
 test('of a command and a flag, the later one wins', () => {
   const saved = adopt(start('old:1'), 5, '2 voter moved:1 0 5').saved();
   expect(start('old:1', saved).links.get(TWO)).toBe('moved:1');

@@ -12,9 +12,11 @@ import { sameMember } from '../../core/members.ts';
 import { type Revised, readRevised, writeRevised } from '../../core/roster/codec.ts';
 import {
   clientAddressOf,
+  isLoopbackAddress,
   lineOf,
   type MemberLine,
   type MemberRecord,
+  readAddress,
 } from '../../core/roster/record.ts';
 import type { Member } from '../../core/types.ts';
 import type { NodeConfig } from '../config.ts';
@@ -31,7 +33,7 @@ export interface SavedRoster {
 
 type Flags = Pick<
   NodeConfig,
-  'id' | 'ids' | 'addresses' | 'listed' | 'advertised' | 'joinAs' | 'savedRoster'
+  'id' | 'ids' | 'addresses' | 'listed' | 'listsItself' | 'advertised' | 'joinAs' | 'savedRoster'
 >;
 
 export class Roster {
@@ -79,9 +81,21 @@ export class Roster {
     const line = this.record === null ? null : lineOf(this.record, id);
     const flag = this.#flags.get(id) ?? null;
     if (line === null || flag === null) return line?.address ?? flag;
-    // Without --advertise this node only guesses how others reach it.
-    const isGuess = id === this.#config.id && this.#config.advertised === null;
+    const isGuess = id === this.#config.id && !this.#knowsOwnAddress(line);
     return isGuess || this.#overruled.get(id) === flag ? line.address : flag;
+  }
+
+  /** This node's address by its flags, with the peer port. */
+  get ownFlag(): string {
+    return this.#flags.get(this.#config.id) ?? '';
+  }
+
+  /** A node may list itself under a wildcard or as localhost, which does not say how others reach it. */
+  #knowsOwnAddress({ address }: MemberLine): boolean {
+    const { advertised, listsItself } = this.#config;
+    if (advertised !== null) return true;
+    const isHidden = isLoopbackAddress(this.ownFlag) && !isLoopbackAddress(address);
+    return listsItself && !isHidden && readAddress(this.ownFlag) !== null;
   }
 
   isBuried(member: Member): boolean {

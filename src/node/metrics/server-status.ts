@@ -59,6 +59,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     appliedIndex: first?.store.appliedIndex ?? 0,
     isLoading: node.phase !== 'serving',
     isCutOff: isCutOff(node),
+    leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
     arePeersProtected: () => node.ports.access.arePeersProtected(),
     process: () => node.ports.processFacts?.() ?? null,
     wallMs: node.wall,

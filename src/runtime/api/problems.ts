@@ -4,6 +4,7 @@ import { isTroubleCode, troublesOf } from '../groups/troubles.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { FILL_REMEDIES } from '../health/fill-texts.ts';
 import type { Check } from '../health/health.ts';
+import { ADDRESS_REMEDY } from '../health/membership.ts';
 import type { ClusterView, NodeView, Problem } from './types.ts';
 
 const PROBLEMS_MAX = 12;
@@ -37,7 +38,10 @@ const WARNING_REMEDIES: readonly (readonly [word: string, remedy: string])[] = [
 ];
 
 /** The advice for codes that no request fails with. */
-const OTHER_REMEDIES: Readonly<Record<string, string>> = FILL_REMEDIES;
+const OTHER_REMEDIES: Readonly<Record<string, string>> = {
+  ...FILL_REMEDIES,
+  ADDRESS_OUTDATED: ADDRESS_REMEDY,
+};
 
 export function nodeProblems(
   node: number,
@@ -49,11 +53,9 @@ export function nodeProblems(
     ({ name, detail }) => name === 'leader' || detail.startsWith('NOT_A_MEMBER'),
   );
   const errors = failed.filter(({ name }) => !isOutside || !AFTER_LEADER.includes(name));
-  const foreign = checks.filter(({ name, detail }) => name === 'cluster' && coded(detail) !== null);
-  const notes = [...warnings, ...foreign.map(({ detail }) => detail)];
   return [
     ...errors.map((check) => problem('error', [node], coded(check.detail) ?? checkWords(check))),
-    ...notes.map((note) => problem('warning', [node], coded(note) ?? warningWords(note))),
+    ...warnings.map((note) => problem('warning', [node], coded(note) ?? warningWords(note))),
   ];
 }
 

@@ -73,6 +73,10 @@ export class DoctorRoutes {
       ask(OWN_PATH).then((answer) => ({ answer, at: Date.now() })),
       ask('/health'),
     ]);
+    const [ours, theirs] = [this.#sources.node.cluster, health?.cluster];
+    if (ours !== null && typeof theirs === 'string' && theirs !== ours) {
+      return { ...nothing, foreignCluster: theirs };
+    }
     if (own.answer?.node === node && Array.isArray(own.answer.times)) {
       const examination = own.answer as Examination;
       return { ...nothing, examination, clock: clockOffset([askedAt, own.at], examination.times) };
@@ -109,6 +113,7 @@ export class DoctorRoutes {
       ...probed,
       tls: tls && tlsFacts(tls, isNamed ? partsOf(address).host : null),
       problems: problems.filter(({ severity }) => severity === 'error'),
+      warnings: problems.filter(({ severity }) => severity === 'warning'),
       times: [cameAt, Date.now()],
     };
   }

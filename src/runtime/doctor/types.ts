@@ -73,6 +73,8 @@ export interface Examination {
   readonly standby?: StandbyView | null;
   /** Why it is not ready. */
   readonly problems: readonly Problem[];
+  /** What is wrong although it may be ready. Older versions omit it. */
+  readonly warnings?: readonly Problem[];
   /** By its clock: when the request came, and when the answer left. */
   readonly times: readonly [number, number];
 }
@@ -88,6 +90,8 @@ export interface ExaminedMember {
   readonly address: string;
   /** Null: it gave none. */
   readonly examination: Examination | null;
+  /** The id of the other cluster that it belongs to, if it does. Older versions omit it. */
+  readonly foreignCluster?: string;
   /** Its clock against that of the node that asked. */
   readonly clock: ClockOffset | null;
   /** Its version, if it runs one that has no examination. */

@@ -16,6 +16,7 @@ import { levelToForm } from '../../node/membership/bootstrap.ts';
 import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
+import { type AnsweredLink, foreignPeers } from '../members/foreign-peers.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import { checkClock } from './clock-check.ts';
@@ -47,6 +48,8 @@ export interface Surroundings {
   readonly lastSyncedAt: number | null;
   readonly lastAppliedAt: number | null;
   readonly linksDown: readonly NodeId[];
+  /** The test server's nodes have none. */
+  readonly links?: readonly AnsweredLink[];
   readonly diagnosis: PeerDiagnosis;
   readonly helpers: readonly HelperStatus[];
 }
@@ -68,7 +71,7 @@ export function checksOf(node: NodeState, around: Surroundings): Check[] {
     peers(node, around),
     helpers(around),
     clock(node),
-    cluster(node),
+    cluster(node, around),
     voteCheck,
     spaceCheck,
     ...(hasSeveralGroups(node) ? [groupsCheck(node, around.linksDown)] : []),
@@ -354,10 +357,11 @@ function clock(node: NodeState): Check {
 }
 
 /** Describes the peers that belong to another cluster; null: there are none. */
-export function foreignText(node: NodeState): string | null {
-  if (node.foreign.size === 0) return null;
-  const ids = [...node.foreign.keys()].sort((left, right) => left - right);
-  const clusters = [...new Set(node.foreign.values())].sort();
+export function foreignText(node: NodeState, links: readonly AnsweredLink[] = []): string | null {
+  const foreign = foreignPeers(node, links);
+  if (foreign.size === 0) return null;
+  const ids = [...foreign.keys()];
+  const clusters = [...new Set(foreign.values())].sort();
   return (
     `WRONG_CLUSTER: this store belongs to cluster ${node.cluster}, but ${listOf(ids)} to ` +
     `${clusters.join(', ')}; one of them was started on another cluster's directory or address`
@@ -365,11 +369,11 @@ export function foreignText(node: NodeState): string | null {
 }
 
 /** Always passes: the other node may be the misconfigured one. */
-function cluster(node: NodeState): Check {
+function cluster(node: NodeState, { links }: Surroundings): Check {
   return {
     name: 'cluster',
     isGood: true,
-    detail: foreignText(node) ?? 'no peer of another cluster',
+    detail: foreignText(node, links) ?? 'no peer of another cluster',
   };
 }
 

@@ -4,6 +4,10 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 
+/** The remedy for the warning ADDRESS_OUTDATED. */
+export const ADDRESS_REMEDY =
+  'Record the address at which the node runs with `kv member move`, or restart it at the recorded one.';
+
 /** Null: it is a member. */
 export function standingText({ roster, config }: NodeState): string | null {
   const { id } = config;

@@ -11,7 +11,7 @@ import type { Group } from '../../node/group.ts';
 import type { NodeState, Phase } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
-import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
+import { explainNoLeader, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import { GroupWatch } from './group-changes.ts';
@@ -67,7 +67,6 @@ export class Watch {
   #isClockSkewed = false;
   #isDiskStalled = false;
   #readFault: string | null = null;
-  #foreign: string | null = null;
   #passwordWarning: string | null = null;
   #state = '';
   #isSound = false;
@@ -120,7 +119,6 @@ export class Watch {
       node.placement.record === this.#policy;
     if (settings !== null && !isKnown && node.pausedJob === null) this.#noteSettings(settings);
     if (node.diskProgress.isStalled !== this.#isDiskStalled) this.#noteDisk();
-    if (node.foreign.size > 0 || this.#foreign !== null) this.#lookAtForeignPeers();
     const isDue = now >= this.#checkAt;
     const isSplit = (settings?.groupCount ?? 1) > 1;
     // With several groups it would visit all of them in every turn.
@@ -232,15 +230,6 @@ export class Watch {
     const line = { component: 'node', event: 'disk.stalled', stalled: isStalled } as const;
     if (isStalled) this.#log.warn(line, DISK_STALLED);
     else this.#log.info(line, 'the disk is no longer stalled');
-  }
-
-  #lookAtForeignPeers(): void {
-    const foreign = foreignText(this.#node);
-    if (foreign === this.#foreign) return;
-    this.#foreign = foreign;
-    const line = { component: 'node', event: 'node.cluster' } as const;
-    if (foreign !== null) this.#log.warn(line, foreign);
-    else this.#log.info(line, 'no peer of another cluster is heard any more');
   }
 
   #lookAtState(): void {

@@ -27,7 +27,7 @@ export interface DaemonNet extends NetPort {
   readonly isThreaded: boolean;
   readonly peers: Pick<
     PeerLinks,
-    'links' | 'moving' | 'setPeers' | 'diagnose' | 'refuseRemoved' | 'membersWithKey'
+    'self' | 'links' | 'moving' | 'setPeers' | 'diagnose' | 'refuseRemoved' | 'membersWithKey'
   >;
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
@@ -59,6 +59,8 @@ export interface DaemonNetOptions {
   readonly reportNoise: (node: NodeId) => void;
   /** Adapts a link's time limit to the election timeout. Without it, the limits are fixed. */
   readonly stretch?: (limitMs: number) => number;
+  /** The id of this node's cluster, for the answers to greetings. Null: it has none yet. */
+  readonly cluster?: () => string | null;
   /** Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }

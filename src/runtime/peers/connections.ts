@@ -24,11 +24,12 @@ const CALLED_WITHIN_MS = 4000;
 const REFUSED: PeerStream = { isAdmitted: false, push: () => {}, closed: () => {} };
 
 export class PeerLinks {
+  readonly self: Instance;
   readonly #links: LinkSet;
   readonly #streams: PeerStreams;
   readonly #firstContact: FirstContact;
   readonly #deliver: (event: NetEvent) => void;
-  readonly #self: Instance;
+  readonly #cluster: () => string | null;
   readonly #tls: NodeTls | null;
   readonly #listening: Address;
   readonly #listed: Address | null;
@@ -48,14 +49,16 @@ export class PeerLinks {
       listeners,
       reportNoise,
       tls = null,
+      cluster = () => null,
       stretch = (limitMs) => limitMs,
     }: DaemonNetOptions & { readonly listeners: HttpListener },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
   ) {
     const { host, ports } = listeners;
-    this.#self = { node: self, nonce: randomInt(1, 2 ** 32) };
+    this.self = { node: self, nonce: randomInt(1, 2 ** 32) };
     this.#tls = tls;
+    this.#cluster = cluster;
     this.#deliver = deliver;
     this.#listening = { host, port: ports.peerPort ?? ports.port };
     this.#listed = peers.find(({ id }) => id === self) ?? null;
@@ -109,7 +112,7 @@ export class PeerLinks {
 
   setPeers(set: PeerSet): void {
     if (this.#isClosed) return;
-    const members = set.members.filter(({ id }) => id !== this.#self.node);
+    const members = set.members.filter(({ id }) => id !== this.self.node);
     const before = this.#links.every.map(({ endpoint }) => endpoint.id);
     for (const link of this.#links.set({ ...set, members })) link.dial();
     for (const id of before) if (this.find(id) === undefined) this.#tls?.gossip.forget(id);
@@ -134,7 +137,7 @@ export class PeerLinks {
   adopt(socket: IncomingSocket, node: NodeId): PeerStream {
     const admitted = this.#admit(socket, node);
     if (admitted !== null && 'code' in admitted) {
-      socket.write(refusalFrame(new Uint8Array(0), this.#self.node, admitted));
+      socket.write(refusalFrame(new Uint8Array(0), this.self.node, admitted));
       socket.end();
       return REFUSED;
     }
@@ -159,7 +162,7 @@ export class PeerLinks {
   /** The reachable members, this node included, whose current certificate has this key. */
   membersWithKey(digest: string): NodeId[] {
     const links = this.links.filter(({ answer }) => answer?.keyDigest === digest);
-    const own = this.#tls?.keyDigest === digest ? [this.#self.node] : [];
+    const own = this.#tls?.keyDigest === digest ? [this.self.node] : [];
     return [...own, ...links.map(({ endpoint }) => endpoint.id)].sort(
       (left, right) => left - right,
     );
@@ -170,7 +173,7 @@ export class PeerLinks {
     const since = this.#uncalledSince;
     const now = performance.now();
     return diagnosePeers({
-      self: this.#self,
+      self: this.self,
       listening: this.#listening,
       listed: this.#listed,
       isNeverCalled: since !== null && now - since >= CALLED_WITHIN_MS,
@@ -219,7 +222,7 @@ export class PeerLinks {
     const link = this.find(caller);
     const offer = this.#tls?.isRequiredOfPeers ? 'require' : 'allow';
     return encodeAnswer({
-      from: this.#self,
+      from: this.self,
       address: link === undefined ? null : addressText(link.endpoint),
       isUnreachable: link?.isUnreachable ?? false,
       reached: link?.answer?.from ?? null,
@@ -227,6 +230,7 @@ export class PeerLinks {
       offersExpress: true,
       gossipKey,
       keyDigest: this.#tls?.keyDigest ?? null,
+      cluster: this.#cluster(),
     });
   }
 

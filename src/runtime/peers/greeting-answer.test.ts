@@ -4,7 +4,14 @@ import { nodeId } from '../../base/units.ts';
 import { AnswerReader, encodeAnswer, type GreetingAnswer } from './greeting-answer.ts';
 
 const from = { node: nodeId(2), nonce: 0xf1f2f3f4 };
-const plain = { from, tls: 'off', offersExpress: false, gossipKey: null, keyDigest: null } as const;
+const plain = {
+  from,
+  tls: 'off',
+  offersExpress: false,
+  gossipKey: null,
+  keyDigest: null,
+  cluster: null,
+} as const;
 const bare: GreetingAnswer = { ...plain, address: null, isUnreachable: false, reached: null };
 const reached = { node: nodeId(3), nonce: 9 };
 const full = { ...plain, address: 'a:1', isUnreachable: true, reached };
@@ -17,11 +24,22 @@ test('the offer of TLS is in the flags, and the gossip key follows the address',
   expect(new AnswerReader().push(encodeAnswer({ ...bare, tls: 'allow' }))?.tls).toBe('allow');
 });
 
-test.each([null, new Uint8Array(32).fill(7)])('the key digest comes last', (gossipKey) => {
+test.each([null, new Uint8Array(32).fill(7)])('the key digest follows the key', (gossipKey) => {
   const answer = { ...full, gossipKey, keyDigest: 'ab'.repeat(32) };
   expect(encodeAnswer(answer).subarray(-32)).toEqual(new Uint8Array(32).fill(0xab));
   expect(new AnswerReader().push(encodeAnswer(answer))).toEqual(answer);
 });
+
+test.each([null, 'ab'.repeat(32)])(
+  'a reader that does not know the cluster id skips it',
+  (keyDigest) => {
+    const answer = { ...full, keyDigest, cluster: 'cd'.repeat(16) };
+    const bytes = encodeAnswer(answer);
+    expect(new AnswerReader().push(bytes)).toEqual(answer);
+    const withoutFlag = bytes.with(7, bytes[7]! & ~64);
+    expect(new AnswerReader().push(withoutFlag)).toEqual({ ...answer, cluster: null });
+  },
+);
 
 test('an answer has the documented layout', () => {
   const hex = 'a9414e53 0019 0001 0002 f1f2f3f4 0003 00000009 0003 613a31';

@@ -3,7 +3,7 @@
  * docs/internals/formats/peer-frame.md has the layout. Answers serve diagnosis, keep-alive and TLS,
  * never Raft. A node that refuses the caller sends a FAILURE frame of the client protocol instead.
  */
-import { concatBytes, getU16BE, getU32BE, putU16BE, putU32BE } from '../../base/bytes.ts';
+import { concatBytes, getU16BE, getU32BE, putU16BE, putU32BE, toHex } from '../../base/bytes.ts';
 import { type Failure, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -14,12 +14,15 @@ const MAGIC = 0xa9414e53;
 const FIXED_BYTES = 22;
 const ANSWER_BYTES_MAX = 1024;
 const DIGEST_BYTES = 32;
-const ADDRESS_BYTES_MAX = ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES - DIGEST_BYTES;
+const CLUSTER_BYTES = 16;
+const ADDRESS_BYTES_MAX =
+  ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES - DIGEST_BYTES - CLUSTER_BYTES;
 const FLAG_UNREACHABLE = 1;
 const TLS_FLAGS = { off: 0, allow: 2, require: 2 | 4 } as const;
 const FLAG_GOSSIP_KEY = 8;
 const FLAG_EXPRESS = 16;
 const FLAG_KEY_DIGEST = 32;
+const FLAG_CLUSTER = 64;
 /** Where a FAILURE frame has its code. */
 const CODE_AT = FRAME_HEADER_BYTES + 12;
 
@@ -45,19 +48,22 @@ export interface GreetingAnswer {
   readonly gossipKey: Uint8Array | null;
   /** The key digest of the sender's current certificate, which may be newer than the handshake. */
   readonly keyDigest: string | null;
+  /** The id of the sender's cluster. Null: it has none yet, or is an older version. */
+  readonly cluster: string | null;
 }
 
 export function encodeAnswer(answer: GreetingAnswer): Uint8Array {
   const address = encodeUtf8(answer.address ?? '').subarray(0, ADDRESS_BYTES_MAX);
   const { gossipKey } = answer;
-  const digest = Buffer.from(answer.keyDigest ?? '', 'hex');
-  const digestAt = FIXED_BYTES + address.length + (gossipKey?.length ?? 0);
-  const bytes = new Uint8Array(digestAt + digest.length);
-  bytes.set(digest, digestAt);
+  const tail = Buffer.from(`${answer.keyDigest ?? ''}${answer.cluster ?? ''}`, 'hex');
+  const tailAt = FIXED_BYTES + address.length + (gossipKey?.length ?? 0);
+  const bytes = new Uint8Array(tailAt + tail.length);
+  bytes.set(tail, tailAt);
   const flags =
     TLS_FLAGS[answer.tls] |
     (gossipKey === null ? 0 : FLAG_GOSSIP_KEY) |
     (answer.keyDigest === null ? 0 : FLAG_KEY_DIGEST) |
+    (answer.cluster === null ? 0 : FLAG_CLUSTER) |
     (answer.offersExpress ? FLAG_EXPRESS : 0);
   putU32BE(bytes, 0, MAGIC);
   putU16BE(bytes, 4, bytes.length);
@@ -89,7 +95,8 @@ export class AnswerReader {
       const size = getU16BE(bytes, 4);
       const keyBytes = getU16BE(bytes, 6) & FLAG_GOSSIP_KEY ? GOSSIP_KEY_BYTES : 0;
       const digestBytes = getU16BE(bytes, 6) & FLAG_KEY_DIGEST ? DIGEST_BYTES : 0;
-      const used = FIXED_BYTES + getU16BE(bytes, 20) + keyBytes + digestBytes;
+      const clusterBytes = getU16BE(bytes, 6) & FLAG_CLUSTER ? CLUSTER_BYTES : 0;
+      const used = FIXED_BYTES + getU16BE(bytes, 20) + keyBytes + digestBytes + clusterBytes;
       if (getU32BE(bytes, 0) !== MAGIC || size < used || size > ANSWER_BYTES_MAX) {
         this.#unread = null;
         return newest;
@@ -110,6 +117,7 @@ function decodeAnswer(bytes: Uint8Array): GreetingAnswer {
   // The address ends up in log lines.
   const address = decodeUtf8(bytes.subarray(FIXED_BYTES, keyAt)).replace(/[^!-~]/g, '?');
   const has = (wanted: number): boolean => (flags & wanted) === wanted;
+  const clusterAt = bytes.length - (has(FLAG_CLUSTER) ? CLUSTER_BYTES : 0);
   return {
     from: getInstance(bytes, 8),
     address: address === '' ? null : address,
@@ -119,8 +127,9 @@ function decodeAnswer(bytes: Uint8Array): GreetingAnswer {
     offersExpress: has(FLAG_EXPRESS),
     gossipKey: has(FLAG_GOSSIP_KEY) ? bytes.slice(keyAt, keyAt + GOSSIP_KEY_BYTES) : null,
     keyDigest: has(FLAG_KEY_DIGEST)
-      ? Buffer.from(bytes.subarray(-DIGEST_BYTES)).toString('hex')
+      ? toHex(bytes.subarray(clusterAt - DIGEST_BYTES, clusterAt))
       : null,
+    cluster: has(FLAG_CLUSTER) ? toHex(bytes.subarray(clusterAt)) : null,
   };
 }
 

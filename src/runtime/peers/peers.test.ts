@@ -158,7 +158,14 @@ describe('a link', () => {
   const answerOf = (offersExpress: boolean): Uint8Array =>
     encodeAnswer({
       ...{ from: { node: nodeId(2), nonce: 1 }, address: null, isUnreachable: false },
-      ...{ reached: null, tls: 'off', gossipKey: null, keyDigest: null, offersExpress },
+      ...{
+        reached: null,
+        tls: 'off',
+        gossipKey: null,
+        keyDigest: null,
+        cluster: null,
+        offersExpress,
+      },
     });
 
   async function answered(offersExpress: boolean) {

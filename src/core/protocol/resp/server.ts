@@ -100,6 +100,8 @@ export interface ServerStatus {
   readonly isLoading: boolean;
   /** The node has no leader, and not just because of an election. */
   readonly isCutOff: boolean;
+  /** The time since the node last heard from a leader. Null: it has not since its start. */
+  readonly leaderSilenceMs: number | null;
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;
   /** It asks a port too. Null: the node is simulated. */
@@ -161,6 +163,7 @@ export const NO_SERVER: Server = {
     appliedIndex: 0,
     isLoading: true,
     isCutOff: true,
+    leaderSilenceMs: null,
     arePeersProtected: () => true,
     process: () => null,
     wallMs: 0,

@@ -20,6 +20,8 @@ import { catalogOf } from '../../groups/catalog.ts';
 import { planWithMoves } from '../../groups/plan.ts';
 import { standingText } from '../../health/membership.ts';
 import type { DaemonLog } from '../../log/log.ts';
+import { foreignPeers } from '../../members/foreign-peers.ts';
+import type { PeerLink } from '../../peers/link.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../answer.ts';
 import type { Exchange, Route } from '../api.ts';
 import { addressOf, type Caller } from '../callers.ts';
@@ -54,6 +56,7 @@ export interface MemberSources {
   readonly log: DaemonLog;
   readonly ask: (request: AdminRequest) => void;
   readonly moving: () => readonly number[];
+  readonly links: () => readonly PeerLink[];
 }
 
 const refused = ({ code, detail }: Failure): Answer =>
@@ -112,7 +115,8 @@ export class MemberRoutes {
   }
 
   #view(reports: readonly NodeReport[]): MembersView {
-    return membersView(this.#sources.node, reports, this.#estimates);
+    const { node, links } = this.#sources;
+    return membersView(node, reports, this.#estimates, foreignPeers(node, links()));
   }
 
   async #reports(): Promise<NodeReport[]> {
@@ -159,6 +163,7 @@ export class MemberRoutes {
     const steps = planWithMoves(node, record, change, {
       voters: newestReports(reports)[0]!.voters,
       reachable: view.members.filter(({ isReachable }) => isReachable).map(({ id }) => id),
+      addressOf: (id) => node.roster.addressOf(id),
     });
     if ('code' in steps) return refused(steps);
     const { plan } = body;

@@ -29,6 +29,9 @@ export interface NodeReport {
   readonly levelAdvice: string | null;
 }
 
+/** The clusters of the members that belong to another one, by id. */
+type Foreign = ReadonlyMap<number, string>;
+
 const RAISE = `\`kv config set feature-level ${COMMANDS_LEVEL}\``;
 
 export function nodeReport(node: NodeState, moving: readonly number[]): NodeReport {
@@ -152,13 +155,17 @@ function ownStateOf(node: NodeState, { id, role }: MemberLine): MemberState {
   return isIn(configuration.voters) || !votesInCatalog(node, id) ? 'active' : 'promoting';
 }
 
-function whyWaiting({ roster }: NodeState, { id, address, state, isReachable }: MemberView) {
+function whyWaiting({ id, address, state, isReachable }: MemberView, foreign: Foreign) {
+  if (foreign.has(id)) {
+    return (
+      `WRONG_CLUSTER: node ${id} at ${address} belongs to another cluster (${foreign.get(id)}). ` +
+      'If that is the right address, stop the node, and start it with --join and an empty directory'
+    );
+  }
   if (state === 'moving') return `restart node ${id} at ${address}`;
   if (state === 'catching-up' && isReachable === false) return `node ${id} does not answer`;
   if (state !== 'waiting') return null;
-  const hasReturned = roster.wanted?.removed.some((it) => it.id === id) ?? false;
-  const start = `start node ${id} at ${address} with --join`;
-  return hasReturned ? `${start} and an empty directory` : start;
+  return `start node ${id} at ${address} with --join and an empty directory`;
 }
 
 /** The node must have group 0. */
@@ -166,6 +173,7 @@ export function membersView(
   node: NodeState,
   reports: readonly NodeReport[],
   estimates: Estimates,
+  foreign: Foreign,
 ): MembersView {
   const groups = newestReports(reports);
   const catalog = groups.find(({ group }) => group === CATALOG_GROUP);
@@ -194,7 +202,7 @@ export function membersView(
   estimates.keepOnly(members.filter(({ progress }) => progress !== null).map(({ id }) => id));
   const reasons = [
     ...groups.map(({ blocked }) => blocked),
-    ...members.map((member) => whyWaiting(node, member)),
+    ...members.map((member) => whyWaiting(member, foreign)),
     placement?.blocked ?? null,
     unled.length === 0 ? null : `no leader of ${listText('group', unled)} answers`,
   ].filter((reason) => reason !== null);

@@ -34,7 +34,7 @@ export function replicationFields(server: Server): Record<string, string | numbe
     case 'alone':
       return { role: 'master', connected_slaves: 0 };
     case 'cut-off':
-      return { role: 'slave', master_link_status: 'down', connected_slaves: 0 };
+      return replicaFields(server, null);
     case 'master': {
       const lines = own.replicas.map(({ host, port, offset }, at) => [
         `slave${at}`,
@@ -48,18 +48,33 @@ export function replicationFields(server: Server): Record<string, string | numbe
       };
     }
     case 'replica':
-      return {
-        role: 'slave',
-        master_host: own.master.host,
-        master_port: own.master.port,
-        master_link_status: 'up',
-        master_sync_in_progress: 0,
-        slave_repl_offset: own.offset,
-        slave_read_only: 0,
-        connected_slaves: 0,
-        master_repl_offset: own.offset,
-      };
+      return replicaFields(server, own.master);
   }
+}
+
+/** Monitors read Redis' fields without testing for them. Null: the link to the master is down. */
+function replicaFields(server: Server, master: Place | null): Record<string, string | number> {
+  const { appliedIndex: offset, leaderSilenceMs } = server.status();
+  const silenceSeconds = leaderSilenceMs === null ? -1 : Math.floor(leaderSilenceMs / 1000);
+  const link =
+    master === null
+      ? {
+          master_link_status: 'down',
+          master_link_down_since_seconds: silenceSeconds,
+          master_host: '',
+          master_port: 0,
+        }
+      : { master_host: master.host, master_port: master.port, master_link_status: 'up' };
+  return {
+    role: 'slave',
+    ...link,
+    master_last_io_seconds_ago: master === null ? -1 : silenceSeconds,
+    master_sync_in_progress: 0,
+    slave_repl_offset: offset,
+    slave_read_only: 0,
+    connected_slaves: 0,
+    master_repl_offset: offset,
+  };
 }
 
 export const role: Answer =

@@ -1,0 +1,164 @@
+/** Daemons that restart with flags which disagree with their directories, and what the tools say. */
+import { Command } from 'commander';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { EXIT } from '../../base/exit.ts';
+import { SYSTEM_CLOCK } from '../../runtime/clock.ts';
+import { Daemon } from '../../runtime/daemon.ts';
+import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
+import { DaemonLog } from '../../runtime/log/log.ts';
+import { bestImplementation } from '../../runtime/native/choice.ts';
+import { openListeners } from '../../runtime/net/listeners.ts';
+import { good, removeDirectory, temporaryDirectory, until } from '../../runtime/testing/cluster.ts';
+import { freePort, HOST } from '../../runtime/testing/ports.ts';
+import * as doctor from '../doctor.ts';
+import * as member from '../member.ts';
+import { newProgram, runProgram } from '../program.ts';
+import * as status from '../status.ts';
+import { addServeFlags, readServeFlags } from './flags.ts';
+import { joinProblem } from './join-check.ts';
+import { endpointsOf, listenerPortsOf, nodeConfigOf } from './node-config.ts';
+
+const taken = new Set<number>();
+const stops = new Map<number, () => Promise<void>>();
+let folder: string;
+
+beforeEach(async () => {
+  folder = await temporaryDirectory();
+});
+afterEach(async () => {
+  for (const id of [...stops.keys()]) await stop(id);
+  await removeDirectory(folder);
+});
+
+async function stop(id: number): Promise<void> {
+  await stops.get(id)?.();
+  stops.delete(id);
+}
+
+const at = (port: number): string => `${HOST}:${port}`;
+const threePorts = async () =>
+  [await freePort(taken), await freePort(taken), await freePort(taken)] as const;
+
+/** Starts or restarts a node as `kv serve` does. Returns its daemon, or why it may not start. */
+async function start(id: number, port: number, ...words: string[]) {
+  await stop(id);
+  const command = addServeFlags(new Command('serve').exitOverride());
+  command.parse(['--id', `${id}`, '--port', `${port}`, ...words], { from: 'user' });
+  const flags = readServeFlags(command);
+  const directory = good(openDataDirectory(folder, id));
+  stops.set(id, async () => directory.release());
+  const problem = await joinProblem(flags, directory.path, null);
+  if (problem !== null) return problem;
+  const daemon = new Daemon({
+    version: '0.0.0',
+    config: { ...nodeConfigOf(flags, '0.0.0'), segmentBytes: 2 ** 20, regionBytes: 2 ** 20 },
+    listeners: good(await openListeners(HOST, listenerPortsOf(flags))),
+    directory: directory.path,
+    disk: bestImplementation(),
+    peers: endpointsOf(flags),
+    seeds: flags.join,
+    log: DaemonLog.silent(),
+    clock: SYSTEM_CLOCK,
+    warnings: [],
+    asked: {},
+    journal: null,
+    raftTrace: null,
+  });
+  stops.set(id, () => daemon.close().then(() => directory.release()));
+  return daemon;
+}
+
+const pageOf = async (port: number): Promise<string> =>
+  (await fetch(`http://${at(port + 2000)}/readyz?verbose`, { headers: { connection: 'close' } })).text();
+const untilSays = (port: number, text: string | RegExp): Promise<void> =>
+  until(async () => (await pageOf(port)).match(text) !== null);
+const untilReady = (port: number): Promise<void> => untilSays(port, /^ready$/m);
+
+async function kv(...words: string[]) {
+  const streams = [process.stdout, process.stderr];
+  const writes = streams.map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+  await runProgram(newProgram([status, member, doctor]), words);
+  const said = writes.flatMap(({ mock }) => mock.calls.map(([text]) => `${text}`)).join('');
+  const exit = process.exitCode ?? EXIT.OK;
+  for (const write of writes) write.mockRestore();
+  process.exitCode = undefined;
+  return { exit, said };
+}
+
+const failsWith = (text: string) => ({
+  exit: EXIT.CLUSTER_UNHEALTHY,
+  said: expect.stringContaining(text),
+});
+
+test('a node with a cluster of its own is named by the tools, and --join does not start it', async () => {
+  const [one, two] = await threePorts();
+  await Promise.all([start(1, one), start(2, two)]);
+  await Promise.all([one, two].map(untilReady));
+  for (const tool of ['status', 'doctor']) {
+    expect(await kv(tool, `${at(one)},${at(two)}`)).toEqual(failsWith('different clusters'));
+  }
+
+  await kv('member', 'add', '2', at(two), '--nodes', at(one), '--no-wait');
+  await untilSays(one, /\[!\] WRONG_CLUSTER/);
+  const add = await kv('member', 'add', '2', at(two), '--nodes', at(one), '--timeout', '100ms');
+  expect(add).toEqual(failsWith('belongs to another cluster'));
+  expect(await kv('status', at(one))).toEqual(failsWith('WRONG_CLUSTER'));
+  const found = await kv('doctor', at(one));
+  expect(found).toEqual(failsWith('belongs to another cluster'));
+  expect(found.said).not.toMatch(/GOSSIP_BLOCKED|NO_ANSWER/);
+
+  expect(await start(2, two, '--join', at(one))).toMatchObject({ code: 'WRONG_CLUSTER' });
+  await stop(2);
+  await removeDirectory(`${folder}/apex-2`);
+  await start(2, two, '--join', at(one));
+  await untilReady(two);
+  expect(await pageOf(one)).not.toContain('WRONG_CLUSTER');
+});
+
+test("etcd's API lists a member that has never run without a name or a client URL", async () => {
+  const [one, absent] = await threePorts();
+  await start(1, one);
+  await untilReady(one);
+  await kv('member', 'add', '2', at(absent), '--nodes', at(one), '--no-wait');
+  const request = { method: 'POST', body: '{}', headers: { connection: 'close' } };
+  const list = await fetch(`http://${at(one)}/v3/cluster/member/list`, request);
+  expect(((await list.json()) as { members: object[] }).members).toEqual([
+    expect.objectContaining({ name: 'node-1', clientURLs: [`http://${at(one)}`] }),
+    { ID: '2', peerURLs: [`http://${at(absent)}`], isLearner: true },
+  ]);
+});
+
+test('a node whose seed is down starts, and warns once the seed answers for another cluster', async () => {
+  const [one, two] = await threePorts();
+  await start(2, two);
+  await untilReady(two);
+  await start(2, two, '--join', `${at(one)},${at(two)}`);
+  await untilReady(two);
+  expect(await pageOf(two)).toContain('--join has no effect');
+  const daemon = good(await start(1, one));
+  await untilSays(two, `WRONG_CLUSTER: .* --join names ${at(one)}`);
+
+  await start(2, two, '--peers', `${at(one)}:1`);
+  await untilSays(two, `WRONG_CLUSTER: .* node 1 to ${daemon.node.state.cluster}`);
+  await untilSays(two, '--peers names node 1, but this cluster has formed with only node 2');
+});
+
+test('a grown cluster restarts with an outdated --join, and reports an outdated address', async () => {
+  const [[one, two, stray], [moved]] = [await threePorts(), await threePorts()];
+  await Promise.all([start(1, one), start(2, two, '--join', at(one)), start(3, stray)]);
+  await Promise.all([one, stray].map(untilReady));
+  expect((await kv('member', 'add', '2', at(two), '--nodes', at(one))).exit).toBe(EXIT.OK);
+  await stop(1);
+  good(await start(2, two, '--join', at(stray)));
+  await untilSays(two, `WRONG_CLUSTER: .* --join names ${at(stray)}`);
+
+  const peers = ['--peers', `${at(one)}:1,${at(moved)}:2`];
+  const daemon = good(await start(2, moved, ...peers));
+  await start(1, one, ...peers);
+  await untilReady(moved);
+  expect(daemon.node.state.roster.addresses.get(daemon.node.state.config.id)).toBe(at(moved));
+  await untilSays(moved, `ADDRESS_OUTDATED: .* ${at(two)} `);
+  const advice = /`kv (.*)`/.exec(await pageOf(moved))![1]!.split(' ');
+  expect((await kv(...advice, '--nodes', at(one))).exit).toBe(EXIT.OK);
+  await until(async () => !(await pageOf(moved)).includes('ADDRESS_OUTDATED'));
+});

@@ -206,6 +206,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'apex_writes_refused{job="apex-kv",reason="disk"}', values: 0x9 1x20 }
+      - { series: 'apex_writes_refused{job="standby",reason="following"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: ApexWritesRefused, eval_time: 6m, exp_alerts: [] }
+      - alertname: ApexWritesRefused
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", reason: "disk" }
+            exp_annotations:
+              summary: apex-kv refuses writes, for the reason disk.
+              remedy: >-
+                Run kv status for the cause. Free quota or disk space, or finish the restore or the move.
+
+  - interval: 1m
+    input_series:
       - { series: 'apex_store_fill_ratio{job="apex-kv",group="0"}', values: 0.1x9 1x20 }
       - { series: 'apex_exhausted_groups{job="apex-kv",instance="kv1:9001"}', values: 0x9 1x20 }
     alert_rule_test:

@@ -186,6 +186,17 @@ groups:
             Delete keys, or check memory and disk and then run kv config set quota or maxmemory. At
             100 %, writes that add data fail.
 
+      # A standby refuses writes for as long as it follows its source, so that reason is left out.
+      - alert: ApexWritesRefused
+        expr: max by (job, reason) (apex_writes_refused{reason!="following"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.job }} refuses writes, for the reason {{ $labels.reason }}.
+          remedy: >-
+            Run kv status for the cause. Free quota or disk space, or finish the restore or the move.
+
       - alert: ApexNothingToEvict
         expr: max by (job) (apex_exhausted_groups) > 0
         for: 1m

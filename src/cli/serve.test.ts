@@ -252,7 +252,8 @@ describe('the process', () => {
       const child = spawn('unshare', [...AS_INIT, ...node, SOURCE_MAIN, 'serve', ...flags]);
       const ended = once(child, 'close');
       started.push({ child, ended });
-      expect((await ended)[0]).toBe(143);
+      // It stops gracefully if the node exists by the time that the event loop delivers the signal.
+      expect([0, 143]).toContain((await ended)[0]);
     },
   );
 

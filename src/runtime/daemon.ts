@@ -49,10 +49,11 @@ import { SystemEntropy } from './entropy.ts';
 import { fillingGroups, settingsOf } from './groups/catalog.ts';
 import { fillWarnings } from './health/fill.ts';
 import { groupWarnings } from './health/groups.ts';
-import { type Surroundings, shortageWarnings } from './health/health.ts';
+import type { Surroundings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
 import type { Asked } from './log/ignored-flags.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
+import { RefusalWatch } from './log/refused-writes.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
 import { FlagWatch } from './members/flag-watch.ts';
@@ -154,6 +155,7 @@ export class Daemon {
   readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
   readonly #flags: FlagWatch;
+  readonly #refusals: RefusalWatch;
   readonly #revocations: RevocationHost | null;
   readonly #history: History;
   readonly #memory: MemoryCheck;
@@ -210,6 +212,7 @@ export class Daemon {
     this.#backupNotes = new BackupNotes(new TrailWriter({ node: node.state, openLocal }), options);
     this.#entryNote = new EntryNote(node.state, directory, log);
     this.#roster = new RosterHost(node.state, this.net, options);
+    this.#refusals = new RefusalWatch(node.state, log);
     this.#flags = new FlagWatch(node.state, this.net.peers, options);
     const parts = { node: node.state, peers: this.net.peers, directory, log };
     this.#revocations = this.tls && new RevocationHost({ ...parts, tls: this.tls });
@@ -366,9 +369,8 @@ export class Daemon {
         ...this.#watch.warnings,
         ...this.#memory.warnings,
         ...(this.tls?.certificates.warnings ?? []),
-        ...shortageWarnings(node),
+        ...new Set([...this.#refusals.warnings, ...restoreWarnings(node)]),
         ...fillWarnings(node),
-        ...restoreWarnings(node),
         ...groupWarnings(node),
       ],
     });
@@ -417,7 +419,8 @@ export class Daemon {
   #afterTurn(now: number): void {
     this.#watch.look(now);
     this.#roster.look(now);
-    this.#flags.look(now);
+    if (now >= this.#flags.lookAt) this.#flags.look(now);
+    if (now >= this.#refusals.lookAt) this.#refusals.look(now);
     this.#revocations?.look(now);
     const { failure, state } = this.node;
     if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();

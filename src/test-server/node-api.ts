@@ -17,7 +17,8 @@ import { History } from '../runtime/api/history.ts';
 import { latencyOf } from '../runtime/api/status.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { RecentSyncs } from '../runtime/doctor/machine.ts';
-import { type Surroundings, shortageWarnings } from '../runtime/health/health.ts';
+import type { Surroundings } from '../runtime/health/health.ts';
+import { refusalsOf } from '../runtime/health/refusals.ts';
 import { serveHttp } from '../runtime/http/server.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { Metrics } from '../runtime/metrics/registry.ts';
@@ -114,7 +115,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     syncs: new RecentSyncs(),
     links: () => [],
     moving: () => [],
-    warnings: () => shortageWarnings(node),
+    warnings: () => refusalsOf(node).map(({ text }) => text),
     access: new AccessHost({
       directory: null,
       log,

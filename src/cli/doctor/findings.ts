@@ -55,6 +55,7 @@ export const FINDINGS = {
   ZONE_MISSING: ['groups', 'warning', 'Restart those nodes with --zone. Until then each counts as a zone of its own.'],
   QUOTA_NEARLY_FULL: ['store', 'warning', FILL_REMEDIES.QUOTA_NEARLY_FULL],
   STORE_FULL: ['store', 'error', FILL_REMEDIES.QUOTA_NEARLY_FULL],
+  WRITES_REFUSED: ['store', 'error', "Read the event writes.refused in the node's log."],
   EVICTION_SCOPE_EMPTY: ['store', 'warning', FILL_REMEDIES.EVICTION_SCOPE_EMPTY],
   IMPORTER_SILENT: ['standby', 'error', errorRow('IMPORTER_SILENT').remedy],
   SOURCE_SILENT: ['standby', 'error', errorRow('SOURCE_SILENT').remedy],

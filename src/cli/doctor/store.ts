@@ -22,6 +22,16 @@ export function judgeStore(to: Diagnosis, examined: readonly Examination[]): voi
     const code = fill.ratio >= FILL_FULL ? 'STORE_FULL' : 'QUOTA_NEARLY_FULL';
     to.find(code, null, `${textOf(fill)}, and a write that does not fit is refused`);
   }
+  const isFull = fills.some(({ ratio }) => ratio >= FILL_FULL);
+  for (const { node, warnings = [] } of examined) {
+    for (const { code, detail, remedy } of warnings) {
+      const isNews =
+        code === 'DISK_FULL' || code === 'RESTORING' || (code === 'QUOTA_EXCEEDED' && !isFull);
+      // A cluster waits for a restore on purpose.
+      const severity = code === 'RESTORING' ? 'warning' : 'error';
+      if (isNews) to.find('WRITES_REFUSED', node, `${code}: ${detail}`, { remedy, severity });
+    }
+  }
   for (const { node, emptyScope } of examined) {
     if (emptyScope) to.find('EVICTION_SCOPE_EMPTY', node, emptyScope);
   }

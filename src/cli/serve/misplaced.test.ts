@@ -69,7 +69,9 @@ async function start(id: number, port: number, ...words: string[]) {
 }
 
 const pageOf = async (port: number): Promise<string> =>
-  (await fetch(`http://${at(port + 2000)}/readyz?verbose`, { headers: { connection: 'close' } })).text();
+  (
+    await fetch(`http://${at(port + 2000)}/readyz?verbose`, { headers: { connection: 'close' } })
+  ).text();
 const untilSays = (port: number, text: string | RegExp): Promise<void> =>
   until(async () => (await pageOf(port)).match(text) !== null);
 const untilReady = (port: number): Promise<void> => untilSays(port, /^ready$/m);

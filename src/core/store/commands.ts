@@ -42,6 +42,7 @@ import {
 import { isAtCommandsLevel, select } from './databases.ts';
 import { countedBytes } from './etcd/share.ts';
 import { beginEtcdWrite } from './etcd/write.ts';
+import { noteRefusal } from './quota-refusals.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';
@@ -360,7 +361,9 @@ function checkLimits(state: StoreState): number {
   const before = table.address === 0 ? 0 : logicalBytesOf(record, table.level);
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
   const isOverQuota = countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes;
-  return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
+  if (addedBytes <= 0 || !isOverQuota) return STATUS.OK;
+  noteRefusal(state, 'keys', addedBytes);
+  return STATUS.QUOTA_EXCEEDED;
 }
 
 /** Pushes `status` with the located record's value, or with no value if the key is absent. */

@@ -30,6 +30,7 @@ import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { Notifier } from './notifier.ts';
+import type { QuotaRefusals } from './quota-refusals.ts';
 import type { ReadCursor } from './reads.ts';
 import type { RestoreView } from './restore.ts';
 import { Sessions } from './sessions/sessions.ts';
@@ -194,6 +195,7 @@ export interface StoreState {
   /** Keys that this replica has removed because they expired, and to make room. */
   expiredKeys: number;
   evictedKeys: number;
+  readonly quotaRefusals: QuotaRefusals;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   readonly restore: RestoreView;
@@ -358,6 +360,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     notifier: null,
     expiredKeys: 0,
     evictedKeys: 0,
+    quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, etcd: { neededBytes: 0, logTime: 0 } },
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },
     fence: newFence(),

@@ -1,4 +1,5 @@
 /** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
+
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
@@ -7,8 +8,11 @@ import { ETCD_VERSION } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf } from '../../core/roster/record.ts';
+import { isRestoring } from '../../core/store/restore.ts';
 import { leaderOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { lacksDiskSpace } from '../storage/disk-space.ts';
+import { lacksEtcdQuota } from '../storage/quota-alarm.ts';
 import { OWN_ALARMS } from './errors.ts';
 import { isRoot } from './rights.ts';
 import { groupOf, type Outcome, spaceOf } from './state.ts';
@@ -25,12 +29,20 @@ export const responseOf = (node: NodeState, ...parts: Uint8Array[]): Outcome => 
 export const isLearner = ({ roster: { record } }: NodeState, id: number): boolean =>
   record !== null && lineOf(record, id)?.role === 'learner';
 
+/** The alarm NOSPACE. Clients get the same error for a full quota and for a full disk. */
+export const hasSpaceAlarm = (node: NodeState): boolean =>
+  lacksEtcdQuota(groupOf(node).store) || lacksDiskSpace(node);
+
 export function status(node: NodeState): Outcome {
   const { raft, store, route } = groupOf(node);
-  const { bytes, historyBytes, isFull } = spaceOf(node);
+  const { bytes, historyBytes } = spaceOf(node);
   const leader = leaderOf(node, route);
   const errors = leader === null ? [ETCD_ERROR.NO_LEADER.text] : [];
-  if (isFull) errors.push(`memberID:${node.config.id} alarm:NOSPACE`);
+  if (hasSpaceAlarm(node)) errors.push(`memberID:${node.config.id} alarm:NOSPACE`);
+  // etcd has no alarm for these.
+  if (store.fence.refusesWrites) errors.push('apex-kv: READ_ONLY: writes are refused');
+  if (store.paused === null && isRestoring(store))
+    errors.push('apex-kv: RESTORING: clients are refused');
   const fields = encodeMessage('StatusResponse', {
     version: ETCD_VERSION,
     storageVersion: ETCD_VERSION,
@@ -79,7 +91,7 @@ export function alarm(node: NodeState, message: Uint8Array): Outcome {
   if (request === null) return ETCD_ERROR.MALFORMED;
   const action = ENUMERATIONS.AlarmAction[request.action];
   if (action === 'ACTIVATE') return OWN_ALARMS;
-  const isListed = action === 'GET' && request.alarm <= NO_SPACE && spaceOf(node).isFull;
+  const isListed = action === 'GET' && request.alarm <= NO_SPACE && hasSpaceAlarm(node);
   const alarms = isListed ? [{ memberId: BigInt(node.config.id), alarm: NO_SPACE }] : [];
   return responseOf(node, encodeMessage('AlarmResponse', { alarms }));
 }

@@ -14,7 +14,7 @@ export const NOT_READY = ours(
 );
 export const NO_MEMBER = ours(GRPC.UNAVAILABLE, 'this node is not a member; use another node');
 export const USER_CHANGED = ours(GRPC.UNAVAILABLE, 'the user has changed; call again');
-export const OWN_ALARMS = ours(GRPC.UNIMPLEMENTED, 'only the quota raises an alarm');
+export const OWN_ALARMS = ours(GRPC.UNIMPLEMENTED, 'only a lack of space raises an alarm');
 
 /** The texts of Go's package `concurrency`, which etcd passes on. */
 export const SESSION_EXPIRED = { code: GRPC.UNKNOWN, text: 'mutex: session is expired' };

@@ -14,7 +14,7 @@ import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.t
 import { etcdSpace } from '../../core/store/etcd/space.ts';
 import { isTied } from '../group.ts';
 import { leaderOf } from '../route.ts';
-import { isLearner } from './cluster.ts';
+import { hasSpaceAlarm, isLearner } from './cluster.ts';
 import { MEMORY_SHARE, refuseAtLimit, streamBytesOf } from './limits.ts';
 import { dismissal, obstacleOf } from './readiness.ts';
 import { type Done, type EtcdNode, storeOf } from './state.ts';
@@ -95,6 +95,7 @@ function probe(node: EtcdNode, call: Call, message: Uint8Array): void {
   const local = obstacleOf(node, false);
   const facts = {
     isFull: local === null && etcdSpace(storeOf(node)).isFull,
+    hasSpaceAlarm: local === null && hasSpaceAlarm(node),
     isCorrupt: group !== null && (isTied(group) || group.rebuild?.code === 'STATE_DIVERGED'),
     isLearner: isLearner(node, node.config.id),
     lacksLeader: route === undefined || leaderOf(node, route) === null,

@@ -1,4 +1,5 @@
 /** Hands the rows of a leader's reply to their requesters. */
+
 import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8 } from '../../base/text.ts';
 import { type ReplyRow, ROW_KIND } from '../../core/forward/codec.ts';
@@ -6,6 +7,7 @@ import { STATUS } from '../../core/types.ts';
 import type { ReadRows } from '../requests/batch.ts';
 import { refuseOne } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
+import { noteRefusedForward } from '../storage/disk-space.ts';
 import { RETRIED } from './retry-reads.ts';
 
 export const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
@@ -29,9 +31,12 @@ export function deliverRow(
       if (hasRunAway) node.scriptCosts.beWary(node.now);
       break;
     }
-    case ROW_KIND.REFUSED:
-      refuseOne(node, requester, slot, codeOf(row, bytes));
+    case ROW_KIND.REFUSED: {
+      const code = codeOf(row, bytes);
+      if (code === 'DISK_FULL') noteRefusedForward(node);
+      refuseOne(node, requester, slot, code);
       break;
+    }
     default:
       requester.endUnknown(slot);
   }

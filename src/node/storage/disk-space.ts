@@ -30,16 +30,19 @@ import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { logicalBytes, storedBytes } from '../../core/store/state.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
-import type { Group } from '../group.ts';
+import { type Group, isLeading } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
 import type { NodeState } from '../state.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
+import { forgetRefusals } from './quota-alarm.ts';
 import { limitRetention } from './retention.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
 /** A member's report of low space is valid for this long. */
 export const REPORT_VALID_MS = 2_000;
+
+const REFUSAL_VALID_MS = 5_000;
 
 /** Limits the entries that may use the space reserved for votes. As much stays free for marks. */
 const VOTE_BYTES_MAX = 16 * 1024;
@@ -63,6 +66,8 @@ export interface DiskSpace {
   ampleAt: Millis;
   /** When leadership was last transferred because of low space. */
   transferredAt: Millis;
+  /** Until when a leader's DISK_FULL for a forwarded write counts. Only reports depend on it. */
+  refusedUntil: Millis;
 }
 
 export const newDiskSpace = (): DiskSpace => ({
@@ -76,6 +81,7 @@ export const newDiskSpace = (): DiskSpace => ({
   exhaustedUntil: new Map(),
   ampleAt: millis(0),
   transferredAt: millis(0),
+  refusedUntil: millis(0),
 });
 
 /** Runs every turn and polls the disk at intervals. */
@@ -88,6 +94,7 @@ export function watchDiskSpace(node: NodeState): void {
     noteNearlyFull(node);
     limitRecycling(node);
     limitRetention(node);
+    forgetRefusals(node);
     if (space.level !== 'ample') requestSnapshots(node);
   }
   if (space.level === 'ample') space.ampleAt = now;
@@ -176,6 +183,18 @@ export function noteLowSpace(
   const until = millis(now + REPORT_VALID_MS);
   space.shortUntil.set(nameOf(member), until);
   if (isExhausted) space.exhaustedUntil.set(nameOf(member), until);
+}
+
+/** A follower learns only from such refusals that its leader or a quorum is short of space. */
+export function noteRefusedForward({ space, now }: NodeState): void {
+  space.refusedUntil = millis(now + REFUSAL_VALID_MS);
+}
+
+/** For reports: this node's disk is short of space, or it knows that writes fail because others are. */
+export function lacksDiskSpace(node: NodeState): boolean {
+  const { space, now, groups } = node;
+  if (space.level !== 'ample' || now < space.refusedUntil) return true;
+  return groups.some((group) => isLeading(group) && isRefusedForSpace(node, group, OPERATION.PUT));
 }
 
 /** Commands that never grow the state. */

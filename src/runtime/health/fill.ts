@@ -24,11 +24,7 @@ export const fillsOf = ({ groups }: NodeState): GroupFill[] =>
 
 /** They have no exact figures, so that the dashboard can merge those of several nodes. */
 export function fillWarnings(node: NodeState): string[] {
-  const warnings = node.groups
-    .filter(({ store }) => store.eviction?.isExhausted === true)
-    .map(
-      ({ id }) => `QUOTA_EXCEEDED: group ${id} is full, and has no key left that may be evicted`,
-    );
+  const warnings: string[] = [];
   const high = fillsOf(node).filter(({ ratio }) => ratio > FILL_WARNING);
   for (const [limit, fills] of Map.groupBy(high, (fill) => fill.limit)) {
     const ids = fills.map(({ group }) => group);

@@ -2,14 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { LogIndex, NodeId, StoreId } from '../../base/units.ts';
 import type { Configuration, Member } from '../../core/types.ts';
 import type { NodeState } from '../../node/state.ts';
-import {
-  checksOf,
-  explainNoLeader,
-  foreignText,
-  isReady,
-  shortageWarnings,
-  stateCheck,
-} from './health.ts';
+import { checksOf, explainNoLeader, foreignText, isReady, stateCheck } from './health.ts';
 
 const diagnosis = { problems: [], unknownTo: [], awaited: [] };
 const NOW = 100_000;
@@ -301,7 +294,6 @@ test('a node without space for its log is not ready; one that is low on space wa
     isGood: true,
     detail: 'DISK_FULL: short: 1 bytes are free',
   });
-  expect(shortageWarnings(node)).toEqual(['DISK_FULL: short: 1 bytes are free']);
   expect(space('exhausted')).toMatchObject({ isGood: false });
 });
 

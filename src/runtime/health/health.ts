@@ -324,11 +324,6 @@ function diskSpace(node: NodeState): Check {
   return { name: 'space', isGood: level !== 'exhausted', detail };
 }
 
-/** Warns about a ready node that is low on space: other nodes refuse writes because of it. */
-export function shortageWarnings(node: NodeState): string[] {
-  return node.space.level === 'short' ? [diskSpace(node).detail] : [];
-}
-
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
 export function stateCheck(node: NodeState): Check {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {

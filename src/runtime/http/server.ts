@@ -22,6 +22,7 @@ import { Api, type ApiSources } from '../api/api.ts';
 import { Transfer } from '../api/transfer.ts';
 import { type Check, checksOf, isReady } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
+import { refusalsOf } from '../health/refusals.ts';
 import type { Metrics } from '../metrics/registry.ts';
 import { acceptTls, tlsRefusal } from '../tls/http.ts';
 
@@ -138,6 +139,7 @@ function health({ node, version, surroundings, warnings }: HttpSources): Answer 
     membership: node.roster.standing,
     ...phaseNames(node.phase),
     failure: node.failure,
+    writesRefused: refusalsOf(node).map(({ reason }) => reason),
     groups: node.groups.map(groupHealth),
     helpers: around.helpers.map(({ name, state, restarts, lastFailure }) => {
       return { name, state, restarts, lastFailure };

@@ -34,7 +34,8 @@ export class FlagWatch {
   readonly #sources: Sources;
   readonly #log: ConditionLog;
   #inquire: Inquire | null = null;
-  #lookAt = 0;
+  /** When `look` is due. The daemon tests it, which spares each turn a call. */
+  lookAt = 0;
   #inquireAt = 0;
   #pauseMs = LOOK_EVERY_MS;
   #isInquiring = false;
@@ -57,8 +58,7 @@ export class FlagWatch {
   }
 
   look(now: number): void {
-    if (now < this.#lookAt) return;
-    this.#lookAt = now + LOOK_EVERY_MS;
+    this.lookAt = now + LOOK_EVERY_MS;
     this.#log.update(this.#conditions(), now);
     if (!this.#isServing || this.#isInquiring || now < this.#inquireAt) return;
     this.#isInquiring = true;

@@ -24,6 +24,7 @@ import type { StatusSources } from '../api/status.ts';
 import { catalogOf, fillingGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady } from '../health/health.ts';
+import { REFUSAL_REASONS, refusalsOf } from '../health/refusals.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { Watch } from '../log/state-changes.ts';
 import { memoryLimitBytes } from '../memory/limit.ts';
@@ -287,6 +288,14 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     'apex_evicting_groups',
     "The number of this node's replicas whose maxmemory-policy allows eviction.",
     total(({ store }) => Number(store.eviction !== null)),
+  );
+  gauge(
+    'apex_writes_refused',
+    'Whether this node refuses writes for this reason: quota, disk, restoring, following or sealed.',
+    () => {
+      const reasons = refusalsOf(node, 'recent').map(({ reason }) => reason);
+      return each('reason', REFUSAL_REASONS, (reason) => reasons.includes(reason));
+    },
   );
   gauge(
     'apex_exhausted_groups',

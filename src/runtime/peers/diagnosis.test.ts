@@ -138,6 +138,7 @@ describe.concurrent.each(NETS)('on the $net net', ({ open }) => {
     await four.says('NOT_A_MEMBER: node 4 is not in --peers of node 1.');
     // Node 1 sends it no frames: repeated answers show that the link works.
     const link = four.net.peers.links[0]!;
+    await until(() => typeof link.answer?.cluster === 'string');
     const first = link.answer;
     await until(() => link.answer !== first);
     expect(link.answer).toEqual(first);

@@ -46,6 +46,7 @@ const store: Part = async (cluster, monitor) => {
   const pushJobs = (count: number) => send(cluster, 1, count, () => `LPUSH jobs ${PAGE}`);
   await changeSettings(cluster, { maxmemory: MIB });
   await monitor.expect(['ApexQuotaNearlyFull'], () => pushJobs(90));
+  await monitor.expect(['ApexWritesRefused'], () => pushJobs(20));
   await send(cluster, 1, 1, () => 'DEL jobs');
   await changeSettings(cluster, { maxmemoryPolicy: 'allkeys-lru', maxmemoryPrefixes: ['page:*'] });
   await send(cluster, 1, 200, (n) => `SET page:${n} ${PAGE}`);

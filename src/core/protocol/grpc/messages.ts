@@ -237,6 +237,7 @@ export const MESSAGES = {
     lacksLeader: [4, 'bool'],
     localError: [5, 'string'],
     readError: [6, 'string'],
+    hasSpaceAlarm: [7, 'bool'],
   },
 } as const;
 

@@ -4,6 +4,7 @@
  *
  * A node that answers is alive, also while it loads its state. A restart would only make it begin
  * again. So `/livez` and `/health?serializable=true` do not ask for a local read, and `/readyz` does.
+ * A restart frees no space either, so refused writes do not fail them.
  */
 import { jsonString } from '../grpc/json-writer.ts';
 import type { Message } from '../grpc/messages.ts';
@@ -17,6 +18,7 @@ type Facts = Message<'ProbeResponse'>;
 const CHECKS = {
   health: {
     NOSPACE: ({ isFull }) => (isFull ? 'ALARM NOSPACE' : ''),
+    refusals: ({ hasSpaceAlarm }) => (hasSpaceAlarm ? 'ALARM NOSPACE' : ''),
     leader: ({ lacksLeader }) => (lacksLeader ? 'RAFT NO LEADER' : ''),
     linearizable_read: ({ readError }) => readError && `RANGE ERROR:${readError}`,
   },
@@ -42,8 +44,10 @@ export function probeOf(path: string, query: string): Probe | null {
   const isIncluded = (name: string): boolean => !pairs.includes(`exclude=${name}`);
   const isVerbose = pairs.some((pair) => /^verbose(=|$)/.test(pair));
   if (path === '/health') {
-    const ofCluster = pairs.includes('serializable=true') ? [] : ['leader', 'linearizable_read'];
-    return { kind: 'health', names: [...['NOSPACE'].filter(isIncluded), ...ofCluster], isVerbose };
+    const isLocal = pairs.includes('serializable=true');
+    const ofSpace = isIncluded('NOSPACE') ? ['NOSPACE', ...(isLocal ? [] : ['refusals'])] : [];
+    const ofCluster = isLocal ? [] : ['leader', 'linearizable_read'];
+    return { kind: 'health', names: [...ofSpace, ...ofCluster], isVerbose };
   }
   const [, kind, only] = /^\/(\w+)(?:\/(\w+))?$/.exec(path) ?? [];
   if (kind !== 'livez' && kind !== 'readyz') return null;

@@ -14,6 +14,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { LEVEL_6 } from '../../settings.ts';
+import { noteRefusal } from '../quota-refusals.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
@@ -97,7 +98,10 @@ function sweepOrCompact(space: EtcdSpace): void {
  * returns false.
  */
 export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
-  if (space.roomBytes + space.historyBytes < bytes) return false;
+  if (space.roomBytes + space.historyBytes < bytes) {
+    noteRefusal(space.state, 'etcd', bytes);
+    return false;
+  }
   while (space.roomBytes < bytes) {
     sweepOrCompact(space);
     if (space.budget.isSpent) yield;

@@ -24,7 +24,7 @@ import { Version } from './version.ts';
 
 const COUNTERS_BYTES = 64;
 /** With less room than this, hardly any Put fits. */
-const FULL_BYTES = 1024;
+export const FULL_BYTES = 1024;
 
 export class EtcdSpace {
   revision = 1;

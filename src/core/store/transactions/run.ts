@@ -22,6 +22,7 @@ import {
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { isAtCommandsLevel } from '../databases.ts';
+import { noteRefusal } from '../quota-refusals.ts';
 import type { StoreState } from '../state.ts';
 import { noteFlush } from '../trail.ts';
 import type { StoreCall } from './call.ts';
@@ -116,8 +117,10 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
-  else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
-  else if (draft.mayBeOversized && hasOversizedRecord(draft))
+  else if (exceedsQuota(state, draft)) {
+    noteRefusal(state, 'keys', draft.addedBytes);
+    lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
+  } else if (draft.mayBeOversized && hasOversizedRecord(draft))
     lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
   else progress.phase = PHASE.COMMIT;
   return progress.phase === PHASE.COMMIT;

@@ -1,0 +1,66 @@
+/** A daemon that refuses writes says so in its log, its health and its metrics, and stays ready. */
+import { expect, onTestFinished, test } from 'vitest';
+import { RespConnection } from '../../client/resp-connection.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import type { NodeConfig } from '../../node/config.ts';
+import { DaemonLog } from '../log/log.ts';
+import { until } from '../testing/cluster.ts';
+import { HOST } from '../testing/ports.ts';
+import { stageOfTest } from '../testing/stage.ts';
+
+const stage = stageOfTest();
+
+async function start(knobs: Partial<NodeConfig>) {
+  const lines: { event: string }[] = [];
+  const options = { format: 'json', debug: false, service: '', version: '', node: 1 } as const;
+  const log = DaemonLog.to({ write: (line) => lines.push(JSON.parse(line)) }, options);
+  await stage.boot(1, { knobs, daemon: () => ({ log }) });
+  await stage.settle();
+  const { port, httpPort } = stage.members[0]!.listeners.ports;
+  const connection = new RespConnection({ host: HOST, port }, { timeoutMs: 60_000 });
+  onTestFinished(() => connection.close());
+  const call = async (...words: string[]) => textOf(await connection.call(...words));
+  const get = (path: string) => fetch(`http://${HOST}:${httpPort}${path}`);
+  const logged = () => lines.filter(({ event }) => event === 'writes.refused');
+  const expectRefusal = async (reason: string, code: string): Promise<void> => {
+    await until(() => logged().length > 0);
+    const text = expect.stringMatching(`^${code}: `);
+    expect(logged()).toMatchObject([{ level: 'warn', reason, active: true, msg: text }]);
+    expect(await (await get('/health')).json()).toMatchObject({
+      status: 'ready',
+      writesRefused: [reason],
+      warnings: expect.arrayContaining([text]),
+    });
+    expect((await get('/livez')).status).toBe(200);
+    const metrics = await (await get('/metrics')).text();
+    expect(metrics).toContain(`apex_writes_refused{reason="${reason}"} 1`);
+  };
+  return { call, logged, expectRefusal };
+}
+
+test('many writes that exceed the quota give one warning', async () => {
+  const { call, expectRefusal } = await start({
+    settings: { ...DEFAULT_SETTINGS, quotaBytes: 2 ** 20 },
+  });
+  await call('SET', 'first', 'x'.repeat(600_000));
+  for (const key of ['a', 'b', 'c'])
+    expect(await call('SET', key, 'x'.repeat(600_000))).toMatch(/^OOM/);
+  await expectRefusal('quota', 'QUOTA_EXCEEDED');
+});
+
+test('a disk that is short of space is reported before any write', async () => {
+  const { expectRefusal } = await start({ diskReserveBytes: 2 ** 52 });
+  await expectRefusal('disk', 'DISK_FULL');
+});
+
+test('a cluster that awaits a restore is reported', async () => {
+  const { expectRefusal } = await start({ settings: { ...DEFAULT_SETTINGS, awaitsRestore: true } });
+  await expectRefusal('restoring', 'RESTORING');
+});
+
+test('a cluster that follows a source is reported', async () => {
+  const { call, expectRefusal } = await start({});
+  await call('FOLLOW', 'BEGIN', '0', 'importer');
+  await expectRefusal('following', 'READ_ONLY');
+});

@@ -1,0 +1,57 @@
+/** Logs when a node begins to refuse writes, and when it has stopped. */
+import type { NodeState } from '../../node/state.ts';
+import { type Refusal, refusalsOf } from '../health/refusals.ts';
+import { ConditionLog } from './conditions.ts';
+import type { DaemonLog } from './log.ts';
+
+const LOOK_EVERY_MS = 1000;
+/** A burst of OVERLOADED is ordinary back-pressure. It counts once this many looks in a row have seen it. */
+const OVERLOADED_LOOKS = 10;
+const OVERLOADED = 'OVERLOADED: this node keeps refusing requests, because its queues are full';
+
+const END_TEXTS: Readonly<Record<Refusal['reason'] | 'overloaded', string>> = {
+  quota: 'the quota has room for writes again',
+  disk: 'the disks have space for writes again',
+  restoring: 'the cluster no longer waits for a restore',
+  following: 'the cluster no longer follows a source',
+  sealed: 'the cluster is no longer sealed',
+  overloaded: 'the node is no longer overloaded',
+};
+
+export class RefusalWatch {
+  readonly #node: NodeState;
+  readonly #log: ConditionLog;
+  /** When `look` is due. The daemon tests it, which spares each turn a call. */
+  lookAt = 0;
+  #overloaded = 0;
+  #overloadedLooks = 0;
+
+  constructor(node: NodeState, log: DaemonLog) {
+    this.#node = node;
+    this.#log = new ConditionLog(log);
+  }
+
+  /** For the health pages. */
+  get warnings(): string[] {
+    return this.#reasons('now').map(({ text }) => text);
+  }
+
+  look(now: number): void {
+    const { phase, pausedJob, counters } = this.#node;
+    // The catalog must not be read in the middle of an entry.
+    if (phase !== 'serving' || pausedJob !== null) return;
+    this.lookAt = now + LOOK_EVERY_MS;
+    this.#overloadedLooks = counters.overloaded > this.#overloaded ? this.#overloadedLooks + 1 : 0;
+    this.#overloaded = counters.overloaded;
+    const conditions = this.#reasons('recent').map(({ reason, text }) => {
+      return { event: 'writes.refused', reason, text, endText: END_TEXTS[reason] };
+    });
+    this.#log.update(conditions, now);
+  }
+
+  #reasons(span: 'now' | 'recent') {
+    const overload = { reason: 'overloaded', text: OVERLOADED } as const;
+    const isOverloaded = this.#overloadedLooks >= OVERLOADED_LOOKS;
+    return [...refusalsOf(this.#node, span), ...(isOverloaded ? [overload] : [])];
+  }
+}

@@ -301,8 +301,24 @@ async function poorStandby(machines: Machines): Promise<void> {
   await machines.end([11], 'SIGKILL');
 }
 
+async function misplacedNodes(machines: Machines): Promise<void> {
+  machines.start(12, []);
+  machines.start(13, ['--await-restore']);
+  await untilReady([12, 13]);
+  await expect([LAUNCHER, 'doctor', addressOf(13)], [['WRITES_REFUSED', 13, /^RESTORING/]]);
+  const doctor = [LAUNCHER, 'doctor', addressOf(12)];
+  const member = (...words: string[]) =>
+    output([...machines.on(12), LAUNCHER, 'member', ...words, '--no-wait']);
+  await member('add', '13', addressOf(13));
+  const foreign: Expected = ['WRONG_CLUSTER', 13, /another cluster/];
+  await expect(doctor, [foreign]);
+  await member('move', '12', `${hostOf(12)}:7002`);
+  await expect(doctor, [foreign, ['ADDRESS_OUTDATED', 12, /:7002/]]);
+  await machines.end([12, 13], 'SIGKILL');
+}
+
 await enterOwnNetwork();
-const allMachines = shared(async (fixture) => new Machines(fixture, 11));
+const allMachines = shared(async (fixture) => new Machines(fixture, 13));
 
 /** Each test has machines of its own among them. */
 function doctorTest(
@@ -329,6 +345,7 @@ describe('kv doctor', { concurrency: true }, () => {
   doctorTest('groups: it finds their flaws', poorGroups);
   doctorTest('store: it finds one that fills up', fullStore);
   doctorTest('standby: it finds its flaws', poorStandby);
+  doctorTest('flags: it finds misplaced nodes, and one that refuses writes', misplacedNodes);
 });
 
 const CODES = Object.keys(FINDINGS) as Code[];

@@ -14,6 +14,7 @@ import { DaemonLog } from '../log/log.ts';
 import { bestImplementation, chooseNet, type Implementation } from '../native/choice.ts';
 import { loadAddonWithTls } from '../native/load.ts';
 import { openListenersFor } from '../net/open-listeners.ts';
+import { inquiriesOf } from '../peers/inquiry.ts';
 import { TestAuthority } from '../testing/certificates.ts';
 import {
   good,
@@ -266,3 +267,14 @@ test.each(['', '{}', '{"record":"5\\nnonsense","overruled":[]}'])(
     expect(loadRoster(folder, DaemonLog.silent())).toBeNull();
   },
 );
+
+test.each(NETS)('on the %s net an inquiry over TLS learns the cluster of a node', async (net) => {
+  const authority = await TestAuthority.create(join(folder, 'tls'));
+  const one = await start(1, { net, authority });
+  await untilListed(one, '1 voter active true');
+  const address = { host: HOST, port: one.port };
+  const tls = await openTestTls('allow', 2, await authority.node(2));
+  const answer = await inquiriesOf(nodeId(2), tls)(address).finally(() => tls.close());
+  expect(answer?.cluster).toBe(one.daemon.node.state.cluster);
+  expect(await inquiriesOf(nodeId(2), null)(address)).toBeNull();
+});

@@ -121,7 +121,8 @@ export function mirroredFunctions(state: StoreState, { sink }: Mirroring): Mirro
       if (!touchesCatalog(step) || revision === librariesRevision(state)) return;
       revision = librariesRevision(state);
       const loads = librariesOf(state).map((source) => ['FUNCTION', 'LOAD', 'REPLACE', source]);
-      for (const words of [['FUNCTION', 'FLUSH'], ...loads]) yield* toAll(sink.fence.groups, words);
+      const flush = step.kind === 'copy' ? [] : [['FUNCTION', 'FLUSH']];
+      for (const words of [...flush, ...loads]) yield* toAll(sink.fence.groups, words);
     },
   };
 }

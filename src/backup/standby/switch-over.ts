@@ -2,6 +2,7 @@
 
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
+  isEnded,
   isFollowing,
   isOfPromotion,
   marksOf,
@@ -16,7 +17,7 @@ import type { Fence } from '../../transfer/follow/fence.ts';
 import { etcdScanOf, keysOf } from '../../transfer/follow/scan.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
 import { noteEviction } from '../../transfer/safety/eviction.ts';
-import { demandFitToOpen } from '../../transfer/safety/second-check.ts';
+import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
 import { applyToEtcd } from './etcd.ts';
@@ -43,11 +44,12 @@ export async function cutOverFrom(
     await demandFitToOpen({ ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') }, old);
     await announceUsers(fence, 'cut-over', progress);
   };
-  await drive(
+  const seen = await drive(
     { kind: 'cut-over', cluster: origin.source.cluster },
     { source: old, target: fence, tips: () => origin.tips(), check, progress, timeoutMs },
     { source: origin, target: fence },
   );
+  if (seen.every(isEnded)) await demandNotEmptied(pair);
 }
 
 export async function reopen({ origin, old, fence }: Pair, progress: Progress): Promise<void> {

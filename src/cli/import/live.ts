@@ -12,11 +12,12 @@ import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
-import type { Origin } from '../../transfer/follow/origin.ts';
+import type { Unsealed } from '../../transfer/follow/origin.ts';
 import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
 import { type Following, followRedis } from '../../transfer/redis/importer.ts';
-import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
+import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
+import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
 
 const STEPS = {
@@ -119,7 +120,8 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step !== 'cutOver') return await compare(comparison, progress);
     await demandNoStandby({ origin, fence });
     const checkValues = () => demandSameStreams(origin, comparison, progress);
-    return await open(move.isForced ? null : origin, fence, { timeoutMs, checkValues }, progress);
+    const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
+    return await open(move.isForced ? null : unsealed(origin), fence, options, progress);
   } finally {
     origin.close();
     connection.close();
@@ -179,8 +181,15 @@ export async function compare(
   return differing === 0 ? EXIT.OK : EXIT.ERROR;
 }
 
+const unsealed = (origin: RedisOrigin): Unsealed => ({
+  name: origin.name,
+  tips: () => origin.tips(),
+  counts: () => origin.counts(),
+  mayHaveWritten: (since) => mayHaveWritten(origin, since),
+});
+
 async function open(
-  origin: Origin | null,
+  origin: Unsealed | null,
   fence: Fence,
   options: CutOverOptions,
   progress: Progress,

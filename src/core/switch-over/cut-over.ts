@@ -1,11 +1,12 @@
 /** Opens the target once it has all that its source has. */
-import { bytesBehind, type Tip } from './marks.ts';
+import { bytesBehind, isCopyOf, type Tip } from './marks.ts';
 import { ask, caught, demand, read, refuse, Stop } from './rounds.ts';
 import { claim, demandSealedFor, readSource, underSeals } from './seals.ts';
 import type { Procedure, Refusal, SwitchState } from './state.ts';
 import {
   followsCluster,
   followsOnly,
+  hasWholeCopy,
   isEnded,
   isFollowing,
   isHalfOpen,
@@ -64,6 +65,7 @@ function* decide(state: SwitchState, cluster: string, seals: Statuses): Procedur
 
 /** An earlier cut-over has opened some groups, so its claims must still stand. */
 function earlierDecision(seals: Statuses, seen: Statuses): Decision {
+  demand(hasWholeCopy(seen), 'not-copied');
   demand(
     seals.every((it) => isSealed(it) && it.count > 0),
     'both-open',
@@ -86,8 +88,13 @@ export function* cutOverUnsealed(state: SwitchState, isForced: boolean): Procedu
   );
   demand(!target.some(isSealed), 'target-sealed');
   demand(!followsCluster(target), 'follows-cluster');
-  // An earlier cut-over has decided already, even if it has opened only some groups.
-  if (isForced || isHalfOpen(target) || target.every(isEnded)) return yield* open(target, null);
+  if (isForced) return yield* open(target, null);
+  // An earlier cut-over has decided already, even if it has opened only some groups. But that may have
+  // been a cut-over from another source, or a forced one without a copy.
+  if (isHalfOpen(target) || target.every(isEnded)) {
+    demand(isCopyOf(target, yield* ask({ kind: 'tips' })), 'not-copied');
+    return yield* open(target, null);
+  }
   const { seen, tips } = yield* untilQuiet(state);
   yield* ask({ kind: 'check' });
   demand(hasSameWrites(tips, yield* ask({ kind: 'tips' })), 'source-writes');

@@ -91,3 +91,11 @@ export function bytesBehind(
   }
   return bytes;
 }
+
+/** Whether every group has a whole copy of each of these histories, as it was at its tip or earlier. */
+export const isCopyOf = (
+  groups: readonly { readonly marks: Marks }[],
+  tips: readonly Tip[],
+): boolean =>
+  bytesBehind(groups, tips) !== null &&
+  tips.every(({ source, offset }) => spanOf(groups, source)!.highest.offset <= offset);

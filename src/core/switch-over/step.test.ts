@@ -119,6 +119,10 @@ describe('a cut-over', () => {
     expect(run(order, script)).toMatchObject({ end: 'failed', notices: ['maybe-sealed'] });
   });
 
+  test('reports no success for an open cluster that has copied nothing', () => {
+    expect(run(order, targetWith({ phase: 'ended', marks: new Map() })).end).toBe('not-copied');
+  });
+
   test('reports no success for a cluster that was promoted', () => {
     expect(run(order, targetWith({ phase: 'ended', attempt: 'promotion_1' })).end).toBe('promoted');
   });
@@ -144,6 +148,18 @@ describe('a cut-over without a seal', () => {
         on('tips', (seen) => tips(writes(seen))),
       ),
     ).toMatchObject({ end, done });
+  });
+
+  const markOf = (history: string, offset: number) =>
+    new Map([['0', { source: '0', history, offset, database: 0 }]]);
+
+  test.each([
+    ['this source', markOf('old', 1), 'done'],
+    ['another source', markOf('other', 1), 'not-copied'],
+    ['a source that was further on', markOf('old', 99), 'not-copied'],
+    ['nothing', new Map(), 'not-copied'],
+  ])('judges an open target that has copied %s', (_, marks, end) => {
+    expect(run(order, targetWith({ phase: 'ended', marks }))).toMatchObject({ end, done: [] });
   });
 
   test('does not ask the source if it is forced', () => {

@@ -1,4 +1,5 @@
 /** Opens a cluster that follows an etcd. Clients wait meanwhile, so it reads counts and leases, but no values. */
+import { ETCD_SOURCE, type Mark, type Marks } from '../../core/switch-over/marks.ts';
 import { isFollowing } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -6,6 +7,7 @@ import { cutOver } from '../follow/cut-over.ts';
 import type { Fence } from '../follow/fence.ts';
 import { Changes, type Event, isDelete } from './changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
+import { revisionOf } from './keys.ts';
 import { copyLeases, leasesOf, renewLeases } from './leases.ts';
 import { demandSameEtcd, originOf, statusesOf } from './origin.ts';
 import { EtcdWriter } from './target.ts';
@@ -21,6 +23,7 @@ export async function cutOverFromEtcd(
   const options = {
     timeoutMs: client.timeoutMs,
     checkValues: async () => copyLeases({ client, fence, writer: await newWriter() }, progress),
+    isOwnKind: ({ source }: Mark) => source === ETCD_SOURCE,
   };
   const asksSource = !isForced && statuses.every(isFollowing);
   const catalog = statuses[CATALOG_GROUP]!;
@@ -28,7 +31,16 @@ export async function cutOverFromEtcd(
   // This also serves a cut-over that was interrupted: the times that it has set are old now.
   else if (isFollowing(catalog) && catalog.marks.size > 0)
     await renewLeases(fence, await newWriter());
-  await cutOver(fence, isForced ? null : originOf(client, lastWriteOf(client)), progress, options);
+  const origin = {
+    ...originOf(client, lastWriteOf(client)),
+    mayHaveWritten: (since: Marks) => mayHaveWritten(client, since.get(ETCD_SOURCE)!.offset),
+  };
+  await cutOver(fence, isForced ? null : origin, progress, options);
+}
+
+async function mayHaveWritten(client: EtcdClient, after: number): Promise<boolean> {
+  const revision = await revisionOf(client);
+  return revision !== after && !(await hasOnlyEndedLeases(client, after, revision));
 }
 
 /** The result changes when a client writes, but not when a lease ends. */

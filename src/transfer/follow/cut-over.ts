@@ -1,17 +1,17 @@
 /** Gives the switch-over machine what it needs for a source that cannot be sealed, and for a wait. */
 
 import { EXIT } from '../../base/exit.ts';
-import { ETCD_SOURCE } from '../../core/switch-over/marks.ts';
-import { followsCluster, isFollowing, type Statuses } from '../../core/switch-over/status.ts';
+import { ETCD_SOURCE, type Mark } from '../../core/switch-over/marks.ts';
+import { followsCluster, isEnded, isFollowing, marksOf, type Statuses } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import { noteEviction } from '../safety/eviction.ts';
-import { demandFitToOpen } from '../safety/second-check.ts';
+import { demandFitToOpen, demandNotEmptied } from '../safety/second-check.ts';
 import { SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { failureOf } from '../switch-over/messages.ts';
 import type { Fence } from './fence.ts';
-import type { Followed } from './origin.ts';
+import type { Followed, Unsealed } from './origin.ts';
 
 interface Sides {
   readonly origin: Followed;
@@ -33,14 +33,16 @@ export interface CutOverOptions {
   readonly timeoutMs: number;
   /** This check runs once the counts agree, and throws to keep the cluster closed. */
   readonly checkValues: () => Promise<void>;
+  /** Whether a mark is of this kind of source. A forced cut-over can tell no more than that. */
+  readonly isOwnKind: (mark: Mark) => boolean;
 }
 
 /** Opens the cluster, and changes nothing in the source. Without an origin it does not wait. */
 export async function cutOver(
   fence: Fence,
-  origin: Followed | null,
+  origin: Unsealed | null,
   progress: Progress,
-  { timeoutMs, checkValues }: CutOverOptions,
+  { timeoutMs, checkValues, isOwnKind }: CutOverOptions,
 ): Promise<void> {
   if (origin === null) await noteEviction(fence, progress);
   const check = async (): Promise<void> => {
@@ -48,11 +50,20 @@ export async function cutOver(
     await demandFitToOpen({ ...sides, catchUp: () => catchUp(sides, timeoutMs, 'no cut-over') });
     await checkValues();
   };
-  await drive(
+  const wording = { source: origin ?? SOME_SOURCE, target: fence };
+  const seen = await drive(
     { kind: 'cut-over-unsealed', isForced: origin === null },
     { target: fence, tips: () => origin!.tips(), check, progress, timeoutMs },
-    { source: origin ?? SOME_SOURCE, target: fence },
+    wording,
   );
+  if (seen.every(isFollowing)) return;
+  // An earlier run has opened the cluster, so this one has checked nothing yet.
+  if (seen.every(isEnded) && !marksOf(seen).every(isOwnKind))
+    throw failureOf({ reason: 'not-copied' }, wording);
+  if (origin === null) return;
+  await demandNotEmptied({ origin, fence });
+  if (await origin.mayHaveWritten(seen[0]!.marks))
+    throw failureOf({ reason: 'source-went-on' }, wording);
 }
 
 /** Waits until a cluster that follows has all that the source has now. `waitFailure` starts the message. */

@@ -1,6 +1,6 @@
 /** The server that a cluster follows, as a comparison and a cut-over see it. */
 
-import type { Tip } from '../../core/switch-over/marks.ts';
+import type { Marks, Tip } from '../../core/switch-over/marks.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { KeyReader } from '../reader.ts';
 import type { Counts } from '../safety/counts.ts';
@@ -30,6 +30,12 @@ export interface Followed {
   counts(): Promise<Counts>;
   /** Counts the target's keys in the same way. By default these are the keys of its databases. */
   readonly heldCounts?: (target: Fence) => Promise<Counts>;
+}
+
+/** A source that cannot be sealed, so that its clients can go on writing after a cut-over. */
+export interface Unsealed extends Followed {
+  /** Whether a client may have written after these marks of the source's present histories. */
+  mayHaveWritten(since: Marks): Promise<boolean>;
 }
 
 /** A source with Redis' types of keys. */

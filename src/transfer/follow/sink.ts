@@ -14,6 +14,7 @@ import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
 import { Overtaken, unlessRefused } from '../failure.ts';
+import { countsOf, totalOf } from '../safety/counts.ts';
 import { guardDeletion, type Replacement } from '../safety/guard.ts';
 import { randomName } from '../switch-over/drive.ts';
 import { type Fence, isRefusal } from './fence.ts';
@@ -68,16 +69,31 @@ export class CommandSink {
   async reset(replacement: Replacement): Promise<void> {
     await this.drain();
     await guardDeletion(this.fence, replacement);
+    // The audit trail records each flush, so none is sent where there is nothing to remove.
+    const hasKeys = await this.#hasKeys();
+    const hasLibraries = hasKeys || (await this.#hasLibraries());
     this.#reached.clear();
     this.beginUnit(null);
     for (const lane of this.#lanes) {
       lane.forgetMarks();
-      this.add(lane.group, argumentsOf(['FLUSHALL']), 0);
-      this.add(lane.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
+      this.#open.push(lane);
+      if (hasKeys) this.add(lane.group, argumentsOf(['FLUSHALL']), 0);
+      if (hasLibraries) this.add(lane.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
     this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
     this.endUnit();
     await this.drain();
+  }
+
+  async #hasKeys(): Promise<boolean> {
+    if ((await this.fence.statuses()).every(({ isEmpty }) => isEmpty)) return false;
+    // The group may hold only etcd's keys, which FLUSHALL leaves.
+    return totalOf(await countsOf(this.fence)) > 0;
+  }
+
+  async #hasLibraries(): Promise<boolean> {
+    const reply = await this.fence.demand(['FUNCTION', 'LIST']).catch(unlessRefused);
+    return reply === null || reply.items.length > 0;
   }
 
   /** Removes only the marks, so that no group counts as a whole copy. Call it before any unit. */

@@ -6,7 +6,7 @@ import { sha1Hex } from '../../base/sha1.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
-import type { Tip } from '../../core/switch-over/marks.ts';
+import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText } from '../../terminal/progress.ts';
 import type { Commands } from '../connection.ts';
 import { isPassing, TransferFailure } from '../failure.ts';
@@ -48,6 +48,9 @@ export interface Master {
   /** Before Redis 7, the stream has times to live instead of absolute times. */
   readonly isOld: boolean;
 }
+
+/** Only the history of a Redis is named by 40 hexadecimal digits. */
+export const isOfRedis = ({ history }: Mark): boolean => /^[\da-f]{40}$/.test(history);
 
 const serverAt = (address: Address): string => `Redis at ${addressText(address)}`;
 

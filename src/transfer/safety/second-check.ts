@@ -60,6 +60,18 @@ export async function demandFitToOpen(sides: Checked, sealed: Fence | null = nul
   if (eviction !== null) throw refusal(`${eviction}, and try again.`);
 }
 
+/**
+ * The check of a cut-over that finds the target open. Its clients may have changed any key, so only a
+ * target without keys is known to have lost the copy.
+ */
+export async function demandNotEmptied({ origin, fence }: Omit<Checked, 'catchUp'>): Promise<void> {
+  if (totalOf(await (origin.heldCounts ?? countsOf)(fence)) > 0) return;
+  const keys = totalOf(await origin.counts());
+  if (keys === 0) return;
+  const cause = `${fence.name} was cut over earlier, but has none of the ${countText(keys, 'key')} of ${origin.name} now.`;
+  throw new TransferFailure(EXIT.ERROR, `${cause} To copy them again, start with --follow.`);
+}
+
 /** Throws unless the target has exactly `keys` keys. Call it when the target has stored only a snapshot. */
 export async function demandKeys(target: Fence, keys: number): Promise<void> {
   const held = totalOf(await countsOf(target));

@@ -42,6 +42,9 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `If that was a rehearsal and the clients still use ${source}, run ${commandText('go-back', wording, '--save FILE --force')}, ` +
       `or empty ${target} and add --force.`,
     'no-whole-copy': `${target} has no whole copy of ${source}. To open it as it is, run ${promote}.`,
+    'not-copied':
+      `${target} was opened earlier, and its last import was no whole copy of the data that ${source} has now. This command copies nothing. ` +
+      `To copy ${source}, start with ${follow}.`,
     'half-open': `a cut-over from ${source} has opened a part of ${target}. Repeat that cut-over to end it.`,
     'target-open':
       `${target} already takes writes, which ${source} does not have. To bring them along, end the move with ${switchOver} ` +
@@ -60,6 +63,7 @@ function textsOf(wording: Wording): Record<Reason, string> {
     'source-closed': `${source} does not take writes, so ${target} cannot become its standby. Put the active cluster into the URL, or end its switch-over or promotion first.`,
     'source-writes': `${source} still takes writes. Stop them, so that ${target} can take over.`,
     'source-wrote': `${target} is open, but ${source} took a write during the cut-over. Stop that writer, and find its keys with --compare.`,
+    'source-went-on': `${target} was cut over earlier, and ${source} may have taken writes since, which this command does not copy. Stop its writers, and find their keys with --compare.`,
     'source-serves': `${source} still answers, so ${target} was not promoted. Run ${switchOver}, which loses nothing, or add --force.`,
     'source-serves-partly': `some groups of ${source} still answer, so ${target} was not promoted. Stop the nodes of ${source} and repeat this command, or add --force.`,
     'source-unclear':

@@ -6,7 +6,7 @@ import { SETTING_TABLE, type Setting, settingText } from '../src/core/setting-ta
 
 const PAGE = fileURLToPath(new URL('../docs/reference/settings.md', import.meta.url));
 const HEAD =
-  '| setting, and its name in JSON | default | means | value | carried by |\n|---|---|---|---|---|\n';
+  '| setting, and its name in JSON | default | means | value | restore | standby |\n|---|---|---|---|---|---|\n';
 
 function rowOf(setting: Setting): string {
   const { key, name, page, usual, summary, kind, isFixed, restore, standby } = setting;
@@ -15,7 +15,8 @@ function rowOf(setting: Setting): string {
     settingText(setting, usual ?? ''),
     `${summary}.${isFixed ? ' It is fixed when the cluster forms.' : ''}`,
     kind.help.replace(/[*$]/g, '\\$&'),
-    [restore && 'restore', standby && 'standby'].filter(Boolean).join(', '),
+    restore === null ? 'own' : 'copied',
+    standby,
   ];
   return `| ${cells.join(' | ')} |\n`;
 }

@@ -1,23 +1,18 @@
-/** The parts that a standby gets beside the keys: settings, users, indexes, functions and scripts. */
+/** The parts that a standby gets beside its keys and settings: users, indexes, functions and scripts. */
 import { getU64BE } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import { SHA_BYTES } from '../../core/commands/scripts.ts';
-import { isSameValue } from '../../core/named-settings.ts';
-import { plainText } from '../../core/setting-kinds.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { hasLevel6 } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
-import { unlessRefused } from '../../transfer/failure.ts';
-import { type Ask, settingsNote } from '../../transfer/follow/listings.ts';
 import {
   type LoadedScript,
   librariesOf,
   recordAt,
   revocationsOf,
   scriptsOf,
-  settingsOf,
   usersOf,
 } from '../contents.ts';
 import { absentFrom, needLevel6, wouldOpen } from '../restore/users.ts';
@@ -32,34 +27,6 @@ export const toAll = (groups: readonly number[], words: Words, database = 0): Wr
   groups.map((group) => [group, database, words]);
 
 const touchesCatalog = (step: Step): boolean => step.kind !== 'round' || step.changed.has(CATALOG);
-
-/**
- * Sends the settings that have `standby` in their row, and names all that differ afterwards.
- *
- * Where the source has the default when the importer starts, the standby keeps its value. The importer
- * cannot tell whether an operator or an earlier importer has set that.
- */
-export function mirroredSettings(state: StoreState, shared: Mirroring): MirroredPart {
-  const { sink, progress, seenSettings: seen } = shared;
-  const ask: Ask = (words) =>
-    sink.fence.demand(words.map((word) => Buffer.from(word))).catch(unlessRefused);
-  let before = state.settings;
-  return {
-    async prepare(step) {
-      if (!touchesCatalog(step) && state.settings === before) return;
-      before = state.settings;
-      const changed = settingsOf(state).filter(([it, value]) => !isSameValue(value, seen.get(it)));
-      for (const [setting, value] of changed) {
-        const isSent = setting.standby && !isSameValue(value, seen.get(setting) ?? setting.usual);
-        if (isSent)
-          await sink.changeCatalog('SETTING', setting.name, Buffer.from(plainText(value)));
-      }
-      const note = await settingsNote(changed, ask);
-      if (note !== null) progress.say(note);
-      for (const assignment of changed) seen.set(...assignment);
-    },
-  };
-}
 
 /** users.ts has the rules. The source's users never let anonymous clients into a closed standby. */
 export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring): MirroredPart {

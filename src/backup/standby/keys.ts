@@ -73,17 +73,21 @@ export class MirroredKeys {
     for (const key of leases) yield* this.#grant(key);
   }
 
-  /**
-   * Yields the writes that update a target which has the records as of the revision `since`. Each
-   * lease is granted again right after its keys are detached, so that few are ever without their
-   * lease.
-   */
-  *catchUp(records: Iterable<RecordView>, since: number, { gone, leases }: Leftovers) {
+  /** Yields the writes that remove the keys and leases which only the target has. */
+  *removeLeftovers({ gone, leases }: Leftovers): Generator<Write> {
     for (const name of leases) {
       const record = recordAt(this.#state, this.#database, latin1Bytes(name));
       if (record === null || !isLease(record)) yield* this.#release(name);
     }
     for (const key of gone) yield* this.#to(key, [['DEL', key]]);
+  }
+
+  /**
+   * Yields the writes that update a target which has the records as of the revision `since`. They come
+   * after those of `removeLeftovers`. Each lease is granted again right after its keys are detached, so
+   * that few are ever without their lease.
+   */
+  *catchUp(records: Iterable<RecordView>, since: number, { leases }: Leftovers) {
     const granted: Uint8Array[] = [];
     for (const record of records) {
       const key = keyOf(record);

@@ -14,7 +14,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import type { Mark, Moment } from '../../core/switch-over/marks.ts';
+import type { Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf } from '../../transfer/batcher.ts';
@@ -27,13 +27,13 @@ import {
   mirroredFunctions,
   mirroredIndexes,
   mirroredScripts,
-  mirroredSettings,
   mirroredUsers,
   toAll,
 } from './catalog.ts';
 import { MirroredEtcd } from './etcd.ts';
 import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
+import { mirroredSettings, storedSettingsOf } from './settings.ts';
 
 const ROUND_CHANGES = 2000;
 const ROUND_BYTES = 512 * 1024;
@@ -93,6 +93,8 @@ export class Mirror {
   readonly #parts: readonly MirroredPart[];
   /** Only group 0 has etcd's keys. */
   readonly #etcd: MirroredEtcd;
+  /** Only the mark of group 0 has the source's settings. */
+  readonly #settings: (() => StoredSettings) | null;
   /** The state after the last round. */
   #whole: Moment;
 
@@ -105,6 +107,8 @@ export class Mirror {
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
     this.#etcd = new MirroredEtcd(this.#state, sink, connection);
     this.#parts = this.#newParts();
+    this.#settings =
+      this.#state.config.group === CATALOG_GROUP ? storedSettingsOf(this.#state) : null;
     this.#whole = this.mark.facts!;
     // A flush must spare the keys that came from other groups.
     this.#changes.listsFlushedKeys = tails.length > 1;
@@ -112,7 +116,12 @@ export class Mirror {
 
   get mark(): Mark {
     const { config, appliedIndex, revision, etcd, logTime, clockOffset } = this.#state;
-    const facts = { revision, etcdRevision: etcd?.revision ?? 0, time: logTime - clockOffset };
+    const facts = {
+      revision,
+      etcdRevision: etcd?.revision ?? 0,
+      time: logTime - clockOffset,
+      ...(this.#settings && { settings: this.#settings() }),
+    };
     const history = this.#shared.cluster;
     return { source: `${config.group}`, history, offset: appliedIndex, database: 0, facts };
   }
@@ -274,6 +283,11 @@ export class Mirror {
   }
 
   *#keyWrites(step: Step): Generator<Write> {
+    // A large step arrives in parts. So its removals come first, and free the quota for the rest.
+    if (step.kind === 'catch-up') {
+      for (const [database, keys] of this.#keys.entries())
+        yield* keys.removeLeftovers(step.leftovers[database]!);
+    }
     for (const [database, keys] of this.#keys.entries()) {
       if (step.kind !== 'round') {
         const table = this.#state.tables.find((it) => it.database === database);

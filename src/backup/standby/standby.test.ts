@@ -189,11 +189,11 @@ test('a standby follows the settings that it carries, and names the others', asy
   await settled('cluster-mode').toBe('off');
   await settled('sentinel-names').toBe('own');
   await settled('cluster-name').toBe('');
-  await source.run('SETTINGS SET maxmemory-policy allkeys-lru');
+  await source.run('SETTINGS SET maxclients 900');
   await caughtUp();
   expect(progress.lines.join().match(/(?<=settings differ: ).*?\)(?=\.)/g)).toEqual([
     'sentinel-names (none in the source, own in the target)',
-    'maxmemory-policy (allkeys-lru in the source, noeviction in the target)',
+    'maxclients (900 in the source, 10000 in the target)',
   ]);
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   await ended();

@@ -24,6 +24,7 @@ import { applyToEtcd } from './etcd.ts';
 import type { Lookout } from './lookout.ts';
 import { isPartial } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
+import { demandSafeSettings, noteSettings } from './settings.ts';
 import { announceUsers } from './users.ts';
 
 export interface Pair {
@@ -35,13 +36,14 @@ export interface Pair {
 }
 
 export async function cutOverFrom(
-  pair: Pair,
+  pair: Pair & { readonly acceptsSettings?: boolean },
   progress: Progress,
   timeoutMs: number,
 ): Promise<void> {
   const { origin, old, fence } = pair;
   const check = async (): Promise<void> => {
     await demandFitToOpen({ ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') }, old);
+    await demandSafeSettings(pair, progress);
     await announceUsers(fence, 'cut-over', progress);
   };
   const seen = await drive(
@@ -94,6 +96,7 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
   const { lookout, fence, connection, isForced } = promotion;
   const check = async (): Promise<void> => {
     await noteEviction(fence, progress);
+    await noteSettings(fence, progress);
     await announceUsers(fence, 'promotion', progress);
   };
   const endLeases = async (statuses: Statuses, floor: number): Promise<void> => {

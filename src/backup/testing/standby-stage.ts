@@ -16,10 +16,10 @@ import { LoneNode, Transcript } from './backup-stage.ts';
 
 export const TIMEOUT_MS = 30_000;
 
-/** The numbers are those of the clusters' groups. The source may also be a node that runs already. */
-export async function start(from: number | LoneNode, to: number) {
+/** The numbers are those of the clusters' groups. Each side may also be a node that runs already. */
+export async function start(from: number | LoneNode, to: number | LoneNode) {
   const source = from instanceof LoneNode ? from : await LoneNode.boot({ groupCount: from });
-  const target = await LoneNode.boot({ groupCount: to });
+  const target = to instanceof LoneNode ? to : await LoneNode.boot({ groupCount: to });
   const addressOf = ({ members }: LoneNode, port: 'port' | 'httpPort') => [
     { host: HOST, port: members[0]!.listeners.ports[port] },
   ];

@@ -59,8 +59,9 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
     await connection.open('--to');
     fence = await Fence.open(to, flags.timeout, access);
     fence.source = namesOf(from);
+    const choices = { isForced, sparesSuccessor, acceptsSettings: flags.acceptSettings === true };
     if (step !== 'promote')
-      return await runStep(step, { from, fence, connection, isForced, sparesSuccessor }, progress);
+      return await runStep(step, { from, fence, connection, ...choices }, progress);
     const lookout = withImporter(lookoutFor(from), fence);
     await promote({ lookout, fence, connection, isForced }, progress);
     return EXIT.OK;
@@ -76,11 +77,12 @@ interface Sides {
   readonly connection: ClusterConnection;
   readonly isForced: boolean;
   readonly sparesSuccessor: boolean;
+  readonly acceptsSettings: boolean;
 }
 
 async function runStep(
   step: Step,
-  { from, fence, connection, ...choices }: Sides,
+  { from, fence, connection, acceptsSettings, ...choices }: Sides,
   progress: Progress,
 ) {
   const origin = await ClusterOrigin.open(from, progress);
@@ -100,7 +102,7 @@ async function runStep(
   try {
     if (step === 'reopen') await reopen({ origin, old, fence }, progress);
     else {
-      await cutOverFrom({ origin, old, fence }, progress, from.timeoutMs);
+      await cutOverFrom({ origin, old, fence, acceptsSettings }, progress, from.timeoutMs);
       progress.say(openedText(origin.name, fence.name));
     }
     return EXIT.OK;

@@ -43,7 +43,7 @@ const STEPS = {
 
 export type Step = keyof typeof STEPS;
 
-export type LiveFlags = { readonly [Name in Step | 'force']?: true };
+export type LiveFlags = { readonly [Name in Step | 'force' | 'acceptSettings']?: true };
 
 export interface TargetFlags {
   /** False: the target has its default address, which a check does not ask. */
@@ -52,6 +52,9 @@ export interface TargetFlags {
 
 export const openedText = (source: string, target: string): string =>
   `cut over: ${target} takes writes, and the clients of ${source} may change to it now`;
+
+export const ACCEPT_SETTINGS_HELP =
+  "open the target even if its settings protect data less than the source's";
 
 const NAMES = Object.keys(STEPS) as Step[];
 /** A move takes all keys as they are. */
@@ -63,6 +66,7 @@ export function addLiveFlags(command: Command): Command {
     const [flag, text] = STEPS[name];
     command.addOption(new Option(flag, text).conflicts([...others, ...OF_COPIES]));
   }
+  command.option('--accept-settings', `with --cut-over from a cluster: ${ACCEPT_SETTINGS_HELP}`);
   return command.option(
     '--force',
     'with --cut-over from Redis or etcd, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys; with a plain import: overwrite values that were written after a cut-over',
@@ -83,6 +87,8 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
   }
   if (flags.force && (step === 'check' || step === 'compare' || !source.includes('://')))
     throw usage('--force is only for --cut-over, --follow and a plain import from Redis.');
+  if (flags.acceptSettings && (step !== 'cutOver' || !isClusterUrl(source)))
+    throw usage('--accept-settings is only for --cut-over with an apex:// URL.');
   if (step !== null && !source.includes('://'))
     throw usage(`${STEPS[step][0]} needs a URL, not a file.`);
   return step;

@@ -7,7 +7,7 @@
 
 import { type Command, Option } from 'commander';
 import { CLUSTER_URL_FORM, type ClusterFlags, fromCluster } from '../import/cluster.ts';
-import type { Step } from '../import/live.ts';
+import { ACCEPT_SETTINGS_HELP, type Step } from '../import/live.ts';
 import { type AccessFlags, accessOf, withAccess } from '../options/access-flags.ts';
 import { addresses, timeoutOption } from '../options/arguments.ts';
 import { nodesOf, withNodes } from '../options/http-nodes.ts';
@@ -46,6 +46,7 @@ export function register(program: Command): void {
   for (const [verb, step, text, force] of VERBS) {
     const command = withSides(standby.command(verb)).description(text);
     if (force !== undefined) command.option('--force', force);
+    if (step === 'cutOver') command.option('--accept-settings', ACCEPT_SETTINGS_HELP);
     command.action((url: string, flags: ClusterFlags) =>
       runNamingBoth(url, flags.to, (progress) =>
         fromCluster(url, { ...flags, [step]: true, sparesSuccessor: true }, progress),

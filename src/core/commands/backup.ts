@@ -44,6 +44,8 @@ export interface WholeGroup {
   flushAll(): void;
   /** If this command or a later one of the request fails, the request changes nothing. */
   undoOnError(): void;
+  /** Lets the request exceed the quota as far as a source with the same quota may. */
+  useStandbyLimit(): void;
   /** The request gets a revision, although it changes no key. */
   takeRevision(): void;
   /** They take effect when the request commits. */

@@ -51,6 +51,9 @@ const expiryOf = (ms: bigint): number => Math.max(0, Math.min(Number(ms), Number
 /** The damage of a file that is an append-only file. */
 export const COMMANDS_FOLLOW = 'commands follow its end, as in an append-only file';
 
+/** The damage of a file that has only a part of the keys of some slots. */
+export const SLOT_WAS_MOVING = 'it was saved while a slot was moving to its server';
+
 /**
  * Nothing has been read of `input`. The events before any damage may be wrong too.
  * The preamble of an append-only file ends with its checksum, whatever follows.
@@ -106,7 +109,7 @@ function* readOther(input: RdbInput, opcode: number, version: number, sink: File
     case OPCODE.MODULE_DATA:
       return yield* readModuleData(input, sink);
     case OPCODE.ATTACHMENT:
-      expect(version !== VERSION.VALKEY, 'it was saved while a slot was moving to its server');
+      expect(version !== VERSION.VALKEY, SLOT_WAS_MOVING);
       for (let left = yield* input.length(); left > 0; left--) {
         yield* input.bytes(4);
         yield* skipModuleItems(input);
@@ -124,10 +127,12 @@ function* readOther(input: RdbInput, opcode: number, version: number, sink: File
 }
 
 function* readProperty(input: RdbInput, sink: FileSink): Job {
-  const textOf = (bytes: Uint8Array) => decodeUtf8(bytes, 0, Math.min(bytes.length, 32));
+  const textOf = (bytes: Uint8Array) => decodeUtf8(bytes, 0, Math.min(bytes.length, 256));
   const name = textOf(yield* input.string());
   const value = textOf(yield* input.string());
   if (name === 'repl-stream-db') sink({ kind: 'selected', database: Number(value) });
+  // The fourth part of Redis' task is its direction.
+  expect(name !== 'cluster-asm-task' || value.split(':')[3] !== 'import', SLOT_WAS_MOVING);
 }
 
 /** A module that is loaded but unused still stores its counts, which are zero. */

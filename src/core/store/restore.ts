@@ -132,6 +132,10 @@ export class DraftGroup implements WholeGroup {
     this.#state.scratch.transaction.progress.isStrict = true;
   }
 
+  useStandbyLimit(): void {
+    this.#draft.copiesCluster = true;
+  }
+
   takeRevision(): void {
     this.#draft.isChanged = true;
   }

@@ -25,7 +25,12 @@ export interface GroupFacts {
   readonly time: number;
   /** The state before a change that has arrived only in part. It is missing otherwise. */
   readonly whole?: Moment;
+  /** Only the facts of group 0 have the settings, and not those of a released importer. */
+  readonly settings?: StoredSettings;
 }
+
+/** The settings that differ from their defaults, by name. A value has one character for each byte. */
+export type StoredSettings = Readonly<Record<string, string>>;
 
 export type Moment = Pick<GroupFacts, 'revision' | 'time'>;
 

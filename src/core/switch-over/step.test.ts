@@ -120,7 +120,8 @@ describe('a cut-over', () => {
   });
 
   test('reports no success for an open cluster that has copied nothing', () => {
-    expect(run(order, targetWith({ phase: 'ended', marks: new Map() })).end).toBe('not-copied');
+    const open = targetWith({ phase: 'ended', marks: new Map(), cluster: '' });
+    expect(run(order, open).end).toBe('not-copied');
   });
 
   test('reports no success for a cluster that was promoted', () => {

@@ -7,7 +7,7 @@ import { addressOf, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { LEVEL_6 } from '../../core/settings.ts';
+import { LEVEL_6, LEVEL_7 } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import { Fence } from '../follow/fence.ts';
 import { follow } from '../follow/loop.ts';
@@ -71,3 +71,20 @@ test('below feature level 7 the second move names that level, and advises no del
   expect(said).toContain('kv config set feature-level 7');
   expect(said).not.toContain('FLUSHALL');
 });
+
+test.each([LEVEL_6, LEVEL_7])(
+  'at level %d, a cut-over into an open cluster succeeds only for the source that it has copied',
+  async (featureLevel) => {
+    const [first, second] = [await start({ featureLevel }), await start({ featureLevel })];
+    const cutOver = ({ node }: typeof first) => kv(node, `import ${first.url} --cut-over`);
+    expect(await kv(first.node, `import ${first.url}`)).toMatchObject({ exit: 0 });
+    expect(await cutOver(first)).toMatchObject({ exit: 0 });
+    await put(first.etcd, '/late');
+    expect((await cutOver(first)).said).toContain('may have taken writes since');
+    expect(await kv(second.node, 'import a.aof')).toMatchObject({ exit: 0 });
+    expect(await cutOver(second)).toMatchObject({ exit: 1 });
+    expect(await kv(second.node, `import ${first.url} --cut-over --force`)).toMatchObject({
+      exit: 1,
+    });
+  },
+);

@@ -10,7 +10,6 @@ import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { SETTING_TABLE } from '../../core/setting-table.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -23,14 +22,7 @@ import { demandSameCounts } from '../safety/second-check.ts';
 import { catchUp } from './cut-over.ts';
 import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
-import {
-  type Ask,
-  indexesIn,
-  type Listing,
-  librariesIn,
-  settingsIn,
-  settingsNote,
-} from './listings.ts';
+import { type Ask, indexesIn, type Listing, librariesIn } from './listings.ts';
 import type { Origin, OriginKeys } from './origin.ts';
 import {
   demand,
@@ -41,6 +33,13 @@ import {
   refusalOf,
   type Stamps,
 } from './scan.ts';
+import {
+  areComplete,
+  askingThrough,
+  differencesOf,
+  settingsIn,
+  settingsNotes,
+} from './settings.ts';
 
 const ROUNDS = 6;
 const SUSPECTS_MAX = 1000;
@@ -127,11 +126,12 @@ export class Comparison {
 
   /** Operators may want other settings, so these do not count as differences. */
   async #compareSettings(source: ClusterConnection): Promise<void> {
-    const wanted = await settingsIn(asking(source), SETTING_TABLE);
-    const note = wanted.some(([{ key }]) => key === 'quota')
-      ? await settingsNote(wanted, asking(this.#sides.connection))
-      : 'note: settings are not compared; that needs feature level 6 and the right `admin`';
-    if (note !== null) this.#progress.say(note);
+    const { fence } = this.#sides;
+    const wanted = await settingsIn(inTurn(asking(source)));
+    const notes = areComplete(wanted)
+      ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence.name)
+      : ['note: settings are not compared; that needs feature level 6 and the right `admin`'];
+    for (const note of notes) this.#progress.say(note);
   }
 
   /** Compares indexes or functions. The cluster may have items of its own. */
@@ -300,4 +300,14 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
       note: (text) => note(text, text),
     },
   );
+}
+
+/** A connection takes one request at a time. */
+function inTurn(ask: Ask): Ask {
+  let latest: Promise<unknown> = Promise.resolve();
+  return (words) => {
+    const reply = latest.then(() => ask(words));
+    latest = reply;
+    return reply;
+  };
 }

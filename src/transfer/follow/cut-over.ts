@@ -2,7 +2,13 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { ETCD_SOURCE, type Mark } from '../../core/switch-over/marks.ts';
-import { followsCluster, isEnded, isFollowing, marksOf, type Statuses } from '../../core/switch-over/status.ts';
+import {
+  followsCluster,
+  isEnded,
+  isFollowing,
+  marksOf,
+  type Statuses,
+} from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import { noteEviction } from '../safety/eviction.ts';

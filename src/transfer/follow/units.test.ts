@@ -60,6 +60,13 @@ test.each([
   ['XADD x NOMKSTREAM MAXLEN = 3 LIMIT 9 1-1 f v', 'XADD x NOMKSTREAM MAXLEN = 3 1-1 f v'],
   ['XADD x MAXLEN 3 1-1 LIMIT 9', 'XADD x MAXLEN 3 1-1 LIMIT 9'],
   ['XTRIM x MINID = 7-0 LIMIT 9', 'XTRIM x MINID = 7-0'],
+  ['XTRIM x LIMIT 1 MAXLEN = 7 LIMIT 9', 'XTRIM x MAXLEN = 7'],
+  ['HPEXPIREAT h 5 FIELDS 2 NX FIELDS GT', 'HPEXPIREAT h 5 GT FIELDS 2 NX FIELDS'],
+  ['HPEXPIREAT h 5 FIELDS 1 NX', 'HPEXPIREAT h 5 FIELDS 1 NX'],
+  ['HSETEX h FXX FIELDS 1 EX 1 PXAT 5', 'HSETEX h FXX PXAT 5 FIELDS 1 EX 1'],
+  ['HSETEX h EX 1 PXAT 5 FIELDS 1 EX 1', 'HSETEX h PXAT 5 FIELDS 1 EX 1'],
+  ['MSETEX 1 EX 1 EX 2 NX PXAT 5', 'MSETEX 1 EX 1 NX PXAT 5'],
+  ['HPERSIST h any 1 f', 'HPERSIST h FIELDS 1 f'],
 ])('%s is replayed as %s', (line, wanted) => {
   expect(unitsOf(streamOf(line))[0]!.split(': 3 ')[1]).toBe(wanted);
 });
@@ -67,6 +74,8 @@ test.each([
 test.each([
   [streamOf('JSON.SET k $ 1'), /cannot carry out the command JSON.SET k/],
   [streamOf('FOLLOW END 0 a'), /cannot carry out the command FOLLOW END/],
+  [streamOf('TRIMSLOTS RANGES 1 5 5'), /TRIMSLOTS RANGES has moved or emptied slots/],
+  [streamOf('MULTI', 'cluster syncslots finish'), /has moved or emptied slots/],
   [streamOf('SELECT 16', 'DEL k'), /DEL k is in database 16/],
   [streamOf('EXEC', 'MULTI', 'MULTI'), /MULTI is out of place/],
   ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8388609\r\n', /SET k has a value over 8 MiB/],

@@ -3,11 +3,12 @@
  * a stream from its master, and an append-only file holds one.
  */
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
+import { asReplicaRuns } from '../../core/commands/replayed/spellings.ts';
 import {
-  asReplicaRuns,
   type Change,
   controlOf,
   isMessage,
+  isOfSlots,
 } from '../../core/commands/replayed/stream-words.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
@@ -39,6 +40,9 @@ export class StreamFault extends Error {
     this.offset = offset;
   }
 }
+
+/** The commands of one master do not tell what a move of slots has done to the keys. A new snapshot does. */
+export class SlotsChanged extends StreamFault {}
 
 /** Returns a command's name and first argument, for a message. */
 export const commandText = (args: Arguments): string =>
@@ -216,6 +220,11 @@ export class UnitReader {
   }
 
   #unknown(): StreamFault {
+    if (isOfSlots(this.#args)) {
+      const cause = `${commandText(this.#args)} has moved or emptied slots`;
+      const remedy = 'Run BGREWRITEAOF in Redis once no slot is moving, and import the new files';
+      return new SlotsChanged(`${cause}. ${remedy}`, this.#offset);
+    }
     return this.#fault(`a cluster cannot carry out the command ${commandText(this.#args)}`);
   }
 

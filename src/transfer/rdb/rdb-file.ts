@@ -5,6 +5,7 @@ import {
   type FileEvent,
   HEADER_BYTES,
   readFile,
+  SLOT_WAS_MOVING,
   versionIn,
 } from '../../core/rdb/file.ts';
 import { damageIn } from '../../core/rdb/format.ts';
@@ -99,8 +100,12 @@ export class RdbFile {
 /** The file is an append-only file that begins with a snapshot. */
 export class CommandsFollow extends FileFault {}
 
+/** The server was importing slots atomically. A later snapshot will do. */
+export class SlotWasMoving extends FileFault {}
+
 function faultAt(offset: number, key: Uint8Array | null, damage: string): FileFault {
   if (damage === COMMANDS_FOLLOW) return new CommandsFollow(damage, offset);
+  if (damage === SLOT_WAS_MOVING) return new SlotWasMoving(damage, offset);
   const where = key === null ? '' : `, in the key ${printable(key.subarray(0, NAME_BYTES_SHOWN))}`;
   return new FileFault(`${damage}${where}`, offset);
 }

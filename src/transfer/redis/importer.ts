@@ -20,8 +20,8 @@ import type { Fence } from '../follow/fence.ts';
 import { type Attempt, type Feed, follow, type Occasion } from '../follow/loop.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { loadSnapshot } from '../follow/snapshot.ts';
-import { StreamFault, type Unit } from '../follow/units.ts';
-import { RdbFile } from '../rdb/rdb-file.ts';
+import { SlotsChanged, StreamFault, type Unit } from '../follow/units.ts';
+import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
 import { demandKeys } from '../safety/second-check.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
@@ -181,6 +181,8 @@ class RedisAttempt implements Attempt {
       return { handle, mark };
     };
     const snapshots = await Promise.all(this.#masters.map(receive)).catch(throwFault);
+    // The masters take their snapshots at different times, so a slot that has moved could be in two or none.
+    if (this.#masters[0]!.isInCluster) this.#demandSame(await this.#origin.tips());
     await this.#empty(snapshots.map(({ mark }) => mark.history));
     let keys = 0;
     for (const [at, { handle, mark }] of snapshots.entries()) {
@@ -298,6 +300,8 @@ function* unswapped(units: Iterable<Unit>): Generator<Unit> {
 }
 
 function throwFault(error: unknown): never {
+  if (error instanceof SlotsChanged || error instanceof SlotWasMoving)
+    throw new StartOver('slots are moving or were emptied in the Redis Cluster.', true);
   const { syscall, message } = error as NodeJS.ErrnoException;
   if (syscall !== undefined) {
     const remedy = 'Set TMPDIR to a folder with room for the snapshot.';

@@ -16,7 +16,9 @@ import { masterBySentinel } from './sentinel.ts';
 import {
   CLUSTER_NODES,
   demandNoOpenSlot,
+  MIGRATION_QUESTIONS,
   mastersIn,
+  migrationAt,
   OPEN_SLOTS_UNCHECKED,
   SlotsMoving,
 } from './slots.ts';
@@ -71,6 +73,8 @@ export class RedisOrigin implements Origin {
   readonly #lines = new Map<string, Line>();
   readonly #note: (text: string) => void;
   #mayListNodes = true;
+  /** A question is dropped once a server has refused it. Its stream and its snapshot tell of a migration too. */
+  readonly #questions = new Set(MIGRATION_QUESTIONS);
 
   constructor(access: RedisAccess, note: (text: string) => void = () => {}) {
     this.#note = note;
@@ -212,7 +216,17 @@ export class RedisOrigin implements Origin {
     return (await this.using(address, (source) => source.ask([words])))[0]!;
   }
 
+  async #demandNoMigration(address: Address): Promise<void> {
+    for (const question of this.#questions) {
+      const reply = (await this.using(address, (source) => source.send([question.words])))[0]!;
+      if (reply.kind !== '-' && question.isMigrating(reply)) throw migrationAt(serverAt(address));
+      if (reply.kind === '-' && /^NOPERM|unknown subcommand/i.test(textOf(reply)!))
+        this.#questions.delete(question);
+    }
+  }
+
   async #mastersKnownTo(address: Address) {
+    await this.#demandNoMigration(address);
     if (!this.#mayListNodes) return [];
     const reply = (await this.using(address, (source) => source.send([CLUSTER_NODES])))[0]!;
     // A user with the rights that earlier releases asked for can still move.

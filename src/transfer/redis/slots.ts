@@ -1,5 +1,5 @@
 /**
- * Reads CLUSTER NODES of a Redis Cluster.
+ * Reads what the nodes of a Redis Cluster tell of moving slots.
  *
  * CLUSTER SLOTS, which names the masters to follow, hides two things: a slot whose keys are spread
  * over two masters, and a master that has keys but no slot yet.
@@ -9,6 +9,7 @@ import { EXIT } from '../../base/exit.ts';
 import type { Address } from '../../client/address.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { TransferFailure } from '../failure.ts';
+import { fieldOf } from './survey.ts';
 
 export const CLUSTER_NODES = ['CLUSTER', 'NODES'];
 export const OPEN_SLOTS_UNCHECKED =
@@ -30,6 +31,35 @@ export function demandNoOpenSlot(server: string, nodes: RespReply): void {
   if (slot === undefined) return;
   throw new SlotsMoving(`${server} is ${arrow === '<' ? 'importing' : 'migrating'} slot ${slot}`);
 }
+
+/** How to ask a node whether it takes part in an atomic migration, which CLUSTER NODES does not show. */
+export interface MigrationQuestion {
+  readonly words: readonly string[];
+  readonly isMigrating: (reply: RespReply) => boolean;
+}
+
+/** The first question is for Redis from 8.4 on, and the second for Valkey from 9.0 on. */
+export const MIGRATION_QUESTIONS: readonly MigrationQuestion[] = [
+  {
+    words: ['CLUSTER', 'INFO'],
+    isMigrating: (reply) =>
+      /^cluster_slot_migration_active_(tasks|trim_running):[1-9]/m.test(textOf(reply) ?? ''),
+  },
+  {
+    words: ['CLUSTER', 'GETSLOTMIGRATIONS'],
+    isMigrating: ({ items }) =>
+      items.some(
+        (job) => !['success', 'failed', 'cancelled'].includes(fieldOf(job, 'state') ?? ''),
+      ),
+  },
+];
+
+/** An atomic migration ends by itself, so an importer waits for it as for an outage. */
+export const migrationAt = (server: string): TransferFailure =>
+  new TransferFailure(
+    EXIT.UNAVAILABLE,
+    `slots are moving in the Redis Cluster: ${server} has not finished an atomic migration.`,
+  );
 
 export interface ListedMaster {
   readonly id: string;

@@ -19,12 +19,27 @@ export interface Memory {
   readonly fullest: number;
 }
 
+/** The size at which a group begins to evict. */
+const limitOf = ({ groups, maxmemory, quota }: Memory): number =>
+  Math.min(Math.ceil(maxmemory / dataGroupCount(groups)) || quota, ceilingUnder(quota));
+
+/**
+ * Whether the source evicts too, and the target has as much room for the same keys. A cache is usually
+ * at its limit, so its standby is there as well, or above it by its own records.
+ */
+function evictsAlike(source: Memory, target: Memory): boolean {
+  const [from, to] = [dataGroupCount(source.groups), dataGroupCount(target.groups)];
+  if ((source.policy ?? 'noeviction') === 'noeviction' || (to !== from && to !== 1)) return false;
+  // Each group's share is rounded up by less than a byte.
+  return limitOf(target) * to > (limitOf(source) - 1) * from;
+}
+
 /** Returns a warning with advice, or null if the keys fit or the cluster does not evict. */
 export function evictionOf(name: string, memory: Memory): string | null {
   const { policy = 'noeviction', maxmemory, quota, fullest } = memory;
   if (policy === 'noeviction') return null;
   const groups = dataGroupCount(memory.groups);
-  const limit = Math.min(Math.ceil(maxmemory / groups) || quota, ceilingUnder(quota));
+  const limit = limitOf(memory);
   if (fullest <= limit) return null;
   const wanted = Math.ceil((HEADROOM * fullest) / MIB);
   const changes = [
@@ -37,20 +52,25 @@ export function evictionOf(name: string, memory: Memory): string | null {
   return `${name} evicts keys as soon as it is open: ${cause}. Run ${commands} there`;
 }
 
-export async function evictionAt(target: Fence): Promise<string | null> {
-  const info = infoIn(await target.info());
-  const groups = target.groups.length;
+/** `source` is the cluster that the target follows, if it follows one. */
+export async function evictionAt(
+  target: Fence,
+  source: Fence | null = null,
+): Promise<string | null> {
+  const memory = await memoryOf(target);
+  const eviction = evictionOf(target.name, memory);
+  if (eviction === null || source === null) return eviction;
+  return evictsAlike(await memoryOf(source), memory) ? null : eviction;
+}
+
+async function memoryOf(cluster: Fence): Promise<Memory> {
+  const info = infoIn(await cluster.info());
+  const groups = cluster.groups.length;
   const share = (field: string): number => Number(info.get(field)) / dataGroupCount(groups);
   // A released node tells only the sum of its groups.
   const fullest = Number(info.get('apex_largest_group') ?? share('used_memory'));
   const [policy, maxmemory] = [info.get('maxmemory_policy'), Number(info.get('maxmemory'))];
-  return evictionOf(target.name, {
-    groups,
-    policy,
-    maxmemory,
-    quota: share('apex_quota'),
-    fullest,
-  });
+  return { groups, policy, maxmemory, quota: share('apex_quota'), fullest };
 }
 
 /** Only prints the warning, for a step that opens the cluster in an emergency and must not stop. */

@@ -91,6 +91,7 @@ test.each(['jsonl', 'csv'])(
 test('a cut-over refuses a target whose fullest group would evict, until its advice is taken', async () => {
   const { source, target, sides, progress, follow } = await start(1, 4);
   await source.run(['SET', 'large', 'v'.repeat(200_000)]);
+  await source.run('EVICTION SET maxmemory-policy allkeys-lru');
   await target.run(EVICTING);
   await follow();
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/set maxmemory 3MiB/);

@@ -56,7 +56,7 @@ export async function demandFitToOpen(sides: Checked, sealed: Fence | null = nul
     const remedy = mismatch.isCertain ? AFTER_MISMATCH : 'Keys were still changing, so try again.';
     throw refusal(`${mismatchText(sides, mismatch)}. ${remedy}`);
   }
-  const eviction = await evictionAt(sides.fence);
+  const eviction = await evictionAt(sides.fence, sealed);
   if (eviction !== null) throw refusal(`${eviction}, and try again.`);
 }
 

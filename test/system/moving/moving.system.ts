@@ -6,9 +6,11 @@ import { chooseSeed, sized } from '../harness/size.ts';
 import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
 import { loseToEviction, loseToSlots } from './losses.ts';
+import { migrations } from './migrations.ts';
 import { failCutOver, loseKeys, loseRedis } from './outages.ts';
 import { refusals } from './refusals.ts';
 import { moveSecured } from './secured.ts';
+import { spellings } from './spellings.ts';
 import { growCluster, promoteStandby } from './standby.ts';
 import { topologies } from './topologies.ts';
 import { trims } from './trims.ts';
@@ -67,6 +69,12 @@ describe('side by side', { concurrency: sized(5, 2, 1) }, () => {
   systemTest('losses: an open slot and a rebuilt Redis Cluster lose no key', loseToSlots, FULL);
   systemTest('losses: a tight maxmemory loses no key', loseToEviction, FULL);
   systemTest('topologies: a move may start from a replica or a Sentinel', topologies, FULL);
+  systemTest('spellings: the importer takes options in every order', spellings, FULL);
+  systemTest(
+    'migrations: the importer goes on after slots have moved atomically',
+    migrations,
+    FULL,
+  );
   systemTest('trims: a stream that differs stops the cut-over', trims, FULL);
   systemTest("undo: the manual's steps bring back flushed jobs", undoFlush, FULL);
 });

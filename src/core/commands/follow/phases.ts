@@ -183,6 +183,8 @@ const apply: Run = (args, keys, out) => {
   if (from < record.count) return out.error(NOT_APPLIED.REPEATED);
   if (from > record.count) return out.error(NOT_APPLIED.EARLY);
   keys.group.raiseRevision(floor);
+  // Only another cluster has revisions.
+  if (floor > 0 && keys.level >= LEVEL_7) keys.group.useStandbyLimit();
   setRecord(keys, { ...record, count: to, position: args.text(6) });
   out.raw('+OK\r\n');
 };

@@ -6,7 +6,11 @@
  *    missed something.
  */
 import { crc32c } from '../../../base/crc32c.ts';
+import { WORK } from '../../budget.ts';
+import { latin1 } from '../../commands/arguments.ts';
 import type { CopiedChange, EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
+import { LEVEL_7 } from '../../settings.ts';
+import { standbyLimitBytes } from '../transactions/margin.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
 import { LIST } from './names.ts';
@@ -34,7 +38,8 @@ export function* mirror(
   changes: readonly EtcdChange[],
 ): Steps<string | null> {
   const growth = growthOf(changes);
-  if (growth > 0 && growth > space.roomBytes + space.historyBytes) return NO_ROOM;
+  const isShort = growth > 0 && growth > space.roomBytes + space.historyBytes;
+  if (isShort && !(yield* fitsStandby(space, changes, growth))) return NO_ROOM;
   const { revision, compacted, sweptRevision, historyBytes } = space;
   // A group has no keys when it begins to follow, but it may have a history.
   if (historyBytes > 0 || compacted !== revision || sweptRevision !== revision) {
@@ -53,6 +58,35 @@ export function* mirror(
     if (space.budget.isSpent) yield;
   }
   return null;
+}
+
+/**
+ * From level 7 on, the changes get a standby's limit, and the room of the versions that they remove. A
+ * full source may have replaced many keys, one after the other.
+ */
+function* fitsStandby(
+  space: EtcdSpace,
+  changes: readonly EtcdChange[],
+  growth: number,
+): Steps<boolean> {
+  const { state, version } = space;
+  if (state.settings!.featureLevel < LEVEL_7) return false;
+  let roomBytes = space.roomUnder(standbyLimitBytes(state)) + space.historyBytes;
+  const seen = new Set<string>();
+  for (const change of changes) {
+    if (change.kind === 'REVOKEALL' || change.kind === 'GRANT') continue;
+    const name = latin1(change.key);
+    space.budget.spent += WORK.KEY + name.length;
+    if (!seen.has(name) && version.find(change.key)) {
+      const oldBytes = version.end - version.valueAt;
+      // A put that replaces a key adds only the difference of the two values.
+      roomBytes +=
+        change.kind === 'PUT' ? storedBytesMax(change.key, oldBytes) : name.length + oldBytes;
+    }
+    seen.add(name);
+    if (space.budget.isSpent) yield;
+  }
+  return growth <= roomBytes;
 }
 
 function* revokeAll(space: EtcdSpace): Steps<void> {

@@ -111,6 +111,8 @@ export class Draft {
   scriptBytes = 0;
   /** The request drains a queue, so it may add a little to a full quota or disk. */
   hasMargin = false;
+  /** The request brings data that another cluster has accepted, so a standby's limit holds (margin.ts). */
+  copiesCluster = false;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
@@ -208,6 +210,7 @@ export class Draft {
     this.addedBytes = 0;
     this.scriptBytes = 0;
     this.hasMargin = false;
+    this.copiesCluster = false;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
     this.hits = 0;

@@ -15,6 +15,7 @@ import { type EtcdClient, OutOfRange } from './client.ts';
 import { countOf, fieldsOf, type Page, pagesOf, revisionOf } from './keys.ts';
 import { copyLeases, type Sides } from './leases.ts';
 import { type Loaded, loadWith } from './load.ts';
+import { markAt } from './origin.ts';
 import { type EtcdWriter, type HeldPage, heldKeysIn } from './target.ts';
 
 const COPIES_MAX = 5;
@@ -89,7 +90,7 @@ export async function copyOnce(
       }
     }
     await copyLeases(sides, progress);
-    return loaded;
+    return { ...loaded, mark: markAt(client, loaded.revision) };
   });
   return loaded!;
 }

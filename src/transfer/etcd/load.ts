@@ -2,6 +2,7 @@
 import { EXIT } from '../../base/exit.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import type { KeyValue } from '../../core/store/etcd/changes.ts';
+import type { Mark } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -50,16 +51,19 @@ export async function loadEtcdState(
   });
 }
 
-/** Closes the cluster, lets `write` fill it, counts its keys, and opens it. */
+/**
+ * Closes the cluster, lets `write` fill it, counts its keys, and opens it. The mark of a live source is
+ * stored, so that a later cut-over can tell what was copied.
+ */
 export async function loadWith(
   fence: Fence,
   progress: Progress,
-  write: (writer: EtcdWriter) => Promise<Loaded>,
+  write: (writer: EtcdWriter) => Promise<Loaded & { readonly mark?: Mark }>,
 ): Promise<void> {
   demandLevel(fence, await fence.statuses());
-  const writeAndCount = async ({ attempt }: CommandSink): Promise<void> => {
-    const writer = new EtcdWriter(fence, attempt);
-    const { revision, keyCount } = await write(writer);
+  const writeAndCount = async (sink: CommandSink): Promise<void> => {
+    const writer = new EtcdWriter(fence, sink.attempt);
+    const { revision, keyCount, mark } = await write(writer);
     await writer.drain(revision);
     const held = await heldTotal(fence, 'KEYS');
     if (held.total !== keyCount) {
@@ -67,8 +71,13 @@ export async function loadWith(
       throw new TransferFailure(EXIT.ERROR, `${cause} Import it again.`);
     }
     if (held.revision > revision) progress.say(higherRevisionText(fence, held.revision));
+    if (mark !== undefined) sink.reach(mark);
+    await sink.drain();
   };
-  const clear = ({ attempt }: CommandSink) => new EtcdWriter(fence, attempt).clear();
+  const clear = async (sink: CommandSink): Promise<void> => {
+    await sink.forgetMarks();
+    await new EtcdWriter(fence, sink.attempt).clear();
+  };
   await fill(fence, { importer: IMPORTER, clear, write: writeAndCount }, progress);
 }
 

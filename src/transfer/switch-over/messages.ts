@@ -43,7 +43,7 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `or empty ${target} and add --force.`,
     'no-whole-copy': `${target} has no whole copy of ${source}. To open it as it is, run ${promote}.`,
     'not-copied':
-      `${target} was opened earlier, and its last import was no whole copy of the data that ${source} has now. This command copies nothing. ` +
+      `${target} was opened earlier, and has no record of a whole copy of the data that ${source} has now. This command copies nothing. ` +
       `To copy ${source}, start with ${follow}.`,
     'half-open': `a cut-over from ${source} has opened a part of ${target}. Repeat that cut-over to end it.`,
     'target-open':

@@ -1,15 +1,11 @@
 /** Writes the manual's two pages of commands from the tables of commands and settings. */
 import { writeFileSync } from 'node:fs';
-import { COMMAND, hasFlag } from '../src/core/commands/row.ts';
+import { COMMAND, hasFlag, isInternal } from '../src/core/commands/row.ts';
 import type { AnyCommand } from '../src/core/protocol/resp/local.ts';
 import { COMMANDS } from '../src/core/protocol/resp/table.ts';
 import { SETTING_TABLE } from '../src/core/setting-table.ts';
 
 const GENERATED = '<!-- "node scripts/commands.ts" writes this page. -->';
-
-/** Only nodes, `kv` and the dashboard send the commands with these names. */
-const INTERNAL =
-  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
 
 const SORTED = COMMANDS.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 
@@ -26,7 +22,7 @@ function tableOf(commands: readonly AnyCommand[]): string {
 
 function referencePage(): string {
   const sections = [...new Set(COMMANDS.map(({ group }) => group))].map((group) => {
-    const commands = SORTED.filter((it) => it.group === group && !INTERNAL.test(it.name));
+    const commands = SORTED.filter((it) => it.group === group && !isInternal(it));
     return `\n## ${group[0]!.toUpperCase()}${group.slice(1)}\n\n${tableOf(commands)}`;
   });
   return `# Commands
@@ -58,7 +54,7 @@ ${GENERATED}
 
 Nodes, \`kv\` and the dashboard send these commands as steps of longer procedures. Programs use [the other commands](../reference/commands.md).
 
-${tableOf(SORTED.filter(({ name }) => INTERNAL.test(name)))}
+${tableOf(SORTED.filter(isInternal))}
 ## Feature levels
 
 This table has the [feature level](../operate/upgrades.md#feature-levels) that each command needs in its full form, and the first level at which

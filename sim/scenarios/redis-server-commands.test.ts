@@ -1,5 +1,6 @@
 /** What a node tells Redis clients and balancers about itself. */
 import { expect, test } from 'vitest';
+import { isInternal } from '../../src/core/commands/row.ts';
 import { COMMANDS } from '../../src/core/protocol/resp/table.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { startScenario } from './directed.ts';
@@ -62,7 +63,7 @@ test('a node stays a master throughout an election', () => {
   }
 });
 
-test('HELP lists every subcommand, with its arguments', () => {
+test('HELP lists the subcommands with their arguments, and internal ones only among their like', () => {
   const client = new ScriptedRedisClient(start(1), 1);
   expect(client.ask('object help', 'OBJECT HELP me')).toEqual([
     '*11\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
@@ -73,11 +74,15 @@ test('HELP lists every subcommand, with its arguments', () => {
       '+HELP\r\n+    Lists the subcommands.\r\n',
     "-ERR wrong number of arguments for 'object|help' command\r\n",
   ]);
-  for (const { name, arity, summary } of COMMANDS.filter(({ name }) => name.includes('|'))) {
+  const subcommands = COMMANDS.filter(({ name }) => name.includes('|'));
+  for (const { name, arity, summary } of subcommands) {
     const [word, subword] = name.toUpperCase().split('|');
     const [help] = client.ask(`${word} HELP`);
-    expect(help).toContain(`\r\n+${subword}${arity === 2 ? '\r\n' : ' '}`);
-    expect(help).toContain(summary);
+    const siblings = subcommands.filter((it) => it.name.startsWith(`${word!.toLowerCase()}|`));
+    const isForUsers = siblings.some((it) => !isInternal(it) && !it.name.endsWith('|help'));
+    const isListed = !isForUsers || !isInternal({ name });
+    expect(help!.includes(`\r\n+${subword}${arity === 2 ? '\r\n' : ' '}`), name).toBe(isListed);
+    if (isListed) expect(help).toContain(summary);
   }
 });
 

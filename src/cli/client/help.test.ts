@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { COMMAND, hasFlag } from '../../core/commands/row.ts';
+import { COMMAND, hasFlag, isInternal } from '../../core/commands/row.ts';
 import { COMMANDS as ROWS } from '../../core/protocol/resp/table.ts';
 import { nameOf } from './commands/rows.ts';
 import { commandNamed, isBasicCommand } from './commands/table.ts';
@@ -17,6 +17,16 @@ test('HELP names every command, and the manual those with answers of their own',
     expect(helpOn(null)).toMatchObject({ text: expect.stringContaining(`\n  ${name} `) });
     if (isBasicCommand(name)) expect(manual).toMatch(new RegExp(`\`${name}[ \`]`));
   }
+});
+
+test('HELP and Tab leave out the commands that only nodes and kv send', () => {
+  const textOn = (topic: string | null) => JSON.stringify(helpOn(topic));
+  for (const name of ROWS.filter(isInternal).map(nameOf)) {
+    expect(textOn(null)).not.toContain(`  ${name} `);
+    expect(textOn(name)).toContain(`"text":"${name}`);
+  }
+  expect(textOn('function')).not.toContain('ADOPT');
+  expect([complete('foll')[0], complete('member f')[0]]).toEqual([[], []]);
 });
 
 test('HELP with a name shows all options, or a suggestion', () => {

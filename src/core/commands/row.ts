@@ -463,3 +463,12 @@ export function someKey(
   for (let n = 0; n < counted; n++) if (test(args, before + 1 + n * (keys[2] || 1))) return true;
   return false;
 }
+
+/**
+ * The commands that only nodes, `kv` and the dashboard send, as steps of longer procedures. Some of
+ * them close a cluster to its clients, so no list for users has them.
+ */
+const INTERNAL =
+  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
+
+export const isInternal = ({ name }: { readonly name: string }): boolean => INTERNAL.test(name);

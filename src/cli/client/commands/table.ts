@@ -1,5 +1,5 @@
 /** All commands: the rows of the server's table, and the prompt's own, which replace their rows. */
-import { COMMAND, hasFlag } from '../../../core/commands/row.ts';
+import { COMMAND, hasFlag, isInternal } from '../../../core/commands/row.ts';
 import { helpCommands } from '../../../core/protocol/resp/help.ts';
 import { COMMANDS as ROWS } from '../../../core/protocol/resp/table.ts';
 import { toBytes } from '../../../terminal/quoting.ts';
@@ -118,7 +118,11 @@ const TITLES: Readonly<Record<string, string>> = {
 const titleOf = (group: string): string =>
   TITLES[group] ?? group.charAt(0).toUpperCase() + group.slice(1);
 
-const ALL = [...OWN, ...SENDABLE.map((row) => ({ ...commandOfRow(row), group: row.group }))];
+/** They can be typed, and HELP explains them by name. But it does not list or suggest them. */
+const INTERNAL = SENDABLE.filter(isInternal).map(commandOfRow);
+const FOR_USERS = SENDABLE.filter((row) => !isInternal(row));
+
+const ALL = [...OWN, ...FOR_USERS.map((row) => ({ ...commandOfRow(row), group: row.group }))];
 
 /** In the order of HELP, which has the groups in the order of the server's table. */
 export const COMMANDS: readonly Listed[] = [
@@ -128,17 +132,24 @@ export const COMMANDS: readonly Listed[] = [
 );
 
 const BY_NAME = new Map(
-  [...helpCommands(SENDABLE).map(commandOfRow), ...COMMANDS].map((each) => [each.name, each]),
+  [...helpCommands(SENDABLE).map(commandOfRow), ...INTERNAL, ...COMMANDS].map((each) => [
+    each.name,
+    each,
+  ]),
 );
 
 /** Names are case-insensitive. */
 export const commandNamed = (name: string): Command | null =>
   BY_NAME.get(name.toUpperCase()) ?? null;
 
-const SUBCOMMANDS = Map.groupBy(
-  COMMANDS.filter(({ name }) => name.includes(' ')),
-  ({ name }) => name.split(' ')[0]!,
-);
+const byParent = (commands: readonly Command[]) =>
+  Map.groupBy(
+    commands.filter(({ name }) => name.includes(' ')),
+    ({ name }) => name.split(' ')[0]!,
+  );
+
+/** A name shows its internal subcommands only if it has no others. */
+const SUBCOMMANDS = new Map([...byParent(INTERNAL), ...byParent(COMMANDS)]);
 
 export const subcommandsOf = (name: string): readonly Command[] =>
   SUBCOMMANDS.get(name.toUpperCase()) ?? [];

@@ -1,5 +1,5 @@
 /** The HELP subcommand of CLIENT and its relatives. It lists the subcommands that exist here. */
-import { LOCAL, NO_KEY } from '../../commands/row.ts';
+import { LOCAL, NO_KEY, isInternal } from '../../commands/row.ts';
 import { type Answer, type AnyCommand, localCommands } from './local.ts';
 
 function describe({ name, syntax, summary }: AnyCommand): string[] {
@@ -27,9 +27,13 @@ function helpCommand(parent: string, subcommands: readonly AnyCommand[]): AnyCom
   const help = localCommands(subcommands[0]!.group, [
     [`${parent}|help`, 2, LOCAL, NO_KEY, answer, 'Lists the subcommands'],
   ])[0]!;
+  // FUNCTION HELP is for users. FOLLOW HELP is not, and has nothing else to list.
+  const listed = subcommands.every(isInternal)
+    ? subcommands
+    : subcommands.filter((it) => !isInternal(it));
   const lines = [
     `${parent.toUpperCase()} <subcommand> [<argument> ...]. The subcommands are:`,
-    ...[...subcommands, help].flatMap(describe),
+    ...[...listed, help].flatMap(describe),
   ];
   return help;
 }

@@ -262,6 +262,24 @@ describe('cluster mode', () => {
     expect(slots).toEqual(['12739', '12182', '12182', '700', '4015']);
   });
 
+  test("a cluster client's counts of subscribers add up, and other clients get the total", () => {
+    const { leader, one, other, connect } = start(CLUSTER_MODE);
+    const nodes = [leader, one, other];
+    for (const command of ['SUBSCRIBE c', 'SSUBSCRIBE c', 'PSUBSCRIBE c*']) {
+      for (const at of [leader, one]) connect(at).ask(command);
+    }
+    const counts = (client: ScriptedRedisClient) =>
+      ['NUMSUB c', 'SHARDNUMSUB c', 'NUMPAT'].map((it) => ask(client, `PUBSUB ${it}`)).join(' ');
+    const [all, none] = ['c,2 c,2 1', 'c,0 c,0 0'];
+    const clients = nodes.map(connect);
+    expect(clients.map(counts)).toEqual([all, all, all]);
+    for (const client of clients) client.ask('READONLY');
+    expect(clients.map(counts)).toEqual([all, none, none]);
+    clients[1]!.ask('READWRITE');
+    clients[2]!.ask('RESET');
+    expect(clients.map(counts)).toEqual([all, all, all]);
+  });
+
   test('has one master for all slots, and another after its death', () => {
     const { scenario, leader, one, other, connect, addressOf } = start(CLUSTER_MODE);
     const client = connect(one);

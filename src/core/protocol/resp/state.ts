@@ -94,6 +94,8 @@ export interface RespState {
   isNoEvict: boolean;
   /** Its reads do not count as uses of their keys. */
   isNoTouch: boolean;
+  /** A client of Redis Cluster has sent READONLY, while another node was the master. */
+  isAtReplica: boolean;
   /** As CLIENT REPLY set it. */
   replies: 'ON' | 'OFF' | 'SKIP';
   /** The next four describe the last command. `tag` and `trace` go with its requests. */
@@ -137,6 +139,7 @@ export function newRespState(login: Login, now: number): RespState {
     libraryVersion: '',
     isNoEvict: false,
     isNoTouch: false,
+    isAtReplica: false,
     replies: 'ON',
     isSilent: false,
     lastCommand: 0,

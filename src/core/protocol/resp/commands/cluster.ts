@@ -142,7 +142,17 @@ const myId = inClusterMode(
     (out) =>
       out.string(server.directory.topology().self.name),
 );
-const accept = inClusterMode(() => OK);
+
+/** Some clients send READONLY to the master too. */
+const readOnly = inClusterMode(({ server }, state) => {
+  const { master, self } = server.directory.topology();
+  state.isAtReplica = master?.id !== self.id;
+  return OK;
+});
+const readWrite = inClusterMode((_, state) => {
+  state.isAtReplica = false;
+  return OK;
+});
 
 // biome-ignore format: a table
 export const CLUSTER_COMMANDS = [
@@ -159,7 +169,7 @@ export const CLUSTER_COMMANDS = [
     ['CLUSTER|SLAVES node', 3, LOCAL, NO_KEY, replicasOf, 'The same as CLUSTER REPLICAS'],
   ]),
   ...translated<Answer>('connection', LEVEL_5, [
-    ['READONLY', 1, CONNECTION, NO_KEY, accept, 'Returns OK in cluster mode and does nothing, because every node serves reads'],
-    ['READWRITE', 1, CONNECTION, NO_KEY, accept, 'Returns OK in cluster mode and does nothing, because every node serves writes'],
+    ['READONLY', 1, CONNECTION, NO_KEY, readOnly, 'In cluster mode, makes PUBSUB count nothing at a replica. Every node serves reads without it'],
+    ['READWRITE', 1, CONNECTION, NO_KEY, readWrite, 'In cluster mode, takes READONLY back. Every node serves writes without it'],
   ]),
 ];

@@ -101,9 +101,13 @@ const channels =
     });
   };
 
+/**
+ * A client of Redis Cluster adds up the counts of all nodes, or of all masters. Both sums are right
+ * if the master counts every subscriber, and a replica none.
+ */
 const numsub =
   (kind: TopicKind): Answer =>
-  ({ args, server, gate }, { login }) => {
+  ({ args, server, gate }, { login, isAtReplica }) => {
     if (!gate.users.isKnown) return USERS_UNKNOWN;
     const names: string[] = [];
     for (let word = 2; word < args.count; word++) {
@@ -114,19 +118,19 @@ const numsub =
       out.array(2 * names.length);
       for (const name of names) {
         out.string(name);
-        const isAllowed = allowsName(login.rights, name, false);
-        out.integer(isAllowed ? server.pubsub.countSubscribers(kind, name) : 0);
+        const isCounted = !isAtReplica && allowsName(login.rights, name, false);
+        out.integer(isCounted ? server.pubsub.countSubscribers(kind, name) : 0);
       }
     };
   };
 
-const numpat: Answer = (call) => {
+const numpat: Answer = (call, { isAtReplica }) => {
   const { pubsub } = call.server;
   return inOrder(call, (out) => {
     const patterns = new Set<string>();
     for (const map of pubsub.names(TOPIC.PATTERN))
       for (const name of map.keys()) patterns.add(name);
-    out.integer(patterns.size);
+    out.integer(isAtReplica ? 0 : patterns.size);
   });
 };
 

@@ -60,6 +60,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly toPrefix?: string;
   readonly toDb?: number;
   readonly overwrite?: true;
+  readonly despiteQueues?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
   readonly keepEtcdLeases?: true;
@@ -129,6 +130,10 @@ export function register(program: Command): void {
       '--overwrite',
       'with --match or --prefix: replace existing keys that have another value',
     )
+    .option(
+      '--despite-queues',
+      'with --before: restore the missing keys although queues have new jobs, without asking',
+    )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
@@ -153,6 +158,9 @@ export function register(program: Command): void {
     }
     if (match === undefined && flags.before !== undefined) {
       command.error('error: --before needs --match or --prefix');
+    }
+    if (flags.despiteQueues && flags.before === undefined) {
+      command.error('error: --despite-queues needs --before');
     }
     if (toDb !== undefined && db === undefined) {
       command.error('error: --to-db needs --db, because two databases may have the same key');
@@ -247,7 +255,8 @@ async function restore(
       const stopsAtQueues = async () =>
         before !== undefined &&
         !overwrites &&
-        (await askYesOrNo('Restore the other keys in place?')) === false;
+        !flags.despiteQueues &&
+        (await askYesOrNo('Restore the other keys in place?')) !== true;
       const choices = { pattern, database, overwrites, move: moveOf(flags), stopsAtQueues };
       const etcd = {
         target: etcdTarget,

@@ -119,7 +119,7 @@ async function warnOfQueues(job: MatchJob, only: Matches | null): Promise<void> 
     await window.drain();
   }
   if (changed.count === 0) return;
-  progress.say(await changed.warning(target, used, job.overwrites));
+  for (const line of await changed.warning(target, used, job.overwrites)) progress.say(line);
   if (job.isDryRun || !(await job.stopsAtQueues?.())) return;
   throw new BackupError('RESTORE_QUEUES_IN_USE', 'nothing was written');
 }

@@ -30,8 +30,8 @@ export class ChangedQueues {
     this.#databases.add(database);
   }
 
-  /** `used` are the databases that the restore has keys for. */
-  async warning(target: Target, used: ReadonlySet<number>, overwrites: boolean): Promise<string> {
+  /** Returns the lines of the warning. `used` are the databases that the restore has keys for. */
+  async warning(target: Target, used: ReadonlySet<number>, overwrites: boolean) {
     const spare = await emptyDatabases(target, used);
     const moves = [...this.#databases].map(
       (from) => `--db ${from} --to-db ${spare.pop() ?? 'EMPTY'}`,
@@ -42,11 +42,11 @@ export class ChangedQueues {
       'keys that may be queues have',
     );
     const loss = overwrites ? '--overwrite deletes the new jobs' : 'The old jobs do not come back';
-    return (
-      `warning: ${keys} new contents, such as ${this.#example}. ${loss} there.\n` +
+    return [
+      `warning: ${keys} new contents, such as ${this.#example}. ${loss} there.`,
       `To keep the old and the new jobs, restore with ${moves.join(', and with ')}. ` +
-      'Then run a worker on that database until its queues are empty.'
-    );
+        'Then run a worker on that database until its queues are empty.',
+    ];
   }
 }
 

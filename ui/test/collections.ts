@@ -52,7 +52,7 @@ export function collectionTests(site: Site): void {
       await until(async () => (await call('TTL', 'new Stream')) === -1);
       await button(page, 'Delete').click();
       await button(page, 'Delete the key').click();
-      await see(page, 'No key is open');
+      await page.locator('.keys:not(.editing)').waitFor();
       assert.equal(await site.client.count(DB), 4);
       await call('FLUSHDB');
     }));

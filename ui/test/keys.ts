@@ -47,6 +47,25 @@ export function keyTests(site: Site): void {
       assert.equal(await client.count(), 0);
     }));
 
+  test('in a window of 1280 pixels, the names of prefixes are not cut', () =>
+    site.visit(async (page) => {
+      const key = 'cache:products:1';
+      await client.put(key, 'value');
+      await page.setViewportSize({ width: 1280, height: 800 });
+      for (const query of ['', `&key=${key}`]) {
+        await page.goto(site.url(2, `keys?prefix=cache:${query}`));
+        await page
+          .locator(query === '' ? '.keys:not(.editing)' : '.keys.editing')
+          .getByText('products:', { exact: true })
+          .waitFor();
+        const cut = `[...document.querySelectorAll('.keys .rows a > span')]
+          .filter((name) => name.scrollWidth > name.clientWidth).map((name) => name.textContent)`;
+        assert.deepEqual(await page.evaluate(cut), []);
+      }
+      await checkView(page, 'keys-prefixes');
+      await client.call(['DEL', key]);
+    }));
+
   test('the chooser counts the keys of each database, and an edit stays in its own', () =>
     site.visit(async (page) => {
       await client.put('twin', 'zero');

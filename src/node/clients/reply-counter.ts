@@ -91,7 +91,8 @@ export class ReplyCounter {
     else if (status === STATUS.NOT_FOUND) this.#counts.misses++;
   }
 
-  #endTrace({ slots, address, protocol }: Connection, at: number): void {
+  #endTrace(connection: Connection, at: number): void {
+    const { slots, address, protocol } = connection;
     const { slowLog } = this.#activity;
     const trace = slots.trace[at]!;
     slots.trace[at] = null;
@@ -102,7 +103,8 @@ export class ReplyCounter {
     if (latency.thresholdMs > 0 && micros >= 1000 * latency.thresholdMs) {
       latency.addSpike(this.#wallMs(), Math.floor(micros / 1000));
     }
-    if (micros < slowLog.thresholdMicros || slowLog.thresholdMicros < 0) {
+    const isFast = micros < slowLog.thresholdMicros || slowLog.thresholdMicros < 0;
+    if (isFast || isReadOfApi(connection, at)) {
       slowLog.recycle(trace);
       return;
     }
@@ -125,6 +127,16 @@ export class ReplyCounter {
     if (this.#wall.turnAt !== turnAt) this.#wall = { turnAt, ms: this.#server.status().wallMs };
     return this.#wall.ms;
   }
+}
+
+/**
+ * The dashboard reads through the HTTP API, and its scans would push the clients' commands out of
+ * the slow log. The API's connections have negative ids. Those of the console act for a caller.
+ */
+function isReadOfApi({ id, protocol, slots }: Connection, at: number): boolean {
+  if (id >= 0 || protocol.login.behalf !== null) return false;
+  const operation = commandRow(slots.command[at]!)?.operation ?? 0;
+  return slots.state[at] === SLOT.LOCAL || operation === 0 || isRead(operation);
 }
 
 const isRefused = (slots: Slots, at: number): boolean =>

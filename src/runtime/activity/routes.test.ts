@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { RespConnection } from '../../client/resp-connection.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { HTTP_ADDRESS } from '../../node/config.ts';
 import { until } from '../testing/cluster.ts';
 import { stageOfAll } from '../testing/stage.ts';
 import type { NodeActivity } from './types.ts';
@@ -31,6 +32,23 @@ test('a client has the id that CLIENT KILL takes, and long names and commands ar
   expect(JSON.stringify([clients[0], slow[0]]).length).toBeLessThan(2000);
   expect(JSON.stringify(slow)).not.toContain('sesame');
   expect(textOf(await link.call('CLIENT', 'INFO'))).toMatch(`id=${clients[0]!.id} `);
+});
+
+test("the slow log has the writes of the dashboard's pages, but not their reads", async () => {
+  const link = connect();
+  const api = async (path: string, init: RequestInit = {}): Promise<void> => {
+    const url = `http://127.0.0.1:${ports().httpPort}/api/v1/${path}`;
+    const response = await fetch(url, { headers: { 'x-apex-kv': '1' }, ...init });
+    expect(response.ok, `${path}: ${await response.text()}`).toBe(true);
+  };
+  await link.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+  await api('kv/page', { method: 'PUT', body: 'value' });
+  const before = (await activity()).slow;
+  expect(before[0]!.address).toBe(HTTP_ADDRESS);
+  for (const path of ['databases', 'keys', 'kv/page', 'indexes', 'audit', 'memory', 'etcd/keys']) {
+    await api(path);
+  }
+  expect((await activity()).slow).toEqual(before);
 });
 
 test('a key with a tenth of the reads is the hottest', async () => {

@@ -111,8 +111,8 @@ export function KeysPage({ view, query }: PageProps) {
           onMore={more}
           onDelete={() => setDeleting({ db, pattern: pattern ?? patternOf(prefix) })}
         />
-        <section class="card editor" aria-label="Value">
-          {isEditing ? (
+        {isEditing && (
+          <section class="card editor" aria-label="Value">
             <OpenKey
               key={JSON.stringify([db, key, version])}
               db={db}
@@ -121,10 +121,8 @@ export function KeysPage({ view, query }: PageProps) {
               hasCollections={counts.length !== 1}
               onChange={note}
             />
-          ) : (
-            <Empty title="No key is open">Choose one to see and edit its value.</Empty>
-          )}
-        </section>
+          </section>
+        )}
       </div>
     </>
   );
@@ -162,7 +160,11 @@ function List(props: {
       <ul class="rows" key={first}>
         {shown.map((key) => (
           <li key={key}>
-            <a href={linkWith({ key, new: null })} aria-current={key === current}>
+            <a
+              href={linkWith({ key, new: null })}
+              title={shownKey(key)}
+              aria-current={key === current}
+            >
               <span>{shownKey(key)}</span>
             </a>
             <Facts facts={facts.get(key)} />

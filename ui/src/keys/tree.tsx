@@ -46,6 +46,7 @@ export function Tree({ listing, total }: { listing: Listing; total: number }) {
     <li key={branch.prefix} style={{ paddingLeft: `${10 * Math.min(depth, 6)}px` }}>
       <a
         href={linkWith({ prefix: branch.prefix, match: null })}
+        title={shownKey(branch.prefix)}
         aria-current={branch.prefix === prefix}
       >
         <Icon name="folder" />

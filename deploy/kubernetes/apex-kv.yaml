@@ -1,6 +1,6 @@
 # Three APEX-KV nodes, for Kubernetes 1.31 or newer. Set `image` to the registry that you pushed to.
 #
-# The nodes are open to everyone, unless closed/settings.yaml and its secrets are there first.
+# The nodes need no login, unless closed/settings.yaml and its secrets are there first.
 #
 # The headless Service gives each pod the name in APEX_PEERS.
 apiVersion: v1

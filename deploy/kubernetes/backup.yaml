@@ -1,4 +1,4 @@
-# Archives every write of the closed cluster of apex-kv.yaml to S3. docs/operate/kubernetes.md
+# Archives every write of the secured cluster of apex-kv.yaml to S3. docs/operate/kubernetes.md
 # creates the secrets.
 # The name must not contain apex-kv: the alerts would take this pod for a cluster.
 apiVersion: apps/v1

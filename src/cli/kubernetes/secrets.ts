@@ -54,7 +54,7 @@ async function ensureAdmin(workload: Workload): Promise<void> {
     const claim = await workload.claim(id);
     if (claim === null) continue;
     throw refusal(
-      `the secret ${secret} is missing, and a new password would not open the cluster on ` +
+      `the secret ${secret} is missing, and a new password would not log in to the cluster on ` +
         `${claim.metadata.name}. Create the secret with the admin's password in the key ${key}`,
     );
   }

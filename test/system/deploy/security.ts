@@ -143,7 +143,7 @@ export async function checkSecrets({ monitor, nodes, on, onNodes }: Reader): Pro
 
 export async function closeOpenCluster(reader: Reader): Promise<void> {
   const { follow, monitor, observe, verify, write } = reader;
-  const section = 'Close an open cluster';
+  const section = 'Secure a running cluster';
   await installCertificates(reader);
   await follow(section, 0);
   // The programs that have not moved yet go on.

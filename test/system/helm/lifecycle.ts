@@ -125,7 +125,7 @@ async function reinstall(release: Release): Promise<void> {
   await eventually(async () => assert.equal(await kube.kubectl(`get ${kinds} -o name`), ''));
   const stringData = await readSecret(api, 'apex-kv-admin');
   await api('secrets/apex-kv-admin', 'DELETE');
-  await release.failIn('prepare', /a new password would not open/, {});
+  await release.failIn('prepare', /a new password would not log in/, {});
   await api('secrets', 'POST', { metadata: { name: 'apex-kv-admin' }, stringData });
   await release.upgrade({});
   assert.equal(await release.kv('client GET app:10'), '10\n');

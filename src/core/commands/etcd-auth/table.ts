@@ -172,7 +172,7 @@ const REDACTED = { record: 'users', audit: auditUsers } as const;
 // biome-ignore format: a table
 export const ETCD_AUTH_COMMANDS = commands('server', LEVEL_6, [
   ['ETCDAUTH|ENABLE', 2, FLAGS, NO_KEY, changing(enable, SWITCH_BYTES), "Makes etcd's clients log in", SHOWN],
-  ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), "Opens etcd's API to clients without a login", SHOWN],
+  ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), "Lets etcd's clients in without a login", SHOWN],
   ['ETCDAUTH|ADDUSER username password-rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(addUser),
     "Creates a user for etcd's API. The rule gives its password, or is resetpass", REDACTED],
   ['ETCDAUTH|DELUSER username', 3, FLAGS, NO_KEY, changing(deleteUser), "Removes a user that etcd's API has created", SHOWN],

@@ -53,6 +53,7 @@ const SLOW = [
   'src/test-server/{example,remote,server}.test.ts',
   'src/transfer/safety/second-check.test.ts',
   'sim/conformance/net.test.ts',
+  'test/advice/pasted.test.ts',
   'test/deploy/{healthcheck,image,log-schemas,status}.test.ts',
 ];
 

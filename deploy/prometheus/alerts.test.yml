@@ -708,7 +708,7 @@ tests:
           - exp_labels: { severity: "critical", job: "cut" }
             exp_annotations:
               summary: The source of the standby cut does not answer its importer.
-              remedy: Check the source and the network. If the source is lost, run kv standby promote.
+              remedy: Check the source and the network. If the source is lost, run kv standby promote apex://SOURCE --to STANDBY.
       - alertname: ApexStandbyBehind
         eval_time: 10m
         exp_alerts:

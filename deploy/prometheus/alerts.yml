@@ -382,7 +382,7 @@ groups:
           summary: >-
             The source of the standby {{ $labels.job }} does not answer its importer.
           remedy: >-
-            Check the source and the network. If the source is lost, run kv standby promote.
+            Check the source and the network. If the source is lost, run kv standby promote apex://SOURCE --to STANDBY.
 
       - alert: ApexStandbyBehind
         expr: |

@@ -1,7 +1,6 @@
 /** `kv audit`: who changed users, settings, members or functions, flushed, restored or took a backup. */
 import { type Command, Option } from 'commander';
 import { AccessError } from '../client/access.ts';
-import { addressText } from '../client/address.ts';
 import { ARCHIVE, readTrail, revisionsText } from '../client/trail.ts';
 import type { TrailEntry } from '../client/trail-types.ts';
 import { KINDS, type Kind } from '../core/commands/audit/actions.ts';
@@ -10,11 +9,10 @@ import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../
 import { escapeControls } from '../terminal/quoting.ts';
 import type { ClusterFlags } from './options/access-flags.ts';
 import { integerWithin, outputOption } from './options/arguments.ts';
+import { givenTarget } from './options/given-target.ts';
 import { withClient, withCluster } from './range/cluster.ts';
 
 const COUNT_DEFAULT = 50;
-/** `kv restore` has no such options, or means something else by them. */
-const OWN_OPTIONS = ['kind', 'count', 'output', 'timeout', 'nodes'];
 
 interface Flags extends ClusterFlags {
   readonly kind?: Kind;
@@ -30,18 +28,12 @@ export function register(program: Command): void {
     .addOption(new Option('--kind <kind>', 'show only actions of this kind').choices(KINDS))
     .option('--count <number>', 'how many of the latest actions to show', count, COUNT_DEFAULT)
     .addOption(outputOption('table on a terminal, else raw'));
-  withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command, flags)));
+  withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command)));
 }
 
-/** The flags with which the user has reached the cluster. The environment needs no repeating. */
-function flagsToRepeat(command: Command, { nodes }: Flags): string[] {
-  const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
-  const access = command.options.flatMap((option) => {
-    const name = option.attributeName();
-    if (!isGiven(name) || OWN_OPTIONS.includes(name)) return [];
-    return option.required ? [option.long!, `${command.getOptionValue(name)}`] : [option.long!];
-  });
-  return [...(isGiven('nodes') ? ['--nodes', nodes.map(addressText).join(',')] : []), ...access];
+function flagsToRepeat(command: Command): string[] {
+  const { to, access } = givenTarget(command);
+  return [...(to === null ? [] : ['--nodes', to]), ...access];
 }
 
 const show = (flags: Flags, repeated: readonly string[]): Promise<void> =>
@@ -70,7 +62,7 @@ function cellsOf({ time, user, address, kind, revisions, change, database }: Tra
 }
 
 const ABOUT_QUEUES =
-  'Old jobs cannot return to a queue that producers have created again. The command then writes nothing, and shows how to keep both.';
+  'Old jobs cannot return to a queue that producers have created again. The command then writes nothing unless you confirm, and shows how to keep both.';
 
 /** Puts each undo command under its row. */
 function withUndo(table: string, entries: readonly TrailEntry[]): string {

@@ -114,7 +114,7 @@ async function showSettings(words: readonly string[], flags: ConfigFlags, comman
 }
 
 /** Returns the change that the arguments ask for, or why it is refused. */
-function readAssignment(name: string, text: string): Assignment | string {
+export function readAssignment(name: string, text: string): Assignment | string {
   const setting = findSetting(name);
   // The value of an unknown setting may be a password, so it is not repeated.
   if (name === 'requirepass') return `${name}: use CONFIG SET requirepass in kv client, or kv user`;

@@ -48,14 +48,9 @@ import {
   type TargetFlags,
 } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
-import {
-  ACCESS_HEADING,
-  type AccessFlags,
-  accessOf,
-  nodesOption,
-  withAccess,
-} from './options/access-flags.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, timeoutOption, valueParser } from './options/arguments.ts';
+import { ACCESS_HEADING } from './options/given-target.ts';
 
 const TIMEOUT_MS = 30_000;
 

@@ -2,8 +2,10 @@
 import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { CommandError } from '../client/access.ts';
+import { setAdviceTarget } from '../terminal/advice.ts';
 import { printFailure } from '../terminal/output.ts';
 import { withCommand } from './options/command-aliases.ts';
+import { givenTarget, hasTwoClusters } from './options/given-target.ts';
 import { VERSION } from './version.ts';
 
 /** A command's module. It sets `process.exitCode` on failure. */
@@ -17,7 +19,10 @@ export function newProgram(commands: readonly CommandFile[]): Command {
     .version(VERSION)
     .exitOverride()
     .showSuggestionAfterError()
-    .showHelpAfterError('(see kv --help or kv COMMAND --help)');
+    .showHelpAfterError('(see kv --help or kv COMMAND --help)')
+    .hook('preAction', (_, command) => {
+      setAdviceTarget(hasTwoClusters(command) ? null : () => givenTarget(command));
+    });
   for (const { register } of commands) register(program);
   return program;
 }
@@ -35,5 +40,7 @@ export async function runProgram(
     if (error instanceof CommandError) return printFailure(error);
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
+  } finally {
+    setAdviceTarget(null);
   }
 }

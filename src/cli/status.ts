@@ -22,6 +22,7 @@ import {
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { fillText } from '../runtime/health/fill-texts.ts';
 import { newestView, type StandbyView, standbyText } from '../runtime/standby/view.ts';
+import { withTarget } from '../terminal/advice.ts';
 import {
   type Column,
   column,
@@ -111,7 +112,7 @@ export function register(program: Command): void {
       const etcdKeys = Math.max(0, ...nodes.map((node) => node.etcdKeys ?? 0));
       if (etcdKeys > 0) process.stderr.write(`note: keys in etcd's API: ${etcdKeys}\n`);
       const note = levelNote(nodes);
-      if (note !== null) process.stderr.write(`note: ${note}\n`);
+      if (note !== null) process.stderr.write(`note: ${withTarget(note)}\n`);
       process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
       const mixed = mixedClustersText(nodes);
       if (mixed !== null) {
@@ -170,7 +171,7 @@ async function statusOf(
     ...(clusterName ? { clusterName: `${clusterName}` } : {}),
     ...(standby ? { standby: standby as StandbyView } : {}),
     ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),
-    notes: isReached ? progressFirst(readiness.notes) : [readiness],
+    notes: isReached ? progressFirst(readiness.notes).map((note) => withTarget(note)) : [readiness],
   };
   const denial = denialIn(metrics);
   return {

@@ -5,6 +5,7 @@ import { AccessError } from '../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { type Account, PASSWORDS_MAX, rightsOf } from '../core/access/rules.ts';
 import { mayRun } from '../core/protocol/resp/table.ts';
+import { withTarget } from '../terminal/advice.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
 import { ownNodeValue } from './configuration/own-node.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
@@ -175,7 +176,7 @@ const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
     const late = await links.change(['ACL', ...words]);
     if (flags.generate === true) process.stdout.write(`${password}\n`);
     const out = flags.generate === true ? process.stderr : process.stdout;
-    out.write(`${done} user ${name}\n${remarks}`);
+    out.write(`${done} user ${name}\n${withTarget(remarks)}`);
     // The local secret opens only one node.
     const unasked = flags.local === undefined ? links.missing : [];
     for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { errorRow, type Failure } from '../base/errors.ts';
 import type { ExitStatus } from '../base/exit.ts';
+import { withTarget } from './advice.ts';
 import { escapeControls, printableJson } from './quoting.ts';
 
 export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';
@@ -93,7 +94,7 @@ export function printFailure(failure: Failure & { readonly remedy?: string }): E
   const { exit } = errorRow(code);
   // The remedy of BAD_FLAG is about `kv serve`.
   const advice = code === 'BAD_FLAG' ? '' : `  ${remedy}\n`;
-  process.stderr.write(`${code} ${escapeControls(detail)}\n${advice}`);
+  process.stderr.write(withTarget(`${code} ${escapeControls(detail)}\n${advice}`));
   return exit;
 }
 

@@ -1,4 +1,5 @@
 /** Progress on stderr: a bar on a terminal, and a line now and then elsewhere. */
+import { withTarget } from './advice.ts';
 import { escapeControls } from './quoting.ts';
 
 const EVERY_MS = { terminal: 100, log: 5000 };
@@ -57,7 +58,7 @@ export class Progress {
   /** A line on stderr. */
   say(line: string): void {
     this.erase();
-    this.#notes.write(`${escapeControls(line)}\n`);
+    this.#notes.write(`${escapeControls(withTarget(line))}\n`);
   }
 
   /** A line on stdout, which the caller has made printable. */

@@ -7,6 +7,7 @@ import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts'
 import type { StoreState } from '../../core/store/state.ts';
 import { hasLevel6 } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
+import { adviceAt } from '../../transfer/switch-over/advice.ts';
 import {
   type LoadedScript,
   librariesOf,
@@ -45,7 +46,10 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
       const getsRoles = needLevel6(lines) && (isFirst || !needLevel6(before));
       if (getsRoles && !hasLevel6(await fence.status(CATALOG_GROUP))) {
         progress.say(
-          `note: the source has etcd's roles, so ${fence.name} cannot open until you run there: kv config set feature-level 6`,
+          adviceAt(
+            fence,
+            `note: the source has etcd's roles, so ${fence.name} cannot open until you run: kv config set feature-level 6`,
+          ),
         );
       }
       await removeUsers(sink, absentFrom(lines, before), progress);

@@ -7,6 +7,7 @@
  * 4. Neither rule 2 nor rule 3 removes the tool's own login, which might be the last admin.
  * 5. A certificate that the source revokes is revoked at the standby at once, and stays so.
  */
+
 import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
@@ -14,9 +15,11 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { hasLevel6, isFollowing } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 import { Overtaken, unlessRefused } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
+import { adviceAt } from '../../transfer/switch-over/advice.ts';
 import { absentFrom, asRecorded, changedFrom } from '../restore/users.ts';
 
 export const usersIn = async (fence: Fence): Promise<string[]> =>
@@ -63,7 +66,8 @@ export async function sendRevocation(
 ) {
   const reply = await fence.demand(['CERTIFICATE', 'REVOKE', digest, label]).catch(unlessRefused);
   if (reply === null) {
-    progress.say(`note: ${fence.name} refused a revocation; run there: kv tls revoke ${digest}`);
+    const command = adviceAt(fence, `kv tls revoke ${shellWord(digest)}`);
+    progress.say(`note: ${fence.name} refused a revocation; run: ${command}`);
   } else if (textOf(reply) === '1') {
     progress.say(`revoked the key ${digest} at ${fence.name}, as its source has done`);
   }

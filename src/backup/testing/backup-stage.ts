@@ -6,7 +6,7 @@ import { isFormed } from '../../core/raft/configurations.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import type { NodeConfig } from '../../node/config.ts';
-import { until } from '../../runtime/testing/cluster.ts';
+import { type BootOptions, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Progress } from '../../terminal/progress.ts';
@@ -71,8 +71,15 @@ export class Transcript extends Progress {
 export class LoneNode extends Stage {
   client!: ApexClient;
 
-  static async boot(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}) {
+  #options: BootOptions = {};
+
+  static async boot(
+    settings: Partial<Settings> = {},
+    knobs: Partial<NodeConfig> = {},
+    options: BootOptions = {},
+  ) {
     const node = new LoneNode();
+    node.#options = options;
     await node.open();
     onTestFinished(() => node.close());
     onTestFinished(async () => node.client?.close());
@@ -84,7 +91,10 @@ export class LoneNode extends Stage {
   async start(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}): Promise<void> {
     await this.client?.close();
     await this.stop();
-    await this.boot(1, { knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs } });
+    await this.boot(1, {
+      ...this.#options,
+      knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs },
+    });
     const { listeners, daemon } = this.members[0]!;
     const { state } = daemon.node;
     const { groupCount = 1 } = settings;

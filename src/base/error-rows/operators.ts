@@ -170,7 +170,7 @@ export const BACKUPS = {
   SOURCE_SILENT: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'The importer runs, but the source does not answer it.',
-    'Check the source, and the network to it. If the source is lost, run `kv standby promote`.',
+    'Check the source, and the network to it. If the source is lost, run `kv standby promote apex://SOURCE --to STANDBY`.',
   ),
   STANDBY_LAGS: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
@@ -215,7 +215,7 @@ export const BACKUPS = {
   BACKUP_NOT_FOUND: notApplied(
     EXIT.NOT_FOUND,
     'The file, folder or bucket has no backup of the requested cluster, or none for the requested time.',
-    'Run `kv backup list` to see what can be restored.',
+    'Run `kv backup list PLACE` to see what can be restored.',
   ),
   REPLAY_FAILED: notApplied(
     EXIT.ERROR,
@@ -265,7 +265,7 @@ export const BACKUPS = {
   RESTORE_QUEUES_IN_USE: notApplied(
     EXIT.PRECONDITION_FAILED,
     'Lists, sorted sets or streams were written again after the flush or delete. If they are queues, an undo in place loses jobs.',
-    'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, answer the question with yes.',
+    'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, add `--despite-queues`.',
   ),
   RESTORE_CONFLICT: applied(
     EXIT.PRECONDITION_FAILED,

@@ -15,7 +15,7 @@ import type {
 } from '../../runtime/doctor/types.ts';
 import { newestView, standbyText, standbyTroubleOf } from '../../runtime/standby/view.ts';
 import { clusterIn, mixedClustersText } from '../status/clusters.ts';
-import { Diagnosis } from './findings.ts';
+import { Diagnosis, raiseLevelText } from './findings.ts';
 import { judgeGroups } from './groups.ts';
 import { judgeClock, judgeMachine, judgeTls } from './rules.ts';
 import { judgeStore } from './store.ts';
@@ -190,7 +190,9 @@ function judgeVersions(
   const level = Math.max(0, ...examined.map(({ settings }) => settings?.featureLevel ?? 0));
   const known = Math.max(...examined.map(({ levelMax }) => levelMax));
   if (level > 0 && level < known) {
-    to.find('LEVEL_LOW', null, `the feature level is ${level}, and could be ${known}`);
+    to.find('LEVEL_LOW', null, `the feature level is ${level}, and could be ${known}`, {
+      remedy: raiseLevelText(known),
+    });
   } else if (level > 0 && versions.size === 1) {
     to.note('versions', null, `${examined[0]!.version}, feature level ${level}`);
   }

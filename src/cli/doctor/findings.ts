@@ -5,6 +5,7 @@
 import { errorRow } from '../../base/errors.ts';
 import { FILL_REMEDIES } from '../../runtime/health/fill-texts.ts';
 import { ADDRESS_REMEDY } from '../../runtime/health/membership.ts';
+import { withTarget } from '../../terminal/advice.ts';
 
 export const CHECKS = [
   'sync',
@@ -23,6 +24,9 @@ export const CHECKS = [
 
 export type Check = (typeof CHECKS)[number];
 export type Severity = 'error' | 'warning';
+
+export const raiseLevelText = (level: number | 'LEVEL'): string =>
+  `Upgrade every node, then raise it with \`kv config set feature-level ${level}\`. That cannot be undone.`;
 
 // biome-ignore format: a table
 export const FINDINGS = {
@@ -46,7 +50,7 @@ export const FINDINGS = {
   TLS_REFUSED: ['certificates', 'error', 'Give all nodes the same --tls, the same authorities, and certificates of one cluster.'],
   TLS_MODES_DIFFER: ['certificates', 'warning', 'Restart the nodes with the same --tls, one at a time.'],
   VERSIONS_DIFFER: ['versions', 'warning', 'Upgrade the older nodes, one at a time.'],
-  LEVEL_LOW: ['versions', 'warning', 'Upgrade every node, then raise it with `kv config set feature-level`. That cannot be undone.'],
+  LEVEL_LOW: ['versions', 'warning', raiseLevelText('LEVEL')],
   GROUP_UNAVAILABLE: ['groups', 'error', 'Start the missing nodes on their original directories. Do not empty any directory.'],
   HEALING_STOPPED: ['groups', 'warning', 'Start the dead nodes, add a node, or take those that are gone for good out with `kv member remove`.'],
   HEALING_PAUSED: ['groups', 'warning', 'Run `kv group resume-healing` when the maintenance is over.'],
@@ -86,7 +90,8 @@ export class Diagnosis {
 
   find(code: Code, node: number | null, detail: string, own: Partial<Finding> = {}): void {
     const [check, severity, remedy] = FINDINGS[code];
-    this.findings.push({ code, check, severity, node, detail, remedy, ...own });
+    const advised = { detail: withTarget(detail), remedy: withTarget(own.remedy ?? remedy) };
+    this.findings.push({ code, check, severity, node, ...own, ...advised });
   }
 
   note(check: Check, node: number | null, text: string): void {

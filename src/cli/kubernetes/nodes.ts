@@ -1,4 +1,5 @@
 /** A release as its nodes see it: their health, members, settings and users. */
+
 import type { Fields } from '../../base/json.ts';
 import { type Access, asFailure, CommandError, isDenial } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
@@ -7,6 +8,7 @@ import { HttpCaller } from '../../client/http-caller.ts';
 import { type Assignment, settingText } from '../../core/setting-table.ts';
 import type { MemberRequest, MembersView } from '../../runtime/api/membership/types.ts';
 import { note } from '../../terminal/output.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 import { storedBytes } from '../config.ts';
 import { problemOf } from '../healthcheck.ts';
 import { isFailure, MEMBERS_PATH, MemberApi } from '../member/cluster.ts';
@@ -85,7 +87,10 @@ export class Nodes {
         note(`added the user ${name}`);
       } else if (!(await this.#admits(name, password))) {
         const cause = `the user ${name} cannot log in with the password in the secret ${secret}`;
-        throw new CommandError('ROLLOUT_REFUSED', `${cause}. Correct it, or run kv user passwd`);
+        throw new CommandError(
+          'ROLLOUT_REFUSED',
+          `${cause}. Correct it, or run kv user passwd ${shellWord(name)}`,
+        );
       }
     } finally {
       links.close();

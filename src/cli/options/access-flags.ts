@@ -12,10 +12,10 @@ import {
 import type { Address } from '../../client/address.ts';
 import { addresses } from './arguments.ts';
 import { askSecret } from './ask-secret.ts';
+import { ACCESS_HEADING } from './given-target.ts';
 
 /** The cluster that `npm start` boots. */
 const DEFAULT_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
-export const ACCESS_HEADING = 'TLS and login at the cluster:';
 const OFF = /^(|0|off|false)$/i;
 
 /** Each flag's syntax, variable and description. */

@@ -49,7 +49,9 @@ export function givenOnce(command: Command, argument: readonly Address[] | undef
   if (argument !== undefined && command.getOptionValueSource('nodes') === 'cli') {
     command.error('error: give the addresses once. Join them with commas.');
   }
-  return argument ?? command.opts<{ nodes?: readonly Address[] }>().nodes;
+  // Advice repeats the addresses as --to.
+  if (argument !== undefined) command.setOptionValueWithSource('nodes', argument, 'argument');
+  return command.opts<{ nodes?: readonly Address[] }>().nodes;
 }
 
 export function httpAddressOrExit(node: Address, command: Command): Address {

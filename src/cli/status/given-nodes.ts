@@ -36,5 +36,15 @@ export async function askGivenNodes<Found extends Report>(
   );
   // A silent address is taken to be of the same sort as those that have answered.
   const seemHttp = attempts.some(({ itself }) => itself !== null && isAnswer(itself));
-  return attempts.map(({ usual, itself }) => (seemHttp ? (itself ?? usual!) : (usual ?? itself!)));
+  const found = attempts.map(({ usual, itself }) =>
+    seemHttp ? (itself ?? usual!) : (usual ?? itself!),
+  );
+  // Advice repeats the addresses, and the other commands take HTTP addresses only as --http.
+  if (seemHttp)
+    command.setOptionValueWithSource(
+      'http',
+      found.map(({ http }) => http),
+      'argument',
+    );
+  return found;
 }

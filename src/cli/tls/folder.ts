@@ -13,6 +13,7 @@ import {
 } from '../../runtime/tls/authority.ts';
 import { CLUSTER_NAME } from '../../runtime/tls/identity.ts';
 import { BadFile, certificatesIn, keyIn, keyPem, readTlsFile } from '../../runtime/tls/pem.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 
 /** Tools on the node's own machine connect to these. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
@@ -50,7 +51,8 @@ export function init({ dir, days, caDays, name, nodes }: InitFlags): Promise<voi
     for (const subject of subjects) await issueInto(dir, authority, subject, days);
     const id = nodes[0]!.node;
     const base = join(dir, `node-${id}`);
-    const files = `--tls-cert ${base}.crt --tls-key ${base}.key --tls-ca ${join(dir, 'ca.crt')}`;
+    const [cert, key, ca] = [`${base}.crt`, `${base}.key`, join(dir, 'ca.crt')].map(shellWord);
+    const files = `--tls-cert ${cert} --tls-key ${key} --tls-ca ${ca}`;
     console.log(`\nStart node ${id} with: --tls require ${files}`);
     console.log(`Clients need only ca.crt. Keep ca.key off the nodes: it makes certificates.`);
   });

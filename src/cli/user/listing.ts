@@ -13,7 +13,7 @@ import {
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { actsAsAdmin, mayRun } from '../../core/protocol/resp/table.ts';
 import { column, type OutputForm, textIn } from '../../terminal/output.ts';
-import { escapeControls } from '../../terminal/quoting.ts';
+import { escapeControls, shellWord } from '../../terminal/quoting.ts';
 import type { AdminLinks } from './cluster.ts';
 
 export type Accounts = ReadonlyMap<string, Account>;
@@ -78,5 +78,5 @@ export function remainsText(name: string, account: Account): string {
   const mayFlush =
     mayRun(rights, 'flushall') && rights.allowsKeys(ACCESS.WRITE, EVERY_DATABASE, '');
   if (!mayFlush) return text;
-  return `${text}That allows FLUSHALL. To take all keys too: kv user revoke ${name} --all\n`;
+  return `${text}That allows FLUSHALL. To take all keys too: kv user revoke ${shellWord(name)} --all\n`;
 }

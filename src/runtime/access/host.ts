@@ -86,7 +86,7 @@ function tryLocalSecret({ directory, log }: AccessOptions): string | null {
     return directory === null ? null : writeLocalSecret(directory);
   } catch (error) {
     const line = { component: 'disk', event: 'node.warning', err: error } as const;
-    log.warn(line, 'cannot write the secret for `kv user --local`');
+    log.warn(line, 'cannot write the secret for the flag --local of `kv user`');
     return null;
   }
 }

@@ -32,7 +32,7 @@ const STALE_ANNOUNCEMENTS = 10;
 const QUIET_TIMEOUTS_MAX = 4;
 
 const HOW_TO_JOIN =
-  'Correct --id, or start this node with --join and run `kv member add`. ' +
+  'Correct --id, or start this node with --join and run `kv member add ID HOST:PORT`. ' +
   'For a new cluster, give all nodes the same --peers';
 
 export interface Check {

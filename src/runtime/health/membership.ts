@@ -3,6 +3,7 @@ import { includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 
 /** The remedy for the warning ADDRESS_OUTDATED. */
 export const ADDRESS_REMEDY =
@@ -15,8 +16,9 @@ export function standingText({ roster, config }: NodeState): string | null {
     case 'member':
       return null;
     case 'joining': {
-      const add = `kv member add ${id} ${roster.addressOf(id)}`;
-      return `NOT_A_MEMBER: node ${id} waits until it is added, with \`${add}\``;
+      // This node cannot take the command itself, and does not know the members' client ports yet.
+      const add = `kv member add ${id} ${shellWord(`${roster.addressOf(id)}`)} --to MEMBER`;
+      return `NOT_A_MEMBER: node ${id} waits until it is added, with \`${add}\`. MEMBER is the address of any member`;
     }
     case 'leaving':
       return `NOT_A_MEMBER: node ${id} is being removed from the cluster, and takes no requests`;

@@ -22,7 +22,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
+import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { throwFailure } from '../writer.ts';
 
@@ -187,7 +187,7 @@ export class Fence {
     const text = textOf(reply!)!;
     const { code } = readRefusal(text);
     if (code === 'UNKNOWN_COMMAND')
-      throw new TransferFailure(EXIT.ERROR, `${this.name} ${NEEDS_LEVEL}`);
+      throw new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_LEVEL}`));
     const message = `${this.name} refused ${words[0]}: ${text}`;
     throw accessErrorOf(reply!) ?? new Refused(code, message);
   }
@@ -203,7 +203,7 @@ export class Fence {
         const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
         if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
         if (code === 'FEATURE_LEVEL_TOO_LOW')
-          throw new TransferFailure(EXIT.ERROR, `${this.name} ${NEEDS_LEVEL}`);
+          throw new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_LEVEL}`));
         if (!REPEATED_AFTER.includes(code) || attempt === ATTEMPTS_MAX) throwFailure(error);
         if (!isRepeatable) throw new Unconfirmed();
       }

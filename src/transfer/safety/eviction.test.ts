@@ -11,3 +11,8 @@ test.each([
   expect(evictionOf('west', { ...memory, fullest: most * MIB })).toBeNull();
   expect(evictionOf('west', { ...memory, fullest: most * MIB + 1 })).toMatch(/config set quota/);
 });
+
+test('the advised quota is one that a cluster accepts', () => {
+  const memory = { groups: 1, policy: 'allkeys-lru', maxmemory: 0, quota: 15_000 * MIB };
+  expect(evictionOf('west', { ...memory, fullest: 15_000 * MIB })).toContain('quota 16384MiB');
+});

@@ -1,9 +1,11 @@
 /** A cluster evicts nothing while a tool fills it. This tells whether it will once it is open. */
 import { dataGroupCount } from '../../core/router/ring.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { ceilingUnder } from '../../core/store/cache/eviction.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import type { Fence } from '../follow/fence.ts';
 import { infoIn } from '../redis/survey.ts';
+import { adviceAt } from '../switch-over/advice.ts';
 
 const MIB = 1024 * 1024;
 /** The advised limit leaves room for the first writes. */
@@ -41,15 +43,14 @@ export function evictionOf(name: string, memory: Memory): string | null {
   const groups = dataGroupCount(memory.groups);
   const limit = limitOf(memory);
   if (fullest <= limit) return null;
-  const wanted = Math.ceil((HEADROOM * fullest) / MIB);
-  const changes = [
-    ...(wanted * MIB > quota ? [`quota ${wanted}MiB`] : []),
-    ...(maxmemory > 0 ? [`maxmemory ${wanted * groups}MiB`] : []),
+  const wanted = Math.ceil(Math.min(HEADROOM * fullest, QUOTA_BYTES_MAX) / MIB);
+  const commands = [
+    ...(wanted * MIB > quota ? [`\`kv config set quota ${wanted}MiB\``] : []),
+    ...(maxmemory > 0 ? [`\`kv config set maxmemory ${wanted * groups}MiB\``] : []),
   ];
   const what = groups === 1 ? 'its keys count' : 'its fullest group counts';
   const cause = `${what} ${sizeText(fullest)}, and maxmemory and the quota allow ${sizeText(limit)}`;
-  const commands = changes.map((change) => `\`kv config set ${change}\``).join(' and ');
-  return `${name} evicts keys as soon as it is open: ${cause}. Run ${commands} there`;
+  return `${name} evicts keys as soon as it is open: ${cause}. Run ${commands.join(' and ')} there`;
 }
 
 /** `source` is the cluster that the target follows, if it follows one. */
@@ -58,7 +59,8 @@ export async function evictionAt(
   source: Fence | null = null,
 ): Promise<string | null> {
   const memory = await memoryOf(target);
-  const eviction = evictionOf(target.name, memory);
+  const warning = evictionOf(target.name, memory);
+  const eviction = warning && adviceAt(target, warning);
   if (eviction === null || source === null) return eviction;
   return evictsAlike(await memoryOf(source), memory) ? null : eviction;
 }

@@ -3,6 +3,7 @@ import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { MovedApi } from '../../core/commands/follow/phases.ts';
+import { withTarget } from '../../terminal/advice.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
 export interface Reach {
@@ -100,6 +101,14 @@ export function commandText(verb: string, wording: Wording, ...flags: string[]):
   ];
   const line = ['kv standby', verb, ...sides, ...flags, ...access.map(shellWord)].join(' ');
   return `\`${line}\`${wording.isReversed ? passwordsText(wording) : ''}`;
+}
+
+/** Makes the commands that `text` advises reach this one of the two clusters. */
+export function adviceAt(cluster: Named, text: string): string {
+  const { name, reach } = cluster;
+  if (reach === undefined) return text;
+  const http = unusualHttpOf(reach) || null;
+  return withTarget(text, { to: name, http, access: targetFlags(cluster, '--tls') });
 }
 
 export const statusText = (standby: Named): string =>

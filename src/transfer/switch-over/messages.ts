@@ -5,7 +5,7 @@ import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import type { Notice, Reason, Refusal } from '../../core/switch-over/state.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
-import { commandText, goBackText, reversed, statusText, type Wording } from './advice.ts';
+import { adviceAt, commandText, goBackText, reversed, statusText, type Wording } from './advice.ts';
 
 function textsOf(wording: Wording): Record<Reason, string> {
   const [source, target] = [wording.source.name, wording.target.name];
@@ -52,7 +52,10 @@ function textsOf(wording: Wording): Record<Reason, string> {
     'target-sealed':
       `${target} is sealed, because its clients have moved away. To make it a standby of ${source}, run ` +
       `${rejoin}. To let it take writes as it is, run ${reopenTarget}.`,
-    'target-level': `${target} needs feature level 6 to become a standby of ${source} again. Upgrade it, and run \`kv config set feature-level 6\` there.`,
+    'target-level': adviceAt(
+      wording.target,
+      `${target} needs feature level 6 to become a standby of ${source} again. Upgrade it, and run \`kv config set feature-level 6\`.`,
+    ),
     promoting: `a promotion has begun at ${target}, so it may lack leases of ${source}. End it with ${promote}.`,
     promoted: `${target} was promoted, and may lack writes of ${source}. To save those and make ${source} its standby, run ${goBackText(wording)}.`,
     replaced: `another importer has taken over ${target}, or it was cut over.`,

@@ -24,7 +24,7 @@ export function UsersPage({ query }: PageProps) {
       {error !== null && <Failure error={error} />}
       {isOpen && (
         <Notice tone="warn" title="Anyone can connect as default">
-          <Prose text="Add an admin with `kv user add`, then run `kv user disable default`." />
+          <Prose text="Add an admin with `kv user add NAME --admin`, then run `kv user disable default`." />
         </Notice>
       )}
       {body !== null && <Users list={body} chosen={chosen} query={query} />}

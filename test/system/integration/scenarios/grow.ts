@@ -27,7 +27,9 @@ export const grow = (release: Release): Scenario => ({
     await upgradeNodes(cluster, [1, 2]);
     advice.push(await demandAdvice(cluster, add, /First upgrade node 3, which runs an older/));
     await upgradeNodes(cluster, [3]);
-    advice.push(await demandAdvice(cluster, add, /First run `kv config set feature-level 4`/));
+    advice.push(
+      await demandAdvice(cluster, add, /First run `kv config set feature-level 4 --(to|http) /),
+    );
     for (const id of added) cluster.start(id);
     await raiseLevel(cluster, release.featureLevel);
     load.work();

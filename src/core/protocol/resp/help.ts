@@ -1,5 +1,5 @@
 /** The HELP subcommand of CLIENT and its relatives. It lists the subcommands that exist here. */
-import { LOCAL, NO_KEY, isInternal } from '../../commands/row.ts';
+import { isInternal, LOCAL, NO_KEY } from '../../commands/row.ts';
 import { type Answer, type AnyCommand, localCommands } from './local.ts';
 
 function describe({ name, syntax, summary }: AnyCommand): string[] {

@@ -23,8 +23,8 @@ const OVER_HTTP = [
   'group (?:pause|resume)-healing',
 ];
 const OVER_CLIENT_PORT = [`user revoke ${WORD} --all`, `tls revoke \\w+`];
-/** A node that waits to join cannot take this command, so its advice has a --to of its own. */
-const WITH_NODES = `member add \\d+ ${WORD} --to ${WORD}`;
+/** These name their nodes themselves, and lack only the flags of TLS and login. */
+const WITH_NODES = `(?:member add|config set) ${WORD} ${WORD} --(?:to|nodes) ${WORD}`;
 
 /** A whole command ends at a backtick, at a bracket or with its line. */
 const CHANGING_COMMAND = new RegExp(

@@ -8,7 +8,9 @@ import { exactSizeText } from '../base/quantities.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../core/settings.ts';
+import { withTarget } from '../terminal/advice.ts';
 import { sizeText } from '../terminal/progress.ts';
+import { shellWord } from '../terminal/quoting.ts';
 import { exceedsDefaultQuota } from './carried-settings.ts';
 import { ClusterConnection } from './connection.ts';
 import { TransferFailure } from './failure.ts';
@@ -81,7 +83,9 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
   const remedy =
     wanted > QUOTA_BYTES_MAX
       ? tooLargeText(need, totalBytes)
-      : `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${name}\``;
+      : withTarget(
+          `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${shellWord(name)}\``,
+        );
   return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
 }
 

@@ -19,6 +19,8 @@ export interface AdviceTarget {
 const WORD = "(?:[^\\s`')]|'[^']*'|\\\\')+";
 const OVER_HTTP = [
   `config set [a-z][\\w-]* ${WORD}(?: --force)?`,
+  `member move \\d+ ${WORD}`,
+  `member add \\d+ ${WORD} --learner`,
   'member remove \\d+',
   'group (?:pause|resume)-healing',
 ];

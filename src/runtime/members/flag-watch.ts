@@ -8,12 +8,14 @@
  *    reaches the node there. A proxy or a name can make both addresses right.
  * 3. These are only warnings, because the other node may be the misplaced one.
  */
+
 import { type Address, addressText } from '../../client/address.ts';
 import { allMembers } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, readAddress, writeAddress } from '../../core/roster/record.ts';
 import { nodesText } from '../../node/membership/plan.ts';
 import type { NodeState } from '../../node/state.ts';
+import { shellWord } from '../../terminal/quoting.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import { foreignText } from '../health/health.ts';
 import { type Condition, ConditionLog } from '../log/conditions.ts';
@@ -177,7 +179,7 @@ export class FlagWatch {
     return (
       `ADDRESS_OUTDATED: the list of members gives ${who} the address ${address} for node ` +
       `${config.id}, which does not answer there. Restart it there, or run ` +
-      `\`kv member move ${config.id} ${present}\``
+      `\`kv member move ${config.id} ${shellWord(present)}\``
     );
   }
 }
@@ -194,7 +196,7 @@ function ignoredJoinText(node: NodeState): string | null {
   if (node.config.joinAs === null || founders.join() !== `${node.config.id}`) return null;
   return (
     'SETTING_IGNORED: --join has no effect, because this node has formed a cluster of its own. ' +
-    'Only an empty directory joins another cluster. To grow this one, run `kv member add`'
+    'Only an empty directory joins another cluster. To grow this one, run `kv member add ID HOST:PORT`'
   );
 }
 
@@ -213,6 +215,6 @@ function ignoredLearnerText({ config, roster }: NodeState): string | null {
   if (config.joinAs !== 'learner' || line?.role !== 'voter') return null;
   return (
     'SETTING_IGNORED: --learner has no effect, because this node is a voter already. ' +
-    `Remove the flag, or run \`kv member add ${config.id} ${line.address} --learner\``
+    `Remove the flag, or run \`kv member add ${config.id} ${shellWord(line.address)} --learner\``
   );
 }

@@ -34,7 +34,7 @@ test('a switch-over stops for a standby that protects less, until the operator a
   await target.run(`${LRU} durability unsafe timeout 900`);
   await follow();
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
-    /set durability durable` and `kv config set maxmemory-policy noeviction` there.*--accept-settings/,
+    /set durability durable --\S+ \S+` and `kv config set maxmemory-policy noeviction --\S+ \S+` there.*--accept-settings/,
   );
   await source.run('SET still open');
   progress.lines.length = 0;

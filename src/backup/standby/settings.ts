@@ -95,7 +95,7 @@ export function mirroredSettings(state: StoreState, shared: Mirroring): Mirrored
       const named = differencesOf(valuesFrom(all), held).filter(
         (it) => it.protectsLess || changed.some(([setting]) => setting === it.setting),
       );
-      for (const note of settingsNotes(named, sink.fence.name)) progress.say(note);
+      for (const note of settingsNotes(named, sink.fence)) progress.say(note);
       for (const assignment of changed) seen.set(...assignment);
     },
   };
@@ -131,12 +131,12 @@ export async function demandSafeSettings(sides: Sides, progress: Progress): Prom
     settingsIn(askingThrough(fence)),
   ]);
   const differences = differencesOf(source, target);
-  const weakness = acceptsSettings ? null : weaknessText(differences, fence.name);
+  const weakness = acceptsSettings ? null : weaknessText(differences, fence);
   if (weakness !== null) {
     const remedy = 'and try again. To keep the difference, add --accept-settings.';
     throw new TransferFailure(EXIT.ERROR, `no cut-over: ${weakness}, ${remedy}`);
   }
-  for (const note of settingsNotes(differences, fence.name)) progress.say(note);
+  for (const note of settingsNotes(differences, fence)) progress.say(note);
   if (!areComplete(source) || !areComplete(target)) {
     progress.say(
       'note: durability and most other settings are not compared; that needs feature level 6 at both sites',
@@ -155,5 +155,5 @@ export async function noteSettings(fence: Fence, progress: Progress): Promise<vo
 async function notesFromPosition(fence: Fence): Promise<string[]> {
   const source = sourceSettingsIn((await fence.status(CATALOG_GROUP)).marks);
   if (source === null) throw new Error('no importer has stored those');
-  return settingsNotes(differencesOf(source, await settingsIn(askingThrough(fence))), fence.name);
+  return settingsNotes(differencesOf(source, await settingsIn(askingThrough(fence))), fence);
 }

@@ -129,7 +129,7 @@ export class Comparison {
     const { fence } = this.#sides;
     const wanted = await settingsIn(inTurn(asking(source)));
     const notes = areComplete(wanted)
-      ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence.name)
+      ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence)
       : ['note: settings are not compared; that needs feature level 6 and the right `admin`'];
     for (const note of notes) this.#progress.say(note);
   }

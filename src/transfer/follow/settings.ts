@@ -18,6 +18,7 @@ import {
 import { DURABILITIES } from '../../core/settings.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 import { unlessRefused } from '../failure.ts';
+import { adviceAt, type Named } from '../switch-over/advice.ts';
 import type { Fence } from './fence.ts';
 import type { Ask } from './listings.ts';
 
@@ -133,24 +134,26 @@ function listText(differences: readonly Difference[]): string {
 }
 
 /** Names the settings that protect data less at the target, with the commands that align them. */
-export function weaknessText(differences: readonly Difference[], target: string): string | null {
+export function weaknessText(differences: readonly Difference[], target: Named): string | null {
   const weaker = differences.filter(({ protectsLess }) => protectsLess);
   if (weaker.length === 0) return null;
-  const commands = weaker.map(
-    ({ setting, source }) =>
-      `\`kv config set ${setting.name} ${shellWord(settingText(setting, source))}\``,
+  const commands = weaker.map(({ setting, source }) =>
+    adviceAt(
+      target,
+      `\`kv config set ${shellWord(setting.name)} ${shellWord(settingText(setting, source))}\``,
+    ),
   );
-  return `${target} protects data less than its source: ${listText(weaker)}. Run ${commands.join(' and ')} there`;
+  return `${target.name} protects data less than its source: ${listText(weaker)}. Run ${commands.join(' and ')} there`;
 }
 
 /** The lines that name all these differences. */
-export function settingsNotes(differences: readonly Difference[], target: string): string[] {
+export function settingsNotes(differences: readonly Difference[], target: Named): string[] {
   const others = differences.filter(({ protectsLess }) => !protectsLess);
   const weakness = weaknessText(differences, target);
   return [
     ...(others.length === 0
       ? []
-      : [`note: these settings differ: ${listText(others)}. See \`kv config\``]),
+      : [`note: these settings differ: ${listText(others)}. See \`kv config get\``]),
     ...(weakness === null ? [] : [`warning: ${weakness}`]),
   ];
 }

@@ -16,7 +16,7 @@ const MACHINES = [
 const LONG = [
   'src/core/protocol/fuzz.test.ts',
   'src/core/store/collections/{quota,reference,sequence}.test.ts',
-  'src/core/store/transactions/{lone,reference}.test.ts',
+  'src/core/store/{shortcuts/shortcuts,transactions/reference}.test.ts',
   'src/core/store/{addresses,restored-keys,scripts/long,table/large-records}.test.ts',
   'src/core/swim/{sweep,world}.test.ts',
   'src/core/wal/recovery/crash.test.ts',

@@ -51,6 +51,7 @@ import {
 } from './sessions/kept-results.ts';
 import type { Session } from './sessions/sessions.ts';
 import { NO_VALUE } from './sessions/window.ts';
+import { releaseKey } from './shortcuts/held-key.ts';
 import type { ReadBatch, StoreOut, StoreState } from './state.ts';
 import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
@@ -59,7 +60,6 @@ import { compactSome, freeSome } from './table/reclaim.ts';
 import { hasPassed } from './table/record.ts';
 import { recordActions } from './trail.ts';
 import { endBatch, setEntryTime } from './transactions/context.ts';
-import { releaseKey } from './transactions/held-key.ts';
 import { PHASE } from './transactions/progress.ts';
 import { resumeTransaction } from './transactions/words.ts';
 import { isWellFormed } from './well-formed.ts';

@@ -46,14 +46,13 @@ import { noteRefusal } from './quota-refusals.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';
+import { runRequest } from './shortcuts/entrance.ts';
+import { releaseKey } from './shortcuts/held-key.ts';
 import type { StoreState } from './state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
 import { noteSettings } from './trail.ts';
-import { releaseKey } from './transactions/held-key.ts';
-import { tryLone } from './transactions/lone.ts';
 import { runTransaction } from './transactions/run.ts';
-import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
 
 const NONE = new Uint8Array(0);
@@ -110,7 +109,7 @@ function executeSelected(
       return;
     case OPERATION.COMMANDS:
       if (!isAtCommandsLevel(state)) pushStatus(lane, STATUS.MALFORMED);
-      else if (!tryLone(state, bytes, view, lane)) runWords(state, bytes, view, lane);
+      else runRequest(state, bytes, view, lane);
       return;
     case OPERATION.ETCD:
       beginEtcdWrite(state, bytes, view, lane);

@@ -14,19 +14,19 @@ import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { hasLeaseClock, isAtCommandsLevel, select } from './databases.ts';
-import { mgetWords, tryMget } from './mget.ts';
 import { isRestoring } from './restore.ts';
+import { runRequest } from './shortcuts/entrance.ts';
+import { releaseKey } from './shortcuts/held-key.ts';
+import { mgetWords, tryMget } from './shortcuts/mget.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
 import { prefetchKeys } from './table/prefetch.ts';
 import { hasPassed, readRecord } from './table/record.ts';
 import { endBatch } from './transactions/context.ts';
-import { releaseKey } from './transactions/held-key.ts';
-import { tryLone } from './transactions/lone.ts';
 import { PHASE } from './transactions/progress.ts';
 import { runTransaction } from './transactions/run.ts';
-import { resumeTransaction, runWords } from './transactions/words.ts';
+import { resumeTransaction } from './transactions/words.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -179,10 +179,13 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   else if (isInDatabase && database < DATABASES) {
     select(state, database);
     if (read.operation === OPERATION.GET) get(state, bytes, lane);
-    else runTransaction(state, bytes, read, lane);
+    else {
+      releaseKey(state);
+      runTransaction(state, bytes, read, lane);
+    }
     select(state, 0);
   } else if (read.operation === OPERATION.READ_COMMANDS && hasPayload && isAtCommandsLevel(state)) {
-    if (!tryLone(state, bytes, read, lane)) runWords(state, bytes, read, lane);
+    runRequest(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }

@@ -26,10 +26,10 @@ import { CATALOG } from '../types.ts';
 import { readCatalog } from './catalog.ts';
 import { storeRecord } from './changes.ts';
 import { select } from './databases.ts';
+import { releaseKey } from './shortcuts/held-key.ts';
 import type { StoreState } from './state.ts';
 import { NO_DEADLINE } from './table/record.ts';
 import type { TxContext } from './transactions/context.ts';
-import { releaseKey } from './transactions/held-key.ts';
 
 const NONE = new Uint8Array(0);
 const ERROR_REPLY = 0x2d;

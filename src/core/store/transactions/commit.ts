@@ -22,7 +22,6 @@ import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { copyValue } from './draft-values.ts';
-import { fitsRecord, rewriteRecord, sealRecord } from './held-key.ts';
 import { spareBytes } from './margin.ts';
 
 const NONE = new Uint8Array(0);
@@ -58,32 +57,6 @@ export function commit(state: StoreState, draft: Draft): boolean {
   select(state, selected);
   if (isDone && draft.settings !== null) setSettings(state, draft.settings);
   return isDone;
-}
-
-/**
- * Commits a draft that has looked up one key and has only changed its collection. Its record may
- * stay open (held-key.ts). False: the draft is of another kind, and nothing has happened.
- */
-export function tryCommitCells(state: StoreState, draft: Draft): boolean {
-  if (draft.keyCount !== 1 || draft.changedCount !== 1 || !state.endedLeases.isEmpty) return false;
-  const key = draft.changed[0]!;
-  if (!key.exists || key.collection === null || key.wasExpired) return false;
-  nextRevision(state);
-  state.pages.commit();
-  if (fitsRecord(key)) {
-    rewriteRecord(state, key);
-    return true;
-  }
-  sealRecord(state);
-  select(state, key.database);
-  const { hashHigh, hashLow, address } = state.table;
-  const isLocated = hashHigh === key.hashHigh && hashLow === key.hashLow && address === key.address;
-  if (!isLocated) state.table.locateHashed(key);
-  key.collection.writeValue(key);
-  describeWrite(state, key);
-  storeRecord(state);
-  select(state, 0);
-  return true;
 }
 
 function prepareKeys(state: StoreState, draft: Draft): boolean {
@@ -160,7 +133,8 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   }
 }
 
-function describeWrite(state: StoreState, key: DraftKey): void {
+/** Fills `scratch.write` with the key's record. */
+export function describeWrite(state: StoreState, key: DraftKey): void {
   const { write } = state.scratch;
   write.key = key.key;
   write.keyAt = key.keyAt;

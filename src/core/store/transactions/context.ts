@@ -16,7 +16,7 @@ export interface TxContext {
   readonly command: TxReader;
   readonly progress: Progress;
   readonly draft: Draft;
-  /** The key whose record has left the digest (held-key.ts). */
+  /** The key whose record has left the digest (shortcuts/held-key.ts). */
   openKey: DraftKey | null;
   readonly rows: TxRows;
   /** Only for commands that run from their words. */

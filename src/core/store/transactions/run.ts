@@ -30,7 +30,6 @@ import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { hasValue } from './draft-values.ts';
-import { releaseKey } from './held-key.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
 import { count, randomKey, scan } from './listing.ts';
@@ -58,7 +57,6 @@ export function runTransaction(
     return;
   }
   command.begin(bytes, valueAt, end);
-  releaseKey(state);
   draft.begin(state);
   context.hasDatabases = isAtCommandsLevel(state);
   context.isLogged = operation === OPERATION.TRANSACTION;

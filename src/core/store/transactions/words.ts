@@ -1,5 +1,5 @@
 /**
- * Runs commands that are logged as their words. See docs/internals/protocol/commands.md.
+ * The general way to run commands, which are logged as their words. See docs/internals/protocol/commands.md.
  *
  *   validate → conditions → each command on a draft → limits and quota → commit → one result row
  */
@@ -25,7 +25,6 @@ import { noteCommand } from '../trail.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
-import { releaseKey } from './held-key.ts';
 import { namesMissingLongKey } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
 import {
@@ -52,7 +51,6 @@ export function runWords(
   const { featureLevel } = state.settings!;
   const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
   state.budget.spent += valueBytes;
-  releaseKey(state);
   if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;

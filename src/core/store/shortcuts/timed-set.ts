@@ -1,8 +1,8 @@
 /**
- * Runs SET with a time to live straight on the table. Its steps and their draft would double its cost.
+ * Runs SET with a time to live straight on the table.
  *
- * It takes only the plain case: database 0, and no collection, expired key or full quota. The result
- * and the state are those of the general way.
+ * It takes only the plain case: database 0, and no collection, expired key or full quota. Otherwise it
+ * changes nothing, and the command takes the general way.
  */
 import { asciiBytes } from '../../../base/text.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';

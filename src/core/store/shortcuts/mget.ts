@@ -1,22 +1,22 @@
 /**
- * Runs MGET straight on the table, with its keys in the look-ahead. A draft would double its cost.
+ * Runs MGET straight on the table, with its keys in the look-ahead.
  *
  * It takes only the plain case: a lone command on database 0, with small strings. Otherwise it
- * changes nothing, and the command runs as any other. Both ways give the same result.
+ * changes nothing, and the command takes the general way.
  */
-import { putU32BE } from '../../base/bytes.ts';
-import { WORK } from '../budget.ts';
-import type { CommandView } from '../command.ts';
-import { mayBeMget } from '../commands/frequent.ts';
-import { LIST_HEAD_BYTES } from '../commands/payload.ts';
-import { RESULT_HEAD_BYTES } from '../commands/result-reader.ts';
-import type { ResultLane } from '../results.ts';
-import { OPERATION, STATUS } from '../types.ts';
-import { isAtCommandsLevel } from './databases.ts';
-import { isRestoring } from './restore.ts';
-import type { StoreState } from './state.ts';
-import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
-import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
+import { putU32BE } from '../../../base/bytes.ts';
+import { WORK } from '../../budget.ts';
+import type { CommandView } from '../../command.ts';
+import { mayBeMget } from '../../commands/frequent.ts';
+import { LIST_HEAD_BYTES } from '../../commands/payload.ts';
+import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
+import type { ResultLane } from '../../results.ts';
+import { OPERATION, STATUS } from '../../types.ts';
+import { isAtCommandsLevel } from '../databases.ts';
+import { isRestoring } from '../restore.ts';
+import type { StoreState } from '../state.ts';
+import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
+import { hasPassed, isLarge, NO_DEADLINE, readRecord } from '../table/record.ts';
 
 const NONE = new Uint8Array(0);
 /** The offset of a lone command's name in its payload. The name's length stands before it. */

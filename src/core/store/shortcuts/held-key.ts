@@ -1,5 +1,5 @@
 /**
- * Keeps a collection's key in the draft from one lone command to the next (ADR 0059). So a pipeline
+ * Keeps a collection's key in the draft from one lone command to the next. So a pipeline
  * on one key looks it up, opens it and hashes its record only once.
  *
  * 1. A value that keeps its size changes in its record. The first such change *opens* the record, as
@@ -18,7 +18,7 @@ import { tableOf } from '../databases.ts';
 import { reportCells } from '../reports.ts';
 import type { StoreState } from '../state.ts';
 import { CRC_AT, readRecord, setRevision } from '../table/record.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from '../transactions/draft.ts';
 
 /** Whether the lone command names the held key. If so, the key's name is now that word. */
 export function claimKey(key: DraftKey, { args, database }: ListReader): boolean {

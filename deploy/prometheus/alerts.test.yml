@@ -53,6 +53,24 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'apex_store_set_back_total{job="apex-kv",instance="kv1:9001"}', values: _ _ 1x70 }
+      - { series: 'apex_store_set_back_total{job="apex-kv",instance="kv2:9001"}', values: 0x72 }
+    alert_rule_test:
+      - { alertname: ApexStoreSetBack, eval_time: 0m, exp_alerts: [] }
+      - { alertname: ApexStoreSetBack, eval_time: 70m, exp_alerts: [] }
+      - alertname: ApexStoreSetBack
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 found that a node's data directory is an older copy.
+              remedy: >-
+                Look for store.set-back in its log, which names the node. Stop no other node until
+                all are ready, and find out who put the volume back.
+
+  - interval: 1m
+    input_series:
       - { series: 'up{job="apex-kv",instance="kv1:9001"}', values: 0x30 }
       - { series: 'up{job="apex-kv",instance="kv2:9001"}', values: 1x30 }
     alert_rule_test:

@@ -116,6 +116,19 @@ groups:
             Read its last log line with journalctl -u apex-kv, fix the cause and start it. If its
             disk is lost, replace the node.
 
+      # The second term is for a node that counts before its first scrape.
+      - alert: ApexStoreSetBack
+        expr: |
+          increase(apex_store_set_back_total[1h]) > 0
+            or (apex_store_set_back_total > 0 unless apex_store_set_back_total offset 1h)
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} found that a node's data directory is an older copy.
+          remedy: >-
+            Look for store.set-back in its log, which names the node. Stop no other node until all
+            are ready, and find out who put the volume back.
+
       - alert: ApexNodeMissing
         expr: |
           count by (job) (up{job=~".*apex-kv.*"})

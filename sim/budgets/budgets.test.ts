@@ -192,7 +192,10 @@ describe('the budgets of the labs', () => {
     const beats = 1_000 / NODE_DEFAULTS.heartbeatMs;
     // A heartbeat to each follower and its reply; one more round may fall on the edge.
     expect(calm.raftMessages).toBeLessThanOrEqual(4 * (beats + 1));
-    expect(calm.costs.frames).toBe(calm.raftMessages);
+    // Reports of positions share those frames, except between the two followers.
+    const reports = 2 * (1_000 / NODE_DEFAULTS.positionsMs);
+    expect(calm.costs.frames).toBe(calm.raftMessages + reports);
+    expect(calm.costs.frames + calm.costs.datagrams).toBeLessThanOrEqual(60);
     expect([...calm.costs.logSyncs]).toEqual([]);
     // Each of three members sends one probe per second and gets an ack.
     expect(calm.costs.datagrams).toBeLessThanOrEqual(8);

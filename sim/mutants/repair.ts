@@ -123,6 +123,72 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'BACK1',
+    tier: 1,
+    violates: ['LIVE'],
+    note: 'a node ignores the proof that its disk was put back to an earlier copy',
+    edits: [
+      {
+        file: 'src/node/repair/set-back.ts',
+        find: '  if (!isSetBack) return;\n',
+        replace: '  if (!isSetBack || node.nonce > 0) return;\n',
+      },
+    ],
+  },
+  {
+    id: 'BACK2',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a leader takes every rejection of an acknowledged entry for a late one',
+    edits: [
+      {
+        file: 'src/core/raft/replies.ts',
+        find: '  return reply.round > progress.matchRound;\n',
+        replace: '  return false;\n',
+      },
+    ],
+  },
+  {
+    id: 'BACK3',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['monotonic'],
+    note: 'a leader takes a late rejection for a loss of synced entries',
+    edits: [
+      {
+        file: 'src/core/raft/replies.ts',
+        find: '  return reply.round > progress.matchRound;\n',
+        replace: '  return true;\n',
+      },
+    ],
+  },
+  {
+    id: 'BACK4',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a store that was set back hides its loss by writing more',
+    edits: [
+      {
+        file: 'src/node/repair/set-back.ts',
+        find: 'nonce === known.nonce ? synced : found;',
+        replace: 'synced;',
+      },
+    ],
+  },
+  {
+    id: 'BACK5',
+    tier: 'directed',
+    violates: ['LIVE', 'LC'],
+    note: 'a restart makes a node forget that its store was set back',
+    edits: [
+      {
+        file: 'src/node/lifecycle/boot.ts',
+        find: '  if (isSetBack) {\n',
+        replace: '  if (isSetBack && node.nonce < 0) {\n',
+      },
+    ],
+  },
 ];
 
 export const REPAIR_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -138,6 +138,7 @@ function drawNode(stream: Stream): NodeKnobs {
     heartbeatMs: Math.floor(electionTimeoutMs / 4),
     readLeaseMs: electionTimeoutMs,
     announceMs: 50,
+    positionsMs: 0,
     hashMs: 100,
     segmentBytes: 65_536,
     regionBytes: 65_536,

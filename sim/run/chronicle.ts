@@ -46,6 +46,8 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
   'client-reset': 'loses a client',
   'client-cut': 'loses a client in the middle of a request',
   wipe: 'loses its disk',
+  'disk-put-back': 'gets an earlier copy of its disk',
+  'stopped-STORE_SET_BACK': 'learns that its store was set back, and stops',
   'disk-files-lost': 'loses all files of its log',
   'disk-last-flush': 'loses its last synced flush',
   reconfigure: 'is asked to change the voters',

@@ -50,6 +50,7 @@ import type { Journal } from '../check/reference/journal.ts';
 import type { ReferenceStore } from '../check/reference/store.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
+import type { CopyKind } from '../world/disk-file.ts';
 import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
@@ -57,6 +58,7 @@ import type { Chronicle } from './chronicle.ts';
 import { type NodeKnobs, nodeIds, type RunConfig, zoneOf } from './config.ts';
 import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
+import { type NodeCopy, SetBacks } from './set-backs.ts';
 import { Sites } from './sites.ts';
 
 /** Receives every Raft event of group 0, in order. */
@@ -74,6 +76,7 @@ export class Cluster {
   readonly world: World;
   readonly config: RunConfig;
   readonly atlas = new Atlas(this);
+  readonly setBacks = new SetBacks(this);
   readonly sites: Sites;
   /** Whether an operator's command may still change the wanted members. */
   isChangeAsked: () => boolean = () => false;
@@ -159,7 +162,11 @@ export class Cluster {
       const guard = new NodeChecks(process, this.world.disk(id));
       this.#guards.set(id, guard);
       this.#directReads.watch(process, () => this.#nodes.get(id)!.state);
-      process.onInput = (event) => guard.heard(event);
+      process.onInput = (event) => {
+        guard.heard(event);
+        if (event.kind === 'peer-frame')
+          this.setBacks.heard(this.#nodes.get(id)!.state, event.bytes);
+      };
       process.onTurn = (_nowMs, wallMs) => {
         this.#logTime.recordClock(id, wallMs, Math.floor(this.world.scheduler.nowUs() / 1_000));
       };
@@ -278,6 +285,21 @@ export class Cluster {
     };
   }
 
+  /** Copies the directory of a node that has had a turn. */
+  copy(id: NodeId, kind: CopyKind): NodeCopy {
+    const member = this.#nodes.get(id)!.state.self!;
+    return { member, disk: this.world.disk(id).copy(kind), members: this.sites.copy(id) };
+  }
+
+  /** Cuts the node's power, and replaces its directory with the copy. */
+  putBack({ member, disk, members }: NodeCopy): void {
+    this.setBacks.note(member);
+    this.world.process(member.id).putBack(disk);
+    this.sites.putBack(member.id, members);
+    this.stores.set(member.id, member.store);
+    this.#online.putBack(member);
+  }
+
   admin(id: NodeId, request: AdminRequest): void {
     const node = this.node(id);
     if (node === null) return;
@@ -306,7 +328,9 @@ export class Cluster {
     const { state } = node;
     const guard = this.#guards.get(state.config.id)!;
     guard.afterTurn(node);
-    if (state.phase === 'repairing') this.#checkDamaged(state.config.id);
+    if (state.phase === 'repairing' && !this.setBacks.includes(state)) {
+      this.#checkDamaged(state.config.id);
+    }
     if (state.self !== null) this.#noteStore(state.self);
     this.#checkOne(state);
     checkMachines(state, ++this.#turns);
@@ -477,7 +501,9 @@ export class Cluster {
     // none can.
     const isUnrepairable =
       code === 'WAL_DAMAGED' && this.lost.size > 0 && this.atlas.mayHoldDamage(id);
-    if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isMisread && !isUnrepairable) {
+    const isSetBack = code === 'STORE_SET_BACK' && this.setBacks.includes(node.state);
+    const isExplained = isMisread || isUnrepairable || isSetBack;
+    if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isExplained) {
       const checker = isDamage ? 'durable-quorum' : 'availability';
       process.fail(new InvariantViolation(checker, `node ${id}: ${code} ${detail}`));
       return;

@@ -79,6 +79,7 @@ export interface NemesisConfig {
   /** A node crashes right after one in this many votes and acknowledgements; 0 turns it off. */
   readonly promisesPerCrash: number;
   readonly decayMs: number;
+  readonly setBackMs: number;
   readonly fullDiskMs: number;
   /** The chance that the nodes outside a core are lost permanently when faults end. */
   readonly abandonPermille: number;
@@ -174,12 +175,14 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
   const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
   const tagged = withTagPatterns(whole, streams.stream('stars'));
-  return overrides.faults === null ? tagged : restrict(tagged, overrides.faults);
+  const full = isUniform ? tagged : withSetBacks(tagged, streams.stream('disk-copy'), schedule.off);
+  return overrides.faults === null ? full : restrict(full, overrides.faults);
 }
 
 /** Authors make commands longer, so the other seeds also have entries without them. */
 const TRAIL_PERMILLE = 300;
 const TAG_PATTERNS_PERMILLE = 125;
+const SET_BACK_PERMILLE = 250;
 const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
 /** The other seeds that would have four groups get twelve. */
@@ -196,6 +199,19 @@ function withTagPatterns(config: RunConfig, stream: Stream): RunConfig {
   if (!mayHave || !stream.permille(TAG_PATTERNS_PERMILLE)) return config;
   const named = { ...settings.named, tagPatterns: 'k1 t:*:' };
   return { ...config, node: { ...config.node, settings: { ...settings, named } } };
+}
+
+/** Only in these runs do the nodes report how far their logs are synced. */
+function withSetBacks(config: RunConfig, stream: Stream, off: readonly string[]): RunConfig {
+  if (!stream.permille(SET_BACK_PERMILLE) || config.nodes < 3) return config;
+  const setBackMs = stream.pick([700, 2_000]);
+  // These faults often leave a cluster that cannot lose a disk, so most of the runs go without them.
+  const rivals = stream.permille(700) ? ['wipe', 'decay', 'reconfigure', 'full-disk'] : [];
+  return {
+    ...config,
+    node: { ...config.node, positionsMs: stream.pick([100, NODE_DEFAULTS.positionsMs]) },
+    nemesis: withoutKinds({ ...config.nemesis, setBackMs }, [...off, ...rivals]),
+  };
 }
 
 /** Its `reconfigure` fault changes the number of replicas (ring.ts). */
@@ -266,6 +282,7 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
     expiredPerEntryMax: stream.pick([1, 4, 256]),
     preimageBytesMax: stream.pick([2_000, 1_000_000]),
     announceMs: stream.pick([100, 300]),
+    positionsMs: 0,
     probePeriodMs: stream.pick([300, 1_000, 3_000]),
     requestTimeoutMs: stream.pick([1_500, 5_000]),
     parkedMax: stream.pick([4, 1_000]),
@@ -460,6 +477,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     huntMs: mean(500),
     promisesPerCrash: stream.pick([0, 300, 1_000, 3_000]),
     decayMs: mean(1_000),
+    setBackMs: 0,
     fullDiskMs: mean(1_500),
     abandonPermille: stream.pick([0, 1_000]),
     standstillMs: mean(1_000),
@@ -500,6 +518,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   wipe: 'wipeMs',
   'full-disk': 'fullDiskMs',
   decay: 'decayMs',
+  'set-back': 'setBackMs',
   transfer: 'transferMs',
   snapshot: 'snapshotMs',
   reconfigure: 'reconfigureMs',
@@ -542,6 +561,7 @@ function restrict(config: RunConfig, faults: readonly string[]): RunConfig {
       wipeMs: on('disk', nemesis.wipeMs),
       slowDiskMs: on('disk', nemesis.slowDiskMs),
       decayMs: on('disk', nemesis.decayMs),
+      setBackMs: on('disk', nemesis.setBackMs),
       fullDiskMs: on('disk', nemesis.fullDiskMs),
       partitionMs: on('net', nemesis.partitionMs),
       eclipseMs: on('net', nemesis.eclipseMs),

@@ -30,6 +30,8 @@ export class Atlas {
   #victim: NodeId | null = null;
   #incarnation = 0;
   #claims = 0;
+  /** Under this claim three voters are enough, and the other nodes may be learners. */
+  #allowsLearners = false;
   /** The victim's log may be damaged before this position. */
   #confirmed: Position | null = null;
 
@@ -48,12 +50,18 @@ export class Atlas {
     return this.isBusy && this.#victim === node;
   }
 
+  /** Whether the cluster could do without the node's disk now. */
+  mayLose(node: NodeId, allowsLearners: boolean): boolean {
+    return !this.isBusy && this.#isSound(allowsLearners) && isWanted(this.#cluster, node);
+  }
+
   /**
    * Makes `node` the victim if that is safe. Returns the claim's number, or 0. A claim expires if
    * the victim restarts before the damage is done.
    */
-  claim(node: NodeId): number {
-    if (this.isBusy || !this.#isSound() || !isWanted(this.#cluster, node)) return 0;
+  claim(node: NodeId, allowsLearners = false): number {
+    if (!this.mayLose(node, allowsLearners)) return 0;
+    this.#allowsLearners = allowsLearners;
     this.#victim = node;
     this.#incarnation = this.#incarnationOf(node);
     this.#confirmed = null;
@@ -87,7 +95,8 @@ export class Atlas {
 
   #isHealed(node: NodeId): boolean {
     const isStarted = this.#incarnationOf(node) !== this.#incarnation;
-    return isStarted && !this.#countsOnDamage(node) && this.#isSound();
+    if (!isStarted || this.#cluster.setBacks.isOpen(node)) return false;
+    return !this.#countsOnDamage(node) && this.#isSound();
   }
 
   /** The log depends on a damaged snapshot until the mark of its replacement is durable. */
@@ -97,12 +106,12 @@ export class Atlas {
   }
 
   /** Every node serves, has its state, and votes in every group. */
-  #isSound(): boolean {
+  #isSound(allowsLearners = this.#allowsLearners): boolean {
     const isServing = ({ phase, groups }: NodeState): boolean =>
       phase === 'serving' && groups.every(({ rebuild }) => rebuild === null);
     const cluster = this.#cluster;
     const { founders, nodes } = cluster.config;
-    const votersMin = founders === null ? nodes : VOTERS_MIN;
+    const votersMin = founders === null && !allowsLearners ? nodes : VOTERS_MIN;
     return cluster.running().every(({ state }) => isServing(state)) && mayWipe(cluster, votersMin);
   }
 }

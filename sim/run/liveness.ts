@@ -55,12 +55,14 @@ function awaitsPromotion({ voters, learners }: Configuration, core: readonly Nod
 /**
  * Every node of the core serves, and each group has one leader there. All have applied its whole
  * log, no state is being rebuilt, no key is due to expire, log time runs, and replacement stores
- * vote. Several groups are at rest (ring.ts). Nodes outside the core are ignored.
+ * vote. No store that was put back awaits its replacement. Several groups are at rest (ring.ts).
+ * Nodes outside the core are ignored.
  */
 export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean {
   const nodes = core.flatMap((id) => cluster.node(id) ?? []);
   if (nodes.length < core.length) return false;
   if (!nodes.every(({ state }) => state.phase === 'serving')) return false;
+  if (core.some((id) => cluster.setBacks.isOpen(id))) return false;
   const isDue = nodes.some(({ state }) => state.groups.some((group) => isKeyDue(state, group)));
   const states = nodes.map(({ state }) => state);
   const isStalled = states.some(({ groups }) => groups.some((it) => isTimeStalled(states, it)));

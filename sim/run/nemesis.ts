@@ -36,6 +36,8 @@ export interface NemesisOptions {
   readonly changeMembers: (stream: Stream) => void;
   /** Damages durable data, as far as the atlas allows. */
   readonly decay: (stream: Stream) => void;
+  /** Copies the node's disk, and puts it back later if that is safe. */
+  readonly setBack: (node: NodeId, stream: Stream) => void;
   /** Starts a client that reads from the node for `spanMs`. */
   readonly watch: (node: NodeId, spanMs: number, stream: Stream) => void;
   /** The group's leader, or null. */
@@ -100,6 +102,9 @@ export class Nemesis {
     this.#every('wipe', config.wipeMs, (stream) => this.#wipe(stream));
     this.#every('full-disk', config.fullDiskMs, (stream) => this.#fillDisk(stream));
     this.#every('decay', config.decayMs, (stream) => this.#options.decay(stream));
+    this.#every('set-back', config.setBackMs, (stream) =>
+      this.#options.setBack(this.#victim(stream), stream),
+    );
     this.#every('transfer', config.transferMs, (stream) => this.#transfer(stream));
     this.#every('snapshot', config.snapshotMs, (stream) => this.#snapshot(stream));
     this.#every('reconfigure', config.reconfigureMs, (stream) => this.#reconfigure(stream));

@@ -9,9 +9,9 @@ import { isPlaced, newestLeader } from './membership.ts';
 
 /** Changes the number of replicas, so that groups leave nodes and return to them. */
 export function changePolicy(cluster: Cluster, stream: Stream): void {
-  const { wipeMs, decayMs } = cluster.config.nemesis;
+  const { wipeMs, decayMs, setBackMs } = cluster.config.nemesis;
   // Fewer than three could not lose a disk.
-  const counts = wipeMs + decayMs === 0 ? [1, 2, 3, 3, 4, 5] : [3, 3, 4, 5];
+  const counts = wipeMs + decayMs + setBackMs === 0 ? [1, 2, 3, 3, 4, 5] : [3, 3, 4, 5];
   const words = stream.permille(850)
     ? ['replicas', `${stream.pick(counts)}`]
     : ['healing', stream.pick(['on', 'on', 'paused'])];

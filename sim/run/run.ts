@@ -47,6 +47,7 @@ import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { changePolicy } from './ring.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
+import { SetBackFaults } from './set-back-faults.ts';
 import { SettingsClient } from './settings-client.ts';
 import { SpanningClient } from './spanning-clients.ts';
 import { restartMisread, type Stall, whyStalled } from './stall.ts';
@@ -218,6 +219,7 @@ class Run {
     this.#redisReader = redisClient('r2', true);
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
+    const setBacks = new SetBackFaults(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis = new Nemesis({
       world,
       config: config.nemesis,
@@ -228,6 +230,7 @@ class Run {
       changeMembers: (stream) => this.#operator.change(stream),
       schedule: options.overrides.schedule,
       decay: (stream) => decay.inject(stream),
+      setBack: (node, stream) => setBacks.inject(node, stream),
       watch: (node, spanMs, stream) => this.#watch(node, spanMs, stream),
       leaderOf: (group) => this.#scenario.leader(group),
     });

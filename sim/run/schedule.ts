@@ -53,6 +53,8 @@ export const NEMESIS_FAULT_KINDS = [
   'wipe',
   'full-disk',
   'decay',
+  // A disk is put back to an earlier copy.
+  'set-back',
   'transfer',
   'snapshot',
   'reconfigure',

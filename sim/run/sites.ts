@@ -30,6 +30,8 @@ interface Site {
   revision: number;
 }
 
+export type SavedMembers = Pick<Site, 'saved' | 'savedRecord'>;
+
 export class Sites {
   readonly #cluster: Cluster;
   readonly #founders: readonly NodeId[];
@@ -84,6 +86,16 @@ export class Sites {
     site.isJoining ||= record !== null && (isLone || id % 2 === 1 || lineOf(record, id) === null);
     site.saved = null;
     site.savedRecord = null;
+  }
+
+  /** The saved roster is a file in the node's directory, so a copy of the disk includes it. */
+  copy(id: NodeId): SavedMembers {
+    const { saved, savedRecord } = this.#sites.get(id)!;
+    return { saved, savedRecord };
+  }
+
+  putBack(id: NodeId, copy: SavedMembers): void {
+    Object.assign(this.#sites.get(id)!, copy);
   }
 
   /** The newest record of members that a node has, except for the lost nodes. */

@@ -64,6 +64,7 @@ function configOf(
     heartbeatMs: 25,
     readLeaseMs: 150,
     announceMs: 50,
+    positionsMs: 0,
     idleMarkMs: 50,
     segmentBytes: 262_144,
     regionBytes: 65_536,

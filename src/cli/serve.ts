@@ -7,6 +7,7 @@
  * 3. The last log line and the exit status give the reason for the exit.
  * 4. SIGHUP reloads the certificates. Without TLS it is logged and ignored, like SIGUSR1.
  * 5. Status 2 tells a service manager not to restart, so it is not for a fault that may pass.
+ * 6. A node whose store was set back starts again in this process, so it needs no service manager.
  */
 
 import { existsSync } from 'node:fs';
@@ -48,6 +49,8 @@ import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 export const STOP_WITHIN_MS = 4500;
+/** In place of an exit status (rule 6). */
+const START_AGAIN = -1;
 /** At boot an address, its interface or its name may arrive after the node. */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;
 
@@ -66,17 +69,21 @@ async function serve(flags: ServeFlags): Promise<number> {
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
   for (const text of flags.sourceWarnings)
     log.warn({ component: 'node', event: 'node.warning' }, text);
-  const opening = openTls(flags, log);
+  let opening = openTls(flags, log);
   ignoreSignals(async (signal) => {
     const tls = await opening;
     if (signal === 'SIGHUP' && tls !== null && 'mode' in tls) return tls.certificates.reload();
     const line = { component: 'node', event: 'node.signal-ignored', signal } as const;
     log.info(line, `ignored ${signal}; send SIGTERM to stop the node`);
   });
-  const tls = await opening;
-  const status = tls !== null && 'code' in tls ? logFailure(log, tls) : await run(flags, log, tls);
-  await log.close();
-  return status;
+  for (; ; opening = openTls(flags, log)) {
+    const tls = await opening;
+    const status =
+      tls !== null && 'code' in tls ? logFailure(log, tls) : await run(flags, log, tls);
+    if (status === START_AGAIN) continue;
+    await log.close();
+    return status;
+  }
 }
 
 async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Promise<number> {
@@ -164,7 +171,14 @@ async function runNode(
     browsers: { urlPattern: flags.httpUrl ?? null, anonymousFrom: flags.httpAnonymous },
     raftTrace,
   });
-  const end = await Promise.race([daemon.ended, stopOnSignal(daemon, log)]);
+  const signals = stopOnSignal(daemon, log);
+  const end = await Promise.race([daemon.ended, signals.forcedExit]);
+  if (typeof end !== 'number' && end.kind === 'failed' && end.failure.code === 'STORE_SET_BACK') {
+    const line = { component: 'node', event: 'store.set-back' } as const;
+    log.warn(line, `STORE_SET_BACK: ${end.failure.detail}. The node leaves its groups`);
+    await daemon.close();
+    return signals.release() ? logEnd(opened, { kind: 'stopped' }) : START_AGAIN;
+  }
   const status = typeof end === 'number' ? logForcedExit(log, end) : logEnd(opened, end);
   await daemon.close();
   return status;
@@ -204,21 +218,32 @@ function logNewStore(flags: ServeFlags, { log, directory: { path } }: Opened): v
     log.warn(line, `${message}. If you expected data, stop the node and check --wal-dir and --id`);
 }
 
-/** Starts a graceful stop on the first signal. Resolves to an exit status when time is up. */
-function stopOnSignal(daemon: Daemon, log: DaemonLog): Promise<number> {
-  return new Promise((resolve) => {
-    let isAsked = false;
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      process.on(signal, () => {
-        const withinMs = stretched(STOP_WITHIN_MS, daemon.node.state.config);
-        if (isAsked) resolve(SIGNAL_STATUS[signal]);
-        else setTimeout(() => resolve(SIGNAL_STATUS[signal]), withinMs).unref();
-        isAsked = true;
-        log.info({ component: 'node', event: 'node.stopping', signal }, `stopping: ${signal}`);
-        daemon.stop();
-      });
-    }
-  });
+interface StopSignals {
+  /** Resolves to an exit status when time is up. */
+  readonly forcedExit: Promise<number>;
+  /** Stops listening. Returns whether a signal has arrived. */
+  release(): boolean;
+}
+
+/** Starts a graceful stop on the first signal. */
+function stopOnSignal(daemon: Daemon, log: DaemonLog): StopSignals {
+  const signals = ['SIGINT', 'SIGTERM'] as const;
+  const { promise: forcedExit, resolve } = Promise.withResolvers<number>();
+  let isAsked = false;
+  const stop = (signal: (typeof signals)[number]): void => {
+    const withinMs = stretched(STOP_WITHIN_MS, daemon.node.state.config);
+    if (isAsked) resolve(SIGNAL_STATUS[signal]);
+    else setTimeout(() => resolve(SIGNAL_STATUS[signal]), withinMs).unref();
+    isAsked = true;
+    log.info({ component: 'node', event: 'node.stopping', signal }, `stopping: ${signal}`);
+    daemon.stop();
+  };
+  for (const signal of signals) process.on(signal, stop);
+  const release = (): boolean => {
+    for (const signal of signals) process.off(signal, stop);
+    return isAsked;
+  };
+  return { forcedExit, release };
 }
 
 function logForcedExit(log: DaemonLog, status: number): number {

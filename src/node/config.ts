@@ -99,6 +99,8 @@ export interface NodeConfig extends RaftTuning {
   readonly reclaimMs: number;
   readonly reclaimRecords: number;
   readonly announceMs: number;
+  /** A node tells its peers this often how far its log is synced (repair/set-back.ts). 0: never. */
+  readonly positionsMs: number;
   /** A leader compares state hashes with its members this often. */
   readonly hashMs: number;
   /** SWIM's protocol period. */
@@ -193,6 +195,7 @@ export const NODE_DEFAULTS = {
   reclaimMs: 10,
   reclaimRecords: 64,
   announceMs: 200,
+  positionsMs: 200,
   hashMs: 1000,
   probePeriodMs: 1000,
   requestTimeoutMs: 5000,

@@ -7,6 +7,7 @@
  *    drops frames until that choice is durable; Raft resends them.
  * 3. Frames are dropped while the WAL's queue is full, counting this turn's records. Peers slow
  *    down and no data is lost.
+ * 4. A store that is known to be set back takes no Raft message (repair/set-back.ts).
  */
 
 import { unreachable } from '../base/assert.ts';
@@ -53,6 +54,7 @@ import { replicaToFill } from './placement/drop.ts';
 import { receivePubSub } from './pubsub/step.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
+import { followerLostEntries, noteRejection } from './repair/set-back.ts';
 import { noteCommitted } from './replication/freshness.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
@@ -303,6 +305,7 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
 }
 
 function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
+  if (node.setBack.witness !== NOBODY) return;
   const source = { from, to: node.self!, group: view.group as GroupId };
   const range = { at: view.bodyAt, end: view.bodyAt + view.bodyBytes };
   const message = readMessage(view.type, source, view.bytes, range);
@@ -313,7 +316,10 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
     const group = replicaToFill(node, source.group, message);
     if (group === null) return;
     stepRaft(node, group, { kind: 'message', message, wall: node.wall });
+    if (group.raftOut.setBack !== null) followerLostEntries(node, group, from);
     if (message.type !== 'append' || message.term < group.raft.currentTerm) return;
+    const reply = group.raftOut.sendNow.length === 0 ? null : group.raftOut.sendNow[0]!;
+    if (reply?.type === 'append-reply' && !reply.accepted) noteRejection(node, group, message);
     const { commitIndex: index, term } = message;
     noteCommitted(node, group, { index, term, at: node.previousTurnAt });
   }

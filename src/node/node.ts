@@ -40,6 +40,7 @@ import { newPlacementState } from './placement/state.ts';
 import { newThrottle } from './proposals/throttle.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
+import { newSetBackWatch } from './repair/set-back.ts';
 import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
@@ -114,6 +115,7 @@ export class Node implements NodeDriver {
       storedIdentity: null,
       recovery: null,
       repair: null,
+      setBack: newSetBackWatch(config.positionsMs),
       loading: [],
       connections: new Connections({
         nodeId: config.id,
@@ -247,6 +249,7 @@ function newCounters(): Counters {
     badFrames: 0,
     foreignFrames: 0,
     stateHashMismatches: 0,
+    storesSetBack: 0,
     overloaded: 0,
     proposalsFailed: {
       'not-leader': 0,

@@ -37,6 +37,7 @@ import type { Timings } from './metrics/stages.ts';
 import type { PlacementState } from './placement/state.ts';
 import type { Throttle } from './proposals/throttle.ts';
 import type { PubSubState } from './pubsub/state.ts';
+import type { SetBackWatch } from './repair/set-back.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { RequestTimeout } from './requests/request-timeout.ts';
@@ -90,6 +91,8 @@ export interface Counters {
   readonly proposalsFailed: Record<ProposalFailure, number>;
   /** Hash chains that differed from the majority's, or from each other. */
   stateHashMismatches: number;
+  /** Times that this node's store, or a follower's, turned out to be an older copy. */
+  storesSetBack: number;
 }
 
 /** no-room: the log is full. disk-full: the disk is. lost: another leader overwrote the entry. */
@@ -140,8 +143,9 @@ export interface NodeState {
   /** The identity as it is on disk. */
   storedIdentity: Identity | null;
   recovery: WalRecovery | null;
-  /** Null unless the log is damaged. */
+  /** Null unless the log is damaged or the store was set back. */
   repair: RepairState | null;
+  readonly setBack: SetBackWatch;
   /** Groups whose snapshot is still being read at boot. */
   loading: Loading[];
   /** Null until there is a cluster. */

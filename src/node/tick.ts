@@ -20,6 +20,7 @@ import { answerDiscardRequests } from './repair/discard-requests.ts';
 import { tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
 import { tickRebuilds } from './repair/rebuild.ts';
+import { tickSetBack } from './repair/set-back.ts';
 import { noteOwnCommit } from './replication/freshness.ts';
 import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
@@ -46,6 +47,7 @@ export function tickMachines(node: NodeState): void {
     tickRebuilds(node);
     tickHashes(node);
     if (now >= node.gossipAt) stepGossip(node, TICK);
+    if (now >= node.setBack.dueAt) tickSetBack(node);
   }
 }
 

@@ -3,7 +3,7 @@
  *
  * 1. When a node first commits an index, a quorum of its configuration holds the entry durably.
  * 2. A match index never exceeds what the follower holds, or what it acknowledged in this term.
- *    It does not decrease within a term (monotonic).
+ *    It does not decrease within a term (monotonic). A store whose disk was put back is exempt.
  * 3. Every entry that a store claimed to be durable survives a restart.
  */
 import type { LogIndex } from '../../../src/base/units.ts';
@@ -141,7 +141,9 @@ export function checkMatches({ group, store, stores, raft }: Replica): void {
     const matches = matchesIn(group, leading);
     const known = matches.get(name) ?? 0;
     if (matchIndex === known) continue;
-    const isForgotten = matchIndex === 0 && store.wasUnsafe;
+    const other = stores.get(name);
+    const wasPutBack = other?.wasPutBack === true;
+    const isForgotten = (matchIndex === 0 && store.wasUnsafe) || wasPutBack;
     if (matchIndex < known && !isForgotten)
       violate('monotonic', `the match index of node ${member.id} decreased`);
     matches.set(name, matchIndex);
@@ -152,11 +154,10 @@ export function checkMatches({ group, store, stores, raft }: Replica): void {
         `node ${member.id} acknowledged ${acknowledged} in this term, not ${matchIndex}`,
       );
     }
-    const other = stores.get(name);
     const term = termAt(log, matchIndex);
     // A store in a later term may have truncated the entry.
     if (name === store.name || term === null || (other?.term ?? 0) > raft.currentTerm) continue;
-    if (!holds(other, matchIndex, term)) {
+    if (!wasPutBack && !holds(other, matchIndex, term)) {
       violate(
         'durable-quorum',
         `node ${member.id} lacks the entry at its match index ${matchIndex}`,

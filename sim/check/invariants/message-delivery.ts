@@ -9,9 +9,11 @@
  *    The leader itself may have been paused.
  *
  * Where peers need certificates, a node may drop the messages of a removed id that has no vote in any
- * of its groups, unless the node knows that the feature level is below 6 (ADR 0027).
+ * of its groups, unless the node knows that the feature level is below 6 (ADR 0027). A node that knows
+ * that its store was set back drops all messages.
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
+import { NOBODY } from '../../../src/base/units.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import {
   CHANNEL,
@@ -95,6 +97,7 @@ export class DeliveryCheck {
   afterTurn(node: NodeState): void {
     const received = node.config.arePeersCertified ? this.#withoutRefused(node) : this.#received;
     this.#received = [];
+    if (node.setBack.witness !== NOBODY) return;
     for (const { id, raft } of node.groups) {
       const term = this.#leaderships.get(id);
       if (raft.leading !== null) this.#leaderships.set(id, raft.currentTerm);

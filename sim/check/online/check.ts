@@ -143,6 +143,14 @@ export class OnlineCheck {
     return hasPromise;
   }
 
+  /** The store's disk was put back to an earlier copy, so its records begin again. */
+  putBack(member: Member): void {
+    const name = nameOf(member);
+    for (const { stores } of this.#recordsByGroup.values()) {
+      stores.set(name, { ...newStoreRecord(name), wasPutBack: true });
+    }
+  }
+
   /** `kept` is what its node keeps of the replica. */
   dropped({ id, raft }: Group, kept: RecoveredGroup): void {
     checkDrop(this.#replica(id, raft), kept);

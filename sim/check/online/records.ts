@@ -108,6 +108,8 @@ export interface StoreRecord {
   isUnsafe: boolean;
   /** It has counted unsafe acknowledgements, so its match indices may be reset. */
   wasUnsafe: boolean;
+  /** Its disk was put back to an earlier copy, so it may lack what it has acknowledged. */
+  wasPutBack: boolean;
 }
 
 export interface GroupRecord {
@@ -167,6 +169,7 @@ export function newStoreRecord(name: string): StoreRecord {
     addedAt: { index: 0, term: 0 },
     isUnsafe: false,
     wasUnsafe: false,
+    wasPutBack: false,
   };
 }
 

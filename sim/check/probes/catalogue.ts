@@ -73,6 +73,7 @@ const CLUSTER = {
   'fsync-eio': 'A sync failed.',
   enospc: 'A disk ran out of space during a write.',
   'disk-failure-stop': 'A node stopped because its disk had failed.',
+  'store-set-back': 'A node learned that its disk had been put back to an earlier copy.',
   'follower-short-of-room': 'A leader learned that a follower was low on disk space.',
   'disk-full-refused': 'A client received DISK_FULL.',
   'log-full': 'A log was so long that writers were slowed down.',

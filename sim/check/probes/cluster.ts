@@ -46,6 +46,7 @@ const FAULTS: readonly (readonly [ClusterProbe, string])[] = [
   ['fsync-eio', 'disk-sync-error'],
   ['enospc', 'disk-full'],
   ['disk-failure-stop', 'stopped-DISK_FAILED'],
+  ['store-set-back', 'stopped-STORE_SET_BACK'],
   ['append-repeated', 'net-duplicate'],
 ];
 

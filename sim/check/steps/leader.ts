@@ -30,7 +30,7 @@ const progressOf = ({ leading }: RaftState, peer: Member): Progress | null =>
 
 export function checkAppendReply(step: Step, reply: AppendReply, before: Mirror): void {
   const { raft, now } = step;
-  const row = afterRevocation(raft, rowOf(before, reply.from), reply);
+  const row = afterRevocation(step, rowOf(before, reply.from), reply);
   const progress = progressOf(raft, reply.from);
   if (before.role === 'leader') checkCredited(step, reply.from, before);
   if (before.role !== 'leader' || row === null || progress === null) return;
@@ -60,13 +60,17 @@ export function checkAppendReply(step: Step, reply: AppendReply, before: Mirror)
   checkWindowUsed(step, progress);
 }
 
-/** In `unsafe` mode, a follower revokes its acknowledgements by rejecting an acknowledged index. */
+/**
+ * In `unsafe` mode, a follower revokes its acknowledgements by rejecting an acknowledged index. In the
+ * other modes the leader reports such a loss, and durable-quorum.ts checks that it has happened.
+ */
 function afterRevocation(
-  { durability }: RaftState,
+  { raft: { durability }, out }: Step,
   row: ProgressCopy | null,
   reply: AppendReply,
 ): ProgressCopy | null {
-  if (row === null || reply.accepted || durability !== 'unsafe') return row;
+  if (row === null || reply.accepted) return row;
+  if (durability !== 'unsafe') return out.setBack === null ? row : { ...row, matchIndex: 0 };
   const isProbed = row.mode === 'replicate' || reply.rejectedIndex === row.nextIndex - 1;
   const isTakenBack = row.mode !== 'snapshot' && isProbed && reply.rejectedIndex <= row.matchIndex;
   return isTakenBack ? { ...row, matchIndex: 0 } : row;

@@ -118,6 +118,11 @@ export const NODES = {
     'A synced part of the log is unreadable, and no peer could supply or replace it.',
     'Start the nodes that are down, then restart this one. Empty its directory only if the others are serving.',
   ),
+  STORE_SET_BACK: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    "The node's data directory is an older copy, so it has lost writes and votes that it had synced.",
+    'Keep the other nodes running: the node replaces its store and gets the data from them. If they have no quorum, follow docs/operate/runbooks.md#a-volume-was-put-back.',
+  ),
   SNAPSHOT_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A snapshot does not match its recorded hash, or a bug has written one that does not load. The message says which.',

@@ -11,4 +11,5 @@ export function check(state: IdentityState): void {
   assert(draft.storeId === identity.storeId, 'leader-completeness', 'a store changed its id');
   const isKept = identity.clusterId === null || draft.clusterId === identity.clusterId;
   assert(isKept, 'leader-completeness', 'a store changed its cluster');
+  assert(draft.isSetBack || !identity.isSetBack, 'one-vote', 'a store that was set back returns');
 }

@@ -7,7 +7,8 @@
  *  16  16 bytes store id
  *  32  16 bytes cluster id; zeros: none yet
  *  48  u8 1: the log had a flush before the cluster id was written
- *  49  zeros
+ *  49  u8 1: the directory is an older copy of the store
+ *  50  zeros
  * 508  u32 CRC32C of bytes 0…507: at the same place in every version
  */
 import { fromHex, getU32, putU32, toHex } from '../../base/bytes.ts';
@@ -18,6 +19,7 @@ import type { Identity } from './state.ts';
 export const IDENTITY_VERSION = 1;
 export const IDENTITY_BYTES = 512;
 const HAS_LOG_AT = 48;
+const SET_BACK_AT = 49;
 const CRC_AT = 508;
 const MAGIC = [0x41, 0x50, 0x45, 0x58, 0x4e, 0x4f, 0x44, 0x45];
 const NO_CLUSTER = '0'.repeat(32);
@@ -30,6 +32,7 @@ export function encodeIdentity(identity: Identity): Uint8Array {
   bytes.set(fromHex(identity.storeId), 16);
   bytes.set(fromHex(identity.clusterId ?? NO_CLUSTER), 32);
   bytes[HAS_LOG_AT] = Number(identity.hasLog);
+  bytes[SET_BACK_AT] = Number(identity.isSetBack);
   putU32(bytes, CRC_AT, crc32c(bytes, 0, CRC_AT));
   return bytes;
 }
@@ -51,6 +54,7 @@ export function decodeIdentity(bytes: Uint8Array): IdentityReading {
     storeId: toHex(bytes.subarray(16, 32)) as StoreId,
     clusterId: clusterId === NO_CLUSTER ? null : (clusterId as ClusterId),
     hasLog: bytes[HAS_LOG_AT] === 1,
+    isSetBack: bytes[SET_BACK_AT] === 1,
   };
   return { kind: 'identity', identity };
 }

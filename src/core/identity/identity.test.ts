@@ -58,7 +58,7 @@ const STORE_ID = '000000010000000200000003ffffffff';
 describe('formatting', () => {
   test('an empty directory gets an identity, once', () => {
     const first = new Bench().open(1);
-    const made = { nodeId: 3, storeId: STORE_ID, clusterId: null, hasLog: false };
+    const made = { nodeId: 3, storeId: STORE_ID, clusterId: null, hasLog: false, isSetBack: false };
     expect(first.out.identity).toEqual(made);
     first.disk.crash(DROP_ALL);
     const again = new Bench(first.disk).open(99);
@@ -113,7 +113,8 @@ describe('opening', () => {
     disk.put(IDENTITY_FILE, bytes);
     return disk;
   };
-  const member = { nodeId: 3 as NodeId, storeId: STORE_ID as never, clusterId: CLUSTER };
+  const ids = { nodeId: 3 as NodeId, storeId: STORE_ID as never, clusterId: CLUSTER };
+  const member = { ...ids, isSetBack: false };
   const whole = encodeIdentity({ ...member, hasLog: true });
 
   test('the data of another node is refused', () => {
@@ -195,7 +196,8 @@ describe('adopting a cluster', () => {
 
 test('the file of an earlier version gains the log flag and keeps its id', () => {
   const disk = new SmallDisk();
-  const member = { nodeId: 3 as NodeId, storeId: STORE_ID as never, clusterId: CLUSTER };
+  const ids = { nodeId: 3 as NodeId, storeId: STORE_ID as never, clusterId: CLUSTER };
+  const member = { ...ids, isSetBack: false };
   disk.put(IDENTITY_FILE, encodeIdentity({ ...member, hasLog: false }));
   const bench = new Bench(disk).open();
   expect(bench.out.identity).toEqual({ ...member, hasLog: false });

@@ -20,6 +20,8 @@ import { decodeIdentity, encodeIdentity, IDENTITY_BYTES } from './format.ts';
 import type { Identity, IdentityOut, IdentityState } from './state.ts';
 import { IDENTITY_DRAFT, IDENTITY_FILE } from './state.ts';
 
+const NEW_STORE = { clusterId: null, hasLog: false, isSetBack: false } as const;
+
 export function openIdentity(
   state: IdentityState,
   storeWords: readonly number[],
@@ -73,7 +75,7 @@ function onListed(state: IdentityState, files: readonly DiskFile[], out: Identit
     return;
   }
   const storeId = storeIdOf(state.storeWords);
-  replaceFile(state, { nodeId, storeId, clusterId: null, hasLog: false }, out);
+  replaceFile(state, { nodeId, storeId, ...NEW_STORE }, out);
 }
 
 function storeIdOf(words: readonly number[]): StoreId {
@@ -152,6 +154,12 @@ export function adopt(state: IdentityState, clusterId: ClusterId, out: IdentityO
   }
 }
 
+export function markSetBack(state: IdentityState, out: IdentityOut): void {
+  const { identity } = state;
+  assert(identity !== null && state.draft === null, 'effect-order', 'no store to mark yet');
+  replaceFile(state, { ...identity, isSetBack: true }, out);
+}
+
 export function reformat(
   state: IdentityState,
   storeWords: readonly number[],
@@ -167,5 +175,5 @@ export function reformat(
   const storeId = storeIdOf(storeWords);
   assert(storeId !== identity.storeId, 'internal', 'a new store with the old id');
   state.identity = null;
-  replaceFile(state, { nodeId: identity.nodeId, storeId, clusterId: null, hasLog: false }, out);
+  replaceFile(state, { nodeId: identity.nodeId, storeId, ...NEW_STORE }, out);
 }

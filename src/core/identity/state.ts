@@ -19,6 +19,8 @@ export interface Identity {
    * False before that, and if an earlier version wrote the id.
    */
   readonly hasLog: boolean;
+  /** The directory is an older copy of this store. The store only waits to be discarded. */
+  readonly isSetBack: boolean;
 }
 
 export interface IdentityConfig {
@@ -34,6 +36,8 @@ export type IdentityEvent =
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   /** Joins a cluster permanently. Requires a known identity and a log with a flush. */
   | { readonly kind: 'adopt'; readonly clusterId: ClusterId }
+  /** Records that the store was set back. Requires a known identity. */
+  | { readonly kind: 'set-back' }
   /**
    * Discards the store: the directory gets a new store id and no cluster. Its files are invalid as
    * soon as this is durable. Requires a known identity.
@@ -42,7 +46,7 @@ export type IdentityEvent =
 
 export interface IdentityOut {
   submissions: DiskSubmission[];
-  /** The durable identity. Set once after `open`, and again after `adopt` or `reformat`. */
+  /** The durable identity. Set once after `open`, and again after each change. */
   identity: Identity | null;
   /** The store belongs to another cluster; nothing was changed. */
   refused: Failure | null;

@@ -9,6 +9,7 @@
  * 5. `readsSafe` may run once their index is applied.
  * 6. `readsRefused`, `proposal`: the outcomes of requests.
  * 7. `snapshotsWanted`: members whose next entry was compacted.
+ * 8. `setBack`: a member that has lost entries which it had synced and acknowledged.
  */
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { Member, WalRecord } from '../types.ts';
@@ -47,6 +48,7 @@ export class RaftOut {
   /** The outcome of the step's proposal, transfer, reconfiguration or formation. */
   proposal: ProposalOutcome = NO_PROPOSAL;
   snapshotsWanted: Member[] = [];
+  setBack: Member | null = null;
 
   /** The lanes keep their arrays, so copy what must outlive the step. */
   clear(): void {
@@ -60,5 +62,6 @@ export class RaftOut {
     this.ticket = 0;
     this.applyThrough = 0 as LogIndex;
     this.proposal = NO_PROPOSAL;
+    this.setBack = null;
   }
 }

@@ -5,7 +5,8 @@
  *    append at a time until something new is acknowledged. The next tick resends a lost probe.
  * 2. replicate: appends are pipelined. nextIndex runs ahead of matchIndex, within limits.
  * 3. snapshot: the member needs compacted entries. It gets no entries until it has the snapshot.
- * 4. matchIndex only increases. Duplicate and stale replies are ignored.
+ * 4. matchIndex only increases, unless the member has lost entries (replies.ts). Duplicate and
+ *    stale replies are ignored.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
@@ -18,6 +19,7 @@ export function newProgress(member: Member, nextIndex: LogIndex, now: Millis): P
   return {
     member,
     matchIndex: 0 as LogIndex,
+    matchRound: 0,
     nextIndex,
     mode: 'probe',
     isProbeOut: false,

@@ -3,15 +3,17 @@
  *
  * 1. A reply counts only if it is from this term, and from a node and store in the configuration.
  * 2. An acknowledgement at a weaker durability than ours counts as contact, but not as a match.
+ * 3. A rejection of an acknowledged index is usually just late. But if its append was sent after the
+ *    acknowledgement had arrived, the member has lost synced entries. Its match is then void.
  */
-import type { Millis } from '../../base/units.ts';
+import { type Millis, ZERO_INDEX } from '../../base/units.ts';
 import { advanceCommit, doesCount } from './commit.ts';
 import type { AppendReply } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { acceptThrough, findProgress } from './progress.ts';
 import { confirmReads } from './reads.ts';
 import { receiveRejection, replicate } from './replicate.ts';
-import type { RaftState } from './state.ts';
+import type { Progress, RaftState } from './state.ts';
 
 export function receiveAppendReply(
   state: RaftState,
@@ -26,11 +28,22 @@ export function receiveAppendReply(
   progress.clockOffset = reply.wall - now;
   progress.ackedRound = Math.max(progress.ackedRound, reply.round);
   if (!reply.accepted) {
+    if (provesLoss(state, progress, reply)) {
+      progress.matchIndex = ZERO_INDEX;
+      out.setBack = progress.member;
+    }
     receiveRejection(state, progress, reply);
   } else if (doesCount(state, reply.durability)) {
     acceptThrough(progress, state.log, reply.matchIndex);
+    progress.matchRound = state.leading.round;
     advanceCommit(state, out);
   }
   replicate(state, out, progress);
   confirmReads(state, out);
+}
+
+/** Rule 3. An `unsafe` cluster acknowledges what is not synced, so a loss proves nothing there. */
+function provesLoss({ durability }: RaftState, progress: Progress, reply: AppendReply): boolean {
+  if (durability === 'unsafe' || reply.rejectedIndex > progress.matchIndex) return false;
+  return reply.round > progress.matchRound;
 }

@@ -77,6 +77,8 @@ export interface Progress {
   readonly member: Member;
   /** Highest index known to be durable there and equal to ours. */
   matchIndex: LogIndex;
+  /** The leader's round at the member's last acknowledgement. Later rounds were sent after it. */
+  matchRound: number;
   /** Next index to send. In replicate mode it runs ahead of the acknowledgements. */
   nextIndex: LogIndex;
   mode: ProgressMode;

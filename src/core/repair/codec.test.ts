@@ -5,9 +5,11 @@ import { groupId, logIndex, term } from '../../base/units.ts';
 import {
   decodeDiscard,
   decodeIndex,
+  decodePositions,
   decodeWant,
   encodeDiscard,
   encodeIndex,
+  encodePositions,
   encodeWant,
   WANTED_MAX,
 } from './codec.ts';
@@ -17,6 +19,14 @@ const wanted = [
   { group: groupId(2), bodyCrc: 0xffff_ffff, index: logIndex(2 ** 53 - 1), term: term(1) },
 ];
 
+const positions = {
+  nonce: 5,
+  found: { sequence: 1, offset: 4096 },
+  synced: { sequence: 2, offset: 8192 },
+  seenNonce: 9,
+  seen: { sequence: 3, offset: 12_288 },
+};
+
 describe('bodies on the REPAIR channel', () => {
   test('round-trip', () => {
     expect(decodeWant(encodeWant(wanted))).toEqual(wanted);
@@ -24,6 +34,7 @@ describe('bodies on the REPAIR channel', () => {
     const approval = { nonce: 0xdead_beef, groupCount: 4 };
     expect(decodeDiscard(encodeDiscard(approval))).toEqual(approval);
     expect(decodeIndex(encodeIndex(logIndex(99)))).toBe(99);
+    expect(decodePositions(encodePositions(positions))).toEqual(positions);
   });
 
   test('are the bytes that docs/internals/protocol/repair.md shows', () => {
@@ -36,6 +47,7 @@ describe('bodies on the REPAIR channel', () => {
     expect(toHex(encodeWant(wanted.slice(0, 1)))).toBe(shown('want'));
     expect(toHex(encodeDiscard({ nonce: 5, groupCount: 2 }))).toBe(shown('leave'));
     expect(toHex(encodeIndex(logIndex(300)))).toBe(shown('snapshot'));
+    expect(toHex(encodePositions(positions))).toBe(shown('positions'));
   });
 
   test('that are truncated, too long or out of range are rejected', () => {
@@ -47,6 +59,8 @@ describe('bodies on the REPAIR channel', () => {
     expect(decodeWant(many)).toBe(null);
     expect(decodeDiscard(fromHex('00'.repeat(7)))).toBe(null);
     expect(decodeIndex(fromHex('ff'.repeat(8)))).toBe(null);
+    expect(decodePositions(encodePositions(positions).subarray(8))).toBe(null);
+    expect(decodePositions(encodePositions(positions).fill(0xff, 48))).toBe(null);
     const wild = encodeWant(wanted.slice(0, 1));
     wild.fill(0xff, 16, 24);
     expect(decodeWant(wild)).toBe(null);

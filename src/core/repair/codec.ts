@@ -9,6 +9,8 @@
  *   4 DISCARD_APPROVAL  0 u32 nonce of the request · 4 u32 group count of the cluster
  *   5 SNAPSHOT          0 u64 lowest useful index
  *   6 SHORT             0 u64 1 if the sender accepts no more entries, else 0
+ *   7 POSITIONS         0 u32 nonce · 4 u32 seen nonce · 8 found · 24 synced · 40 seen;
+ *                       each position is a u64 segment and a u64 offset
  *
  * For types 4 and 5 the message head names the group. Decoders return null for invalid input.
  */
@@ -23,6 +25,7 @@ export const REPAIR_TYPE = {
   DISCARD_APPROVAL: 4,
   SNAPSHOT: 5,
   SHORT: 6,
+  POSITIONS: 7,
 } as const;
 /** Rows of one WANT. */
 export const WANTED_MAX = 512;
@@ -93,3 +96,48 @@ export function encodeShort(isExhausted: boolean): Uint8Array {
 
 /** Whether a member that is low on disk space has stopped accepting entries. */
 export const decodeShort = (bytes: Uint8Array): boolean => decodeIndex(bytes) === 1;
+
+/** A place in a node's write-ahead log. */
+interface Position {
+  readonly sequence: number;
+  readonly offset: number;
+}
+
+/** How far the logs of the sender and of the receiver are synced. */
+export interface Positions {
+  /** Identifies the sender's run. */
+  readonly nonce: number;
+  /** Where that run found the end of its log. */
+  readonly found: Position;
+  /** How far it has synced the log since. */
+  readonly synced: Position;
+  /** The furthest position that the receiver's store has reported, and the run that reported it. */
+  readonly seenNonce: number;
+  readonly seen: Position;
+}
+
+export const BEYOND_EVERY_LOG: Position = { sequence: Number.MAX_SAFE_INTEGER, offset: 0 };
+const POSITION_BYTES = 16;
+const POSITIONS_BYTES = HEAD_BYTES + 3 * POSITION_BYTES;
+
+export function encodePositions({ nonce, found, synced, seenNonce, seen }: Positions): Uint8Array {
+  const bytes = new Uint8Array(POSITIONS_BYTES);
+  putU32(bytes, 0, nonce);
+  putU32(bytes, 4, seenNonce);
+  [found, synced, seen].forEach(({ sequence, offset }, row) => {
+    putU64(bytes, HEAD_BYTES + row * POSITION_BYTES, sequence);
+    putU64(bytes, HEAD_BYTES + row * POSITION_BYTES + 8, offset);
+  });
+  return bytes;
+}
+
+export function decodePositions(bytes: Uint8Array): Positions | null {
+  if (bytes.length !== POSITIONS_BYTES) return null;
+  for (let at = HEAD_BYTES; at < POSITIONS_BYTES; at += 8) if (!isSafeU64(bytes, at)) return null;
+  const position = (row: number): Position => ({
+    sequence: getU64(bytes, HEAD_BYTES + row * POSITION_BYTES),
+    offset: getU64(bytes, HEAD_BYTES + row * POSITION_BYTES + 8),
+  });
+  const [nonce, seenNonce] = [getU32(bytes, 0), getU32(bytes, 4)];
+  return { nonce, found: position(0), synced: position(1), seenNonce, seen: position(2) };
+}

@@ -57,7 +57,7 @@ export const lifecycleChart = setup({
       description: 'reads the log',
       on: {
         recovered: { target: 'loading', description: 'the log is intact, apart from a torn tail' },
-        damaged: { target: 'repairing', description: 'synced data cannot be read back' },
+        damaged: { target: 'repairing', description: 'synced data is unreadable or lost' },
         stop: withdraws,
         fail: fails,
       },

@@ -24,7 +24,7 @@ import { hasNoHistory } from '../membership/bootstrap.ts';
 import { startGossip } from '../membership/gossip.ts';
 import { checkOwnMembership } from '../membership/update.ts';
 import { awaitState } from '../placement/drop.ts';
-import { beginRepair } from '../repair/log-repair.ts';
+import { beginDiscard, beginRepair } from '../repair/log-repair.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { routeOf } from '../replicas/create-route.ts';
@@ -57,7 +57,8 @@ function continueRepair(node: NodeState): void {
   }
 }
 
-function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity): void {
+function beginRecovery(node: NodeState, identity: Identity): void {
+  const { storeId, clusterId, hasLog, isSetBack } = identity;
   node.self = { id: node.config.id, store: storeId };
   node.peers = new Peers(node.ports.net, node.self, node.config.advertised);
   node.cluster = clusterId;
@@ -82,6 +83,11 @@ function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity
     node.wal.nextDiskTicket = discarded.nextDiskTicket;
     node.entries = new EntryTraffic();
   }
+  if (isSetBack) {
+    // The log stays closed, so none of its writes can be in flight when the next store begins.
+    beginDiscard(node);
+    return;
+  }
   const isAboutUsers = newUsersFilter();
   const keepsEntry = (entry: Uint8Array) => isControlEntry(entry) || isAboutUsers(entry);
   stepWal(node, { kind: 'open', keepsEntry });
@@ -89,6 +95,8 @@ function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity
 
 /** WAL recovery has finished. */
 function walRecovered(node: NodeState, recovery: WalRecovery): void {
+  node.setBack.found = node.wal!.durableEnd;
+  node.setBack.synced = node.wal!.durableEnd;
   if (recovery.damage !== null) beginRepair(node, recovery.damage);
   else loadGroups(node, recovery);
 }

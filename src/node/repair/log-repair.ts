@@ -1,10 +1,12 @@
 /**
  * Repairs a damaged log: asks peers for the lost entries, or for approval to discard the store.
  *
+ * A store that was set back (set-back.ts) only asks for that approval.
+ *
  * The node does nothing else meanwhile. The rules are in core/repair and core/wal/recovery/repair.ts.
  * docs/internals/protocol/repair.md explains why they are safe.
  */
-import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
+import { type GroupId, type Millis, millis, NEVER, type NodeId } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import {
   type DiscardMessage,
@@ -12,7 +14,7 @@ import {
   encodeWant,
   REPAIR_TYPE,
 } from '../../core/repair/codec.ts';
-import { newRepairOut, type RepairEvent } from '../../core/repair/state.ts';
+import { newRepairOut, type RepairConfig, type RepairEvent } from '../../core/repair/state.ts';
 import { repair } from '../../core/repair/step.ts';
 import type { WalDamage } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
@@ -20,11 +22,26 @@ import { ANY_STORE } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
 import { advance, failNode, type NodeState } from '../state.ts';
 import { stepIdentity } from '../storage/identity.ts';
+import { noteFinding } from './set-back.ts';
 
 const FAILED_ROUNDS_MAX = 12;
 const TIMEOUT_MS = 60_000;
 
-export function beginRepair(node: NodeState, damage: WalDamage): void {
+export function beginRepair(node: NodeState, { missing, isRepairable }: WalDamage): void {
+  startMachine(node, { missing, isRepairable, timeoutMs: TIMEOUT_MS });
+  supplyEntries(node, []);
+}
+
+/** Like an empty store, it waits for the leaders without a limit. A restart would change nothing. */
+export function beginDiscard(node: NodeState): void {
+  startMachine(node, { missing: [], isRepairable: false, timeoutMs: NEVER });
+  noteFinding(node, 'this store is an older copy, so an empty one replaces it');
+}
+
+function startMachine(
+  node: NodeState,
+  loss: Pick<RepairConfig, 'missing' | 'isRepairable' | 'timeoutMs'>,
+): void {
   const { id, announceMs } = node.config;
   advance(node, 'damaged');
   node.repair = repair.init({
@@ -32,11 +49,8 @@ export function beginRepair(node: NodeState, damage: WalDamage): void {
     nonce: node.nonce,
     askMs: announceMs,
     failedRoundsMax: FAILED_ROUNDS_MAX,
-    timeoutMs: TIMEOUT_MS,
-    missing: damage.missing,
-    isRepairable: damage.isRepairable,
+    ...loss,
   });
-  supplyEntries(node, []);
 }
 
 /** Passes a peer's entries to the WAL. The list is empty if the log only needs rewriting. */

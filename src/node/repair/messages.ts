@@ -5,10 +5,11 @@
  * 2. Only a leader approves discarding a store (discard-requests.ts).
  */
 import type { GroupId } from '../../base/units.ts';
-import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { type PeerFrameView, peerFrameToStore } from '../../core/protocol/peer-frame.ts';
 import {
   decodeDiscard,
   decodeIndex,
+  decodePositions,
   decodeShort,
   decodeWant,
   REPAIR_TYPE,
@@ -19,6 +20,7 @@ import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
 import { answerSnapshotRequest } from './rebuild.ts';
+import { receivePositions } from './set-back.ts';
 import { supplyPeer } from './supply.ts';
 
 export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member): void {
@@ -53,6 +55,12 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
     case REPAIR_TYPE.SHORT:
       noteLowSpace(node, from, decodeShort(body));
       break;
+    case REPAIR_TYPE.POSITIONS: {
+      const positions = decodePositions(body);
+      if (positions === null) node.counters.badFrames++;
+      else if (peerFrameToStore(view) === node.self!.store) receivePositions(node, from, positions);
+      break;
+    }
     default:
       node.counters.badFrames++;
   }

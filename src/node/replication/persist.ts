@@ -59,6 +59,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
 /** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
 function markDurable(node: NodeState, durable: Ticket): void {
   noteDurable(node, durable);
+  node.setBack.synced = node.wal!.durableEnd;
   for (const group of node.awake) {
     let raftTicket = 0;
     while (group.unsynced.tickets.length > 0 && group.unsynced.tickets[0]!.node <= durable) {

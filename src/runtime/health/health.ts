@@ -35,6 +35,11 @@ const HOW_TO_JOIN =
   'Correct --id, or start this node with --join and run `kv member add ID HOST:PORT`. ' +
   'For a new cluster, give all nodes the same --peers';
 
+const AWAITS_DISCARD =
+  'STORE_SET_BACK: the directory is an older copy. An empty store replaces it once every group has ' +
+  'a quorum without this node, so start the nodes that are down. If that cannot give a quorum, ' +
+  'follow docs/operate/runbooks.md#a-volume-was-put-back';
+
 export interface Check {
   readonly name: string;
   readonly isGood: boolean;
@@ -94,8 +99,9 @@ function serving(node: NodeState): Check {
   return { name: 'serving', isGood, detail };
 }
 
-function phaseText({ phase, repair }: NodeState): string {
+function phaseText({ phase, repair, storedIdentity }: NodeState): string {
   if (repair === null) return phaseNames(phase).phase;
+  if (storedIdentity?.isSetBack === true) return `${REPAIR_NAMES.phase}: ${AWAITS_DISCARD}`;
   const { missing, config } = repair;
   const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown number of entries';
   return `${REPAIR_NAMES.phase}: WAL_DAMAGED: lost ${lost}; repairing from peers`;

@@ -66,6 +66,7 @@ export class Watch {
   #appliedIndex = 0;
   #isClockSkewed = false;
   #isDiskStalled = false;
+  #storesSetBack = 0;
   #readFault: string | null = null;
   #passwordWarning: string | null = null;
   #state = '';
@@ -119,6 +120,7 @@ export class Watch {
       node.placement.record === this.#policy;
     if (settings !== null && !isKnown && node.pausedJob === null) this.#noteSettings(settings);
     if (node.diskProgress.isStalled !== this.#isDiskStalled) this.#noteDisk();
+    if (node.counters.storesSetBack !== this.#storesSetBack) this.#noteSetBack();
     const isDue = now >= this.#checkAt;
     const isSplit = (settings?.groupCount ?? 1) > 1;
     // With several groups it would visit all of them in every turn.
@@ -133,6 +135,13 @@ export class Watch {
     this.#lookAtPeers();
     this.#lookAtPassword();
     if (node.entries.lastFault !== this.#readFault) this.#noteReadFault();
+  }
+
+  #noteSetBack(): void {
+    const { counters, setBack } = this.#node;
+    this.#storesSetBack = counters.storesSetBack;
+    const line = { component: 'node', event: 'store.set-back' } as const;
+    this.#log.warn(line, `STORE_SET_BACK: ${setBack.finding}`);
   }
 
   #noteReadFault(): void {

@@ -131,6 +131,11 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     () => node.counters.stateHashMismatches,
   );
   counter(
+    'apex_store_set_back_total',
+    "Times that this node found its own data directory, or a follower's, to be an older copy.",
+    () => node.counters.storesSetBack,
+  );
+  counter(
     'apex_raft_proposals_total',
     'Log entries proposed by this node.',
     () => node.counters.proposals,

@@ -1,6 +1,6 @@
 /** Causes the trouble of every shipped alert on real nodes, and fails if one is left out. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addressText } from '../../../src/client/address.ts';
@@ -13,6 +13,7 @@ import { type Started, succeed } from '../harness/programs.ts';
 import { ask, connect } from '../harness/redis-server.ts';
 import { eventually } from '../harness/repeat.ts';
 import { changeSettings } from '../harness/settings.ts';
+import { untilReplaced } from '../integration/scenarios/wipe.ts';
 import { withMaster } from '../moving/following.ts';
 import { Monitor, unfired } from './monitor.ts';
 
@@ -135,6 +136,24 @@ const members: Part = async (cluster, monitor) => {
   await monitor.expect(['ApexNodeMissing'], () => monitor.targets.delete('3'));
 };
 
+const volume: Part = (cluster, monitor) =>
+  monitor.expect(['ApexStoreSetBack'], async () => {
+    const id = await cluster.untilLeader();
+    const { store } = (await cluster.health(id))!;
+    const copy = join(cluster.folder, 'copy');
+    await cluster.end(id, 'SIGTERM');
+    cpSync(cluster.directory(id), copy, { recursive: true });
+    await cluster.bringBack(id);
+    await send(cluster, id, 20, () => 'INCR count');
+    await cluster.end(id, 'SIGKILL');
+    cluster.wipe(id);
+    renameSync(copy, cluster.directory(id));
+    cluster.start(id);
+    await untilReplaced(cluster, id, store!);
+    await cluster.untilReady();
+    assert.equal(await send(cluster, id, 1, () => 'GET count'), '20');
+  });
+
 const groups: Part = async (cluster, monitor) => {
   await monitor.expect(['ApexGroupNearlyFull'], () =>
     send(cluster, 1, 90, () => `LPUSH jobs ${PAGE}`),
@@ -198,6 +217,7 @@ alertTest('certificates: an expiring and a broken one fire', certificates, {
   tls: 'require',
 });
 alertTest('members: elections, a wrong replica and lost nodes fire', members, {});
+alertTest('volume: an older copy fires, and its node replaces it by itself', volume, {});
 alertTest('groups: a full one and a lost one fire', groups, {
   flags: ['--groups', '3', '--replicas', '1', '--quota', '1MiB'],
 });

@@ -13,7 +13,13 @@ import { damageLog } from './corrupt.ts';
 const SEGMENT_BYTES = 32 * BLOCK_BYTES;
 /** Each entry gets a flush of one block, and the last block of a segment is reserved. */
 const ENTRIES_PER_SEGMENT = 31;
-const IDENTITY = { nodeId: 1 as NodeId, storeId: STORE, clusterId: null, hasLog: true };
+const IDENTITY = {
+  nodeId: 1 as NodeId,
+  storeId: STORE,
+  clusterId: null,
+  hasLog: true,
+  isSetBack: false,
+};
 
 /** A log whose files are reused. Only its last segment is live, and most of that is unwritten. */
 class ReusedLog {

@@ -1,0 +1,216 @@
+/**
+ * Detects a store that was *set back*: its directory was replaced by an older copy. Such a store has
+ * lost synced entries and votes, so it is replaced like a lost one (docs/internals/protocol/repair.md).
+ *
+ * 1. A node tells its peers how far its log is synced. They keep that in memory, and repeat it in
+ *    their own reports. Every pair of members of which one is or was a voter does so, from level 7 on.
+ * 2. Only the store's own node judges. It was set back if an *earlier run* had synced beyond the
+ *    position at which this run found the log. That stays true however late a report arrives.
+ * 3. A peer keeps a position until it hears of a run that found the log at least that long. So a
+ *    store cannot hide its loss by writing more.
+ * 4. A leader whose follower has lost acknowledged entries (core/raft/replies.ts) reports a position
+ *    that no log reaches. That covers the writes since the follower's last report.
+ * 5. The node then takes no more Raft messages, records the fact in its identity, and fails. Its next
+ *    boot asks to discard the store (log-repair.ts).
+ * 6. One of two voters keeps its store, because no leader could approve the discard. That is safe:
+ *    every quorum includes the other voter, which has forgotten nothing.
+ * 7. A leader of a version before level 7 takes the rejections of rule 4 for late ones, and repeats
+ *    its append without end. That proves nothing, so the follower only warns.
+ */
+import { failure } from '../../base/errors.ts';
+import {
+  type GroupId,
+  type LogIndex,
+  type Millis,
+  millis,
+  NEVER,
+  NOBODY,
+  type NodeId,
+  type StoreId,
+  type Term,
+} from '../../base/units.ts';
+import { allMembers, includesMember, isVoter } from '../../core/members.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import type { Append } from '../../core/raft/message.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import {
+  BEYOND_EVERY_LOG,
+  encodePositions,
+  type Positions,
+  REPAIR_TYPE,
+} from '../../core/repair/codec.ts';
+import { LEVEL_7 } from '../../core/settings.ts';
+import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
+import { comparePositions, LOG_START, type Position } from '../../core/wal/flush.ts';
+import type { Group } from '../group.ts';
+import { leastLevel, levelKnownBy } from '../replication/feature-level.ts';
+import { failNode, findGroup, type NodeState } from '../state.ts';
+import { stepIdentity } from '../storage/identity.ts';
+
+/** The furthest position to which a peer's store has synced its log. */
+interface Seen {
+  readonly store: StoreId;
+  /** The run of the peer that reported it. */
+  readonly nonce: number;
+  readonly end: Position;
+}
+
+/** The append of an older leader that this node has rejected last. */
+interface Rejected {
+  readonly term: Term;
+  readonly previousIndex: LogIndex;
+  /** It counts at most once in a heartbeat interval, so a backlog after a pause counts as one. */
+  count: number;
+  countedAt: Millis;
+}
+
+export interface SetBackWatch {
+  /** Where this run found the end of its log. */
+  found: Position;
+  /** How far the log was synced at its last record. A later sync marker promises nothing. */
+  synced: Position;
+  /** A node id has 16 bits, which bounds this map. */
+  readonly seen: Map<NodeId, Seen>;
+  readonly rejected: Map<GroupId, Rejected>;
+  dueAt: Millis;
+  /** The peer that has proved that this store must be replaced, or NOBODY. */
+  witness: NodeId;
+  /** The last finding about this store or a follower's, for the log. */
+  finding: string;
+}
+
+/** No run has this nonce. */
+const NO_RUN = 0;
+const REJECTIONS_TO_WARN = 30;
+
+export const newSetBackWatch = (reportMs: number): SetBackWatch => ({
+  found: LOG_START,
+  synced: LOG_START,
+  seen: new Map(),
+  rejected: new Map(),
+  dueAt: reportMs === 0 ? NEVER : millis(0),
+  witness: NOBODY,
+  finding: '',
+});
+
+/** Needs no deadline: Raft's timers and the peers' messages cause enough turns. */
+export function tickSetBack(node: NodeState): void {
+  const { setBack, config, now } = node;
+  if (setBack.witness !== NOBODY) {
+    giveUpStore(node);
+    return;
+  }
+  setBack.dueAt = millis(now + config.positionsMs);
+  const catalog = findGroup(node, CATALOG_GROUP);
+  if (catalog === null || node.roster.standing === 'removed') return;
+  const configuration = currentConfiguration(catalog.raft);
+  for (const member of allMembers(configuration)) {
+    if (member.id !== config.id && reportsTo(node, configuration, member)) report(node, member);
+  }
+}
+
+/** Below level 7 a node only repeats the report of rule 4, in case it was lost. */
+function reportsTo(node: NodeState, configuration: Configuration, member: Member): boolean {
+  const { end } = seenOf(node.setBack, member);
+  if (leastLevel(node) < LEVEL_7) {
+    return end === BEYOND_EVERY_LOG && (levelKnownBy(node, member) ?? 0) >= LEVEL_7;
+  }
+  return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
+}
+
+function report({ setBack, nonce, peers }: NodeState, to: Member): void {
+  const { found, synced } = setBack;
+  const seen = seenOf(setBack, to);
+  const body = { nonce, found, synced, seenNonce: seen.nonce, seen: seen.end };
+  const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.POSITIONS, group: 0 };
+  peers!.send(to, head, [encodePositions(body)]);
+}
+
+function seenOf({ seen }: SetBackWatch, { id, store }: Member): Seen {
+  const known = seen.get(id);
+  return known?.store === store ? known : { store, nonce: NO_RUN, end: LOG_START };
+}
+
+export function receivePositions(node: NodeState, from: Member, positions: Positions): void {
+  const { setBack } = node;
+  if (node.phase !== 'serving' || setBack.witness !== NOBODY) return;
+  notePeer(setBack, from, positions);
+  const { seenNonce, seen } = positions;
+  const isSetBack = seenNonce !== node.nonce && comparePositions(seen, setBack.found) > 0;
+  if (!isSetBack) return;
+  const fact = `node ${from.id} has seen it sync more than its directory holds`;
+  if (node.groups.some(isOneOfTwoVoters)) {
+    // The peers then forget the position, and this run ignores their reports of it.
+    setBack.found = seen;
+    const outcome = 'As one of two voters it cannot be replaced, so it only catches up';
+    noteFinding(node, `this store is an older copy: ${fact}. ${outcome}`);
+    return;
+  }
+  setBack.witness = from.id;
+  setBack.dueAt = node.now;
+}
+
+/** Rule 3. A late report of an earlier run also changes nothing. */
+function notePeer(setBack: SetBackWatch, from: Member, { nonce, found, synced }: Positions): void {
+  const known = seenOf(setBack, from);
+  const reached = nonce === known.nonce ? synced : found;
+  if (comparePositions(reached, known.end) < 0) return;
+  setBack.seen.set(from.id, { store: from.store, nonce, end: synced });
+}
+
+function isOneOfTwoVoters({ raft }: Group): boolean {
+  const { voters, outgoing } = currentConfiguration(raft);
+  return [voters, outgoing].some(
+    (half) => half.length === 2 && includesMember(half, raft.config.self),
+  );
+}
+
+/** Rule 4. Raft resends the entries in any case, which is all that helps an older version. */
+export function followerLostEntries(node: NodeState, group: Group, follower: Member): void {
+  const fact = `node ${follower.id} has lost entries of group ${group.id} that it had synced`;
+  if (levelKnownBy(node, follower)! < LEVEL_7) {
+    const outcome = 'Its version cannot replace its store, so it only catches up';
+    noteFinding(node, `${fact}. ${outcome}`);
+    return;
+  }
+  noteFinding(node, `${fact}, so its directory is an older copy`);
+  const { id, store } = follower;
+  node.setBack.seen.set(id, { store, nonce: NO_RUN, end: BEYOND_EVERY_LOG });
+  report(node, follower);
+}
+
+/** Rule 7. */
+export function noteRejection(node: NodeState, group: Group, append: Append): void {
+  const { from, term, previousIndex } = append;
+  if (levelKnownBy(node, from)! >= LEVEL_7) return;
+  const { setBack, now, config } = node;
+  const known = setBack.rejected.get(group.id);
+  if (known?.term !== term || known.previousIndex !== previousIndex) {
+    setBack.rejected.set(group.id, { term, previousIndex, count: 1, countedAt: now });
+    return;
+  }
+  if (now - known.countedAt < config.heartbeatMs) return;
+  known.countedAt = now;
+  if (++known.count !== REJECTIONS_TO_WARN) return;
+  const fact = `node ${from.id} does not send entry ${previousIndex} of group ${group.id}`;
+  const causes = 'Either this store is an older copy, or that node does not hear this one';
+  const remedy =
+    'Its version cannot tell, so follow docs/operate/runbooks.md#a-volume-was-put-back';
+  noteFinding(node, `${fact}, which this store lacks. ${causes}. ${remedy}`);
+}
+
+export function noteFinding(node: NodeState, finding: string): void {
+  node.counters.storesSetBack++;
+  node.setBack.finding = finding;
+}
+
+/** Rule 5. It runs in every turn until the identity is durable. */
+function giveUpStore(node: NodeState): void {
+  if (node.adopting !== null || node.identity.draft !== null) return;
+  if (!node.storedIdentity!.isSetBack) {
+    stepIdentity(node, { kind: 'set-back' });
+    return;
+  }
+  const detail = `node ${node.setBack.witness} has seen this store sync more than its directory holds`;
+  failNode(node, failure('STORE_SET_BACK', detail));
+}

@@ -111,7 +111,7 @@ export class Draft {
   scriptBytes = 0;
   /** The request drains a queue, so it may add a little to a full quota or disk. */
   hasMargin = false;
-  /** The request brings data that another cluster has accepted, so a standby's limit holds (margin.ts). */
+  /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota-margins.ts). */
   copiesCluster = false;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;

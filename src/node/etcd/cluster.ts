@@ -40,7 +40,7 @@ export function status(node: NodeState): Outcome {
   const errors = leader === null ? [ETCD_ERROR.NO_LEADER.text] : [];
   if (hasSpaceAlarm(node)) errors.push(`memberID:${node.config.id} alarm:NOSPACE`);
   // etcd has no alarm for these.
-  if (store.fence.refusesWrites) errors.push('apex-kv: READ_ONLY: writes are refused');
+  if (store.fence.refusesEtcdWrites) errors.push('apex-kv: READ_ONLY: writes are refused');
   if (store.paused === null && isRestoring(store))
     errors.push('apex-kv: RESTORING: clients are refused');
   const fields = encodeMessage('StatusResponse', {

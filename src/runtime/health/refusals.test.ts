@@ -5,6 +5,7 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { DaemonLog } from '../log/log.ts';
+import { RefusalWatch } from '../log/refused-writes.ts';
 import { until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';
 import { stageOfTest } from '../testing/stage.ts';
@@ -36,7 +37,12 @@ async function start(knobs: Partial<NodeConfig>) {
     const metrics = await (await get('/metrics')).text();
     expect(metrics).toContain(`apex_writes_refused{reason="${reason}"} 1`);
   };
-  return { call, logged, expectRefusal };
+  const etcdErrors = async (): Promise<string[]> => {
+    const request = { method: 'POST', body: '{}', headers: { connection: 'close' } };
+    const answer = await fetch(`http://${HOST}:${port}/v3/maintenance/status`, request);
+    return ((await answer.json()) as { errors?: string[] }).errors ?? [];
+  };
+  return { call, log, logged, expectRefusal, etcdErrors };
 }
 
 test('many writes that exceed the quota give one warning', async () => {
@@ -63,4 +69,46 @@ test('a cluster that follows a source is reported', async () => {
   const { call, expectRefusal } = await start({});
   await call('FOLLOW', 'BEGIN', '0', 'importer');
   await expectRefusal('following', 'READ_ONLY');
+});
+
+test('a sealed cluster is reported', async () => {
+  const { call, expectRefusal, etcdErrors } = await start({});
+  await call('FOLLOW', 'SEAL', '0', 'switch');
+  await expectRefusal('sealed', 'READ_ONLY');
+  expect(await etcdErrors()).toEqual([expect.stringContaining('READ_ONLY')]);
+});
+
+test.each([
+  ['etcd', [expect.stringContaining('READ_ONLY')]],
+  ['redis', []],
+])("etcd's status tells whether a move into %s closes etcd's keys", async (api, errors) => {
+  const { call, expectRefusal, etcdErrors } = await start({});
+  expect(await call('FOLLOW', 'MOVEIN', '0', 'importer', 'none', '', api)).not.toMatch(/^ERR/);
+  await expectRefusal('following', 'READ_ONLY');
+  expect(await etcdErrors()).toEqual(errors);
+});
+
+test('only a lasting overload is logged', async () => {
+  const { log, logged } = await start({});
+  const node = stage.members[0]!.daemon.node.state;
+  const watch = new RefusalWatch(node, log);
+  let now = 0;
+  const pass = (seconds: number, refusalsPerSecond: number): void => {
+    for (let second = 0; second < seconds; second++) {
+      node.counters.overloaded += refusalsPerSecond;
+      now += 1000;
+      watch.look(now);
+    }
+  };
+  pass(9, 100);
+  pass(1, 0);
+  expect(logged()).toEqual([]);
+  pass(20, 1);
+  expect(watch.warnings).toEqual([expect.stringMatching(/^OVERLOADED: /)]);
+  pass(4, 0);
+  expect(watch.warnings).toEqual([]);
+  expect(logged()).toMatchObject([
+    { reason: 'overloaded', active: true },
+    { reason: 'overloaded', active: false },
+  ]);
 });

@@ -14,7 +14,7 @@ import * as doctor from '../doctor.ts';
 import * as member from '../member.ts';
 import { newProgram, runProgram } from '../program.ts';
 import * as status from '../status.ts';
-import { addServeFlags, readServeFlags } from './flags.ts';
+import { addServeFlags, readServeFlags, type ServeFlags } from './flags.ts';
 import { joinProblem } from './join-check.ts';
 import { endpointsOf, listenerPortsOf, nodeConfigOf } from './node-config.ts';
 
@@ -40,11 +40,19 @@ const threePorts = async () =>
   [await freePort(taken), await freePort(taken), await freePort(taken)] as const;
 
 /** Starts or restarts a node as `kv serve` does. Returns its daemon, or why it may not start. */
-async function start(id: number, port: number, ...words: string[]) {
+const start = (id: number, port: number, ...words: string[]) => startWith({}, id, port, words);
+
+/** `unchecked` is for flags that the parser takes only with certificates. */
+async function startWith(
+  unchecked: Partial<ServeFlags>,
+  id: number,
+  port: number,
+  words: string[],
+) {
   await stop(id);
   const command = addServeFlags(new Command('serve').exitOverride());
   command.parse(['--id', `${id}`, '--port', `${port}`, ...words], { from: 'user' });
-  const flags = readServeFlags(command);
+  const flags = { ...readServeFlags(command), ...unchecked };
   const directory = good(openDataDirectory(folder, id));
   stops.set(id, async () => directory.release());
   const problem = await joinProblem(flags, directory.path, null);
@@ -160,7 +168,33 @@ test('a grown cluster restarts with an outdated --join, and reports an outdated 
   await untilReady(moved);
   expect(daemon.node.state.roster.addresses.get(daemon.node.state.config.id)).toBe(at(moved));
   await untilSays(moved, `ADDRESS_OUTDATED: .* ${at(two)} `);
+  // Of two voters, one may move only to where it runs already.
+  const elsewhere = await kv('member', 'move', '2', at(stray), '--nodes', at(one));
+  expect(elsewhere.said).toContain('UNSAFE_CHANGE');
   const advice = /`kv (.*)`/.exec(await pageOf(moved))![1]!.split(' ');
   expect((await kv(...advice, '--nodes', at(one))).exit).toBe(EXIT.OK);
   await until(async () => !(await pageOf(moved)).includes('ADDRESS_OUTDATED'));
+});
+
+test('a first member that restarts without --peers says so, and gets the addresses with --join', async () => {
+  const [one, two] = await threePorts();
+  const peers = ['--peers', `${at(one)}:1,${at(two)}:2`];
+  await Promise.all([start(1, one, ...peers), start(2, two, ...peers)]);
+  await Promise.all([one, two].map(untilReady));
+  await start(2, two);
+  await untilSays(two, /\[-\] peers: no address of node 1; .*--join/);
+  await start(2, two, '--join', at(one));
+  await untilReady(two);
+  expect(await pageOf(two)).not.toContain('[!]');
+});
+
+test('--learner on a voter is reported, and the advised command ends the warning', async () => {
+  const [one, two] = await threePorts();
+  await Promise.all([start(1, one), startWith({ learner: true }, 2, two, ['--join', at(one)])]);
+  await untilReady(one);
+  expect((await kv('member', 'add', '2', at(two), '--nodes', at(one))).exit).toBe(EXIT.OK);
+  await untilSays(two, 'SETTING_IGNORED: --learner has no effect');
+  const advice = /`kv (.*)`/.exec(await pageOf(two))![1]!.split(' ');
+  expect((await kv(...advice, '--nodes', at(one))).exit).toBe(EXIT.OK);
+  await until(async () => !(await pageOf(two)).includes('SETTING_IGNORED'));
 });

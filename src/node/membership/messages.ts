@@ -8,7 +8,9 @@
  *    of its peers passes the call to the catalog's leader, which adds the node.
  */
 import { type ClusterId, millis, NOBODY, type NodeId } from '../../base/units.ts';
+import { allMembers } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   decodeText,
   encodeText,
@@ -33,9 +35,17 @@ function send(node: NodeState, to: NodeId, type: number, text: string): void {
   node.peers!.send({ id: to, store: ANY_STORE }, head, [encodeText(text)]);
 }
 
-/** Whether the node still needs its seeds. */
-export const isCallingSeeds = ({ config, roster }: NodeState): boolean =>
-  config.joinAs !== null && roster.standing === 'joining';
+/** The members that `--peers` leaves out, in a cluster that has no record with their addresses. */
+export function unlistedMembers(node: NodeState): NodeId[] {
+  const group = node.roster.record === null ? findGroup(node, CATALOG_GROUP) : null;
+  const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
+  return [...new Set(members.map(({ id }) => id))].filter((id) => !node.roster.ids.includes(id));
+}
+
+/** Whether the node still needs its seeds. A member asks them only for addresses. */
+export const isCallingSeeds = (node: NodeState): boolean =>
+  node.config.joinAs !== null &&
+  (node.roster.standing === 'joining' || unlistedMembers(node).length > 0);
 
 export function tellMembers(node: NodeState): void {
   const { roster, memberWatch: watch, config, now } = node;

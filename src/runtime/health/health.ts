@@ -13,6 +13,7 @@ import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { levelToForm } from '../../node/membership/bootstrap.ts';
+import { unlistedMembers } from '../../node/membership/messages.ts';
 import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
@@ -390,7 +391,16 @@ function peers(node: NodeState, around: Surroundings): Check {
     id === config.id || (node.roster.ids.includes(id) && !linksDown.includes(id));
   const group = catalogOf(node);
   const isGood = group === null || hasQuorum(currentConfiguration(group.raft), isHeardBy);
-  const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
+  const unlisted = unlistedMembers(node);
+  const gaps = [
+    ...(linksDown.length === 0 ? [] : [`not connected: ${listOf(linksDown)}`]),
+    ...(unlisted.length === 0
+      ? []
+      : [
+          `no address of ${listOf(unlisted)}; list all members in --peers, or a live one in --join`,
+        ]),
+  ];
+  const down = gaps.join('; ') || 'all connected';
   const fault = isGood
     ? explainAwaited(node, around)
     : `${down}; this node cannot reach a majority of the voters`;

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import type { LogFile } from './archive.ts';
-import { listLogs, logBytes, openLog } from './log-file.ts';
+import { isWithin, listLogs, logBytes, openLog } from './log-file.ts';
 import { logName } from './manifest.ts';
 import { mergesOf } from './merge.ts';
 import type { Chunks } from './places/place.ts';
@@ -199,4 +199,20 @@ test('a large log file with a long manifest opens', async () => {
   );
   const [file] = await listLogs({ place, id }, 0);
   expect((await openLog({ place, id }, file!)).log.quiet).toHaveLength(quiet.length);
+});
+
+test('a merged file of which the store has kept only the start does not replace its parts', async () => {
+  const { place, cluster, archiver, run } = await open();
+  const mergedIn = async () => {
+    const logs = await listLogs(archiver.writer.archive, 3);
+    return logs.find((log) => logs.some((it) => it !== log && isWithin(it, log)));
+  };
+  do await run(1);
+  while ((await mergedIn()) === undefined);
+  const { name } = (await mergedIn())!;
+  place.files.set(name, place.files.get(name)!.subarray(0, 40));
+  await run(12);
+  expect(archiver.progress.lines).toEqual([expect.stringMatching(`${name} .* it is removed`)]);
+  expect(await faultsIn(place)).toEqual([]);
+  expect(await indexAt(place, cluster.now - 11_000)).toBe(cluster.position(3).index - 11);
 });

@@ -5,6 +5,7 @@
  *    the work of a run that crashed, of an older version, or of a second archiver.
  * 2. It removes a file only if the stored head has dropped it, or if a listed file has all of it.
  *    That is a round after the drop or the merge, so a reader's listing does not miss both.
+ * 3. A store may list a merged file of which it has kept only the start. So that file must open first.
  */
 
 import { countText, type Progress } from '../terminal/progress.ts';
@@ -18,8 +19,8 @@ import {
   readHead,
 } from './archive.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
-import { expecting } from './failure.ts';
-import { listLogs, outermost } from './log-file.ts';
+import { BackupError, expecting } from './failure.ts';
+import { isWithin, listLogs, openLog, outermost } from './log-file.ts';
 import {
   clockOf,
   type GroupHead,
@@ -33,6 +34,8 @@ import { KeyChange, merge, mergesOf, rangeOf } from './merge.ts';
 import { isSuperseded, stateIn } from './timeline.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
+
+const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
 
 export interface UpkeepOptions {
   readonly intervalMs: number;
@@ -85,10 +88,7 @@ export class Upkeep {
       await this.#remove(old, signal);
       pruned += old.length;
       const kept = logs.filter(({ index }) => index >= first);
-      const outer = new Set(outermost(kept));
-      const merged = kept.filter((log) => !outer.has(log));
-      await this.#remove(merged, signal);
-      await this.#merge([...outer], stored, head.cluster, signal);
+      await this.#merge(await this.#removeParts(kept, signal), stored, head.cluster, signal);
     }
     if (pruned > 0) this.#progress.say(`pruning ${countText(pruned, 'file')}`);
   }
@@ -138,6 +138,31 @@ export class Upkeep {
     await this.#remove(orphans, signal);
   }
 
+  /** Removes the files that are within others (rule 3). Returns the files that may be merged further. */
+  async #removeParts(logs: readonly LogFile[], signal: AbortSignal): Promise<LogFile[]> {
+    const outer = new Set(outermost(logs));
+    const inner = logs.filter((log) => !outer.has(log));
+    for (const log of outer) {
+      const parts = inner.filter((it) => isWithin(it, log));
+      if (parts.length === 0) continue;
+      const opened = await openLog(this.#archive, log).catch(unreadable);
+      if (!(opened instanceof BackupError) || isCold({ error: opened })) {
+        await this.#remove(parts, signal);
+        continue;
+      }
+      outer.delete(log);
+      const reach = parts.reduce(
+        (end, it) => (it.after <= end ? Math.max(end, it.index) : end),
+        log.after,
+      );
+      if (opened.code !== 'BACKUP_DAMAGED' || reach < log.index) continue;
+      // Readers prefer the merged file. The next round merges the parts again.
+      await this.#remove([log], signal);
+      this.#progress.say(`note: ${opened.detail}; it is removed, because its parts are still there`);
+    }
+    return [...outer];
+  }
+
   async #merge(logs: LogFile[], head: GroupHead, cluster: string, signal: AbortSignal) {
     const { group } = head;
     const failed = (this.#failed.get(group) ?? []).filter(({ index }) => index >= head.first);
@@ -148,7 +173,6 @@ export class Upkeep {
     const readable = logs.filter((log) => !hasFailed(log));
     const keyChanges = (this.#keyChanges.get(group) ?? []).filter((index) => index >= head.first);
     this.#keyChanges.set(group, keyChanges);
-    const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
     const borders = { head, snapshots, keyChanges, windowMs: this.#windowMs };
     for (const parts of mergesOf(readable, borders)) {
       const error = await merge(parts, { archive: this.#archive, cluster, signal }).catch(

@@ -9,6 +9,7 @@ import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { BadFile, certificatesIn, readTlsFile } from '../../runtime/tls/pem.ts';
 import { homeFolder } from '../../terminal/home.ts';
 import { BackupError } from '../failure.ts';
+import { checkingAnswers } from './bucket-answers.ts';
 import { chooseSource, providerOf } from './bucket-credentials.ts';
 import { causeOf, failureOf, nameOf } from './bucket-failure.ts';
 import type { CredentialSource } from './credential-source.ts';
@@ -116,7 +117,7 @@ export class BucketClient {
   constructor(source: CredentialSource, config: S3ClientConfig) {
     this.#source = source;
     this.#config = config;
-    this.#client = new S3Client(config);
+    this.#client = checkingAnswers(new S3Client(config));
   }
 
   /** `act` may run again, with new credentials or another address. Throws BackupError. */
@@ -139,7 +140,7 @@ export class BucketClient {
       if (!client.config.forcePathStyle || !WANTS_VIRTUAL_HOSTS.includes(nameOf(error)))
         throw error;
       if (this.#client === client) {
-        this.#client = new S3Client({ ...this.#config, forcePathStyle: false });
+        this.#client = checkingAnswers(new S3Client({ ...this.#config, forcePathStyle: false }));
       }
       return await act(this.#client);
     }

@@ -1,5 +1,6 @@
 /** Turns the errors of the S3 library into ours, with the server's own words. */
 import { BackupError } from '../failure.ts';
+import { ForeignAnswer } from './bucket-answers.ts';
 
 const QUOTE_CHARACTERS_MAX = 400;
 
@@ -50,6 +51,10 @@ export function failureOf(action: string, error: unknown): BackupError {
   const detail = `cannot ${action}: ${causeOf(error)}`;
   if (name === 'InvalidObjectState') return new BackupError('BACKUP_COLD', detail);
   if (ADVICE.has(name)) return new BackupError('BAD_PLACE', `${detail}. ${ADVICE.get(name)}`);
+  if (error instanceof ForeignAnswer) {
+    const advice = 'Check the endpoint, and any proxy before it';
+    return new BackupError('PLACE_FAILED', `${detail} is no whole answer of S3. ${advice}`);
+  }
   const advice = UNKNOWN_AUTHORITY.test(code) ? '. Name a private authority with --s3-ca' : '';
   return new BackupError('PLACE_FAILED', `${detail}${advice}`);
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TestAuthority } from '../../runtime/testing/certificates.ts';
 import { stageOfTest } from '../../runtime/testing/stage.ts';
-import { KEYS, refusal, S3Mock } from '../testing/s3-mock.ts';
+import { type Answer, KEYS, refusal, S3Mock } from '../testing/s3-mock.ts';
 import { partBytes } from './bucket.ts';
 import type { Place } from './place.ts';
 
@@ -49,9 +49,9 @@ test('a store that wants virtual hosts gets them, at once if the user says so', 
   s3.wantsVirtualHosts = true;
   const s3Endpoint = s3.url.replace('127.0.0.1', 'localhost');
   await expectToWork(await s3.place({ s3Endpoint, s3VirtualHosts: true }));
-  expect(s3.signers.splice(0)).toHaveLength(5);
+  expect(s3.signers.splice(0)).toHaveLength(7);
   await expectToWork(await s3.place({ s3Endpoint }));
-  expect(s3.signers).toHaveLength(6);
+  expect(s3.signers).toHaveLength(8);
   await expect(s3.place({}, { APEX_S3_VIRTUAL_HOSTS: 'on' })).rejects.toThrow(/with a name/);
 });
 
@@ -100,4 +100,100 @@ test('a private authority is trusted when it is named, and no variable turns the
   await expectToWork(await s3.place({ s3Ca: own!.ca }));
   await expectToWork(await s3.place({}, { AWS_CA_BUNDLE: own!.ca }));
   await expect(s3.place({ s3Ca: 'missing.crt' })).rejects.toThrow(/BAD_PLACE.*no such file/);
+});
+
+const PAGE: Answer = [200, '<!doctype html><html><body>We will be back soon.</body></html>'];
+const LARGE = [Buffer.alloc(16 * MIB, 1), Buffer.from('end')];
+const stored = (text: string) => ({ bytes: Buffer.from(text), storedAt: 0 });
+
+test('a web page with status 200 is neither a write, nor a removal, nor a listing', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  const place = await s3.place();
+  s3.s3Answer = PAGE;
+  const acts = [
+    place.write('a', [Buffer.from('hello')]),
+    place.write('b', LARGE),
+    place.remove('c'),
+    place.list(''),
+  ];
+  const cause = /PLACE_FAILED .* HTTP 200 "We will be back soon." is no whole answer of S3/;
+  await Promise.all(acts.map((act) => expect(act).rejects.toThrow(cause)));
+});
+
+test('an error in a body of status 200 is retried, whatever follows its last tag', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  const [, error] = refusal(200, 'InternalError', 'Try again.');
+  const failures: Answer[] = [[200, `<?xml version="1.0"?>\n  ${error}\n`]];
+  s3.intercept = (request) => (/^POST .*uploadId/.test(request) ? (failures.pop() ?? null) : null);
+  await (await s3.place()).write('file', LARGE);
+  expect([failures, s3.objects.get('file')!.bytes.length]).toEqual([[], 16 * MIB + 3]);
+});
+
+test.each([true, false])(
+  'a change that the store acknowledges but does not show fails (the key may read: %s)',
+  async (mayRead) => {
+    const s3 = await S3Mock.open(stage.directory);
+    const place = await s3.place();
+    s3.objects.set('old', stored(mayRead ? 'HELLO' : 'older')).set('kept', stored('x'));
+    s3.intercept = (request, body) => {
+      if (/^GET \w/.test(request)) return mayRead ? null : refusal(403, 'AccessDenied', 'No.');
+      if (request.startsWith('PUT short')) s3.objects.set('short', stored(`${body}`.slice(0, -1)));
+      if (request.startsWith('PUT long')) s3.objects.set('long', stored(`${body}!`));
+      if (/^POST .*uploadId/.test(request)) return [200, '<CompleteMultipartUploadResult/>'];
+      return /^(PUT (lost|short|long|old)|DELETE kept)/.test(request) ? [200] : null;
+    };
+    const write = (name: string) => place.write(name, [Buffer.from(mayRead ? 'hello' : 'hello!')]);
+    await Promise.all([
+      write('good').then(() => place.remove('good')),
+      expect(write('lost')).rejects.toThrow(/reported success, but does not have the file/),
+      expect(place.write('parts', LARGE)).rejects.toThrow(/but does not have the file/),
+      ...['short', 'long', 'old'].map((name) =>
+        expect(write(name)).rejects.toThrow(/its file is not the \d bytes that were sent/),
+      ),
+      expect(place.remove('kept')).rejects.toThrow(/cannot remove .* still has the file/),
+    ]);
+  },
+);
+
+test('a write that a second archiver has replaced at once is sent again', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  const others = [stored('other')];
+  s3.intercept = (request) => {
+    if (request.startsWith('GET head') && others.length > 0) s3.objects.set('head', others.pop()!);
+    return null;
+  };
+  await (await s3.place()).write('head', [Buffer.from('mine')]);
+  expect(`${s3.objects.get('head')!.bytes}`).toBe('mine');
+});
+
+test('a server that ignores a range still gives the bytes that were asked for', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  s3.s3Answer = [200, 'hello'];
+  expect(`${await (await s3.place()).read('file', 1, 3)}`).toBe('el');
+});
+
+test.each([1, 2] as const)('a listing of version %i is read to its end', async (version) => {
+  const s3 = await S3Mock.open(stage.directory);
+  s3.listingVersion = version;
+  const names = [...'abcdefghijkl'];
+  for (const name of names) s3.objects.set(name, stored(name));
+  expect((await (await s3.place()).list('')).map(({ name }) => name)).toEqual(names);
+});
+
+const ROW = '<Contents><Key>a</Key><Size>1</Size></Contents>';
+const MORE = '<IsTruncated>true</IsTruncated>';
+
+test.each([
+  ['repeats its page', `<ListBucketResult>${MORE}${ROW}</ListBucketResult>`],
+  [
+    'repeats its token',
+    `<ListBucketResult>${MORE}<NextContinuationToken>t</NextContinuationToken></ListBucketResult>`,
+  ],
+  ['breaks off', `<ListBucketResult><IsTruncated>false</IsTruncated>${ROW}`],
+  ['is empty', ''],
+  ['is another document', '<Status>fine</Status>'],
+])('a listing that %s fails', async (_, body) => {
+  const s3 = await S3Mock.open(stage.directory);
+  s3.s3Answer = [200, body];
+  await expect((await s3.place()).list('')).rejects.toThrow(/PLACE_FAILED cannot list/);
 });

@@ -1,4 +1,9 @@
-/** A place in the file system. A file is written under a temporary name, synced and renamed. */
+/**
+ * A place in the file system. A file is written under a temporary name, synced and renamed.
+ *
+ * A mount of a network or of a bucket may report a failure only when the file is closed, or never. So
+ * the file must show its size before it replaces an older one.
+ */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -70,8 +75,14 @@ export class Folder implements Place {
       const file = await open(temporary, 'wx', 0o600);
       process.on('exit', discard);
       try {
-        for await (const chunk of chunks) await file.appendFile(chunk);
+        let bytes = 0;
+        for await (const chunk of chunks) {
+          await file.appendFile(chunk);
+          bytes += chunk.length;
+        }
         await file.sync();
+        await file.close();
+        await this.#demandSize(name, temporary, bytes);
         await rename(temporary, this.pathOf(name));
         await syncFolder(this.#path);
       } finally {
@@ -84,6 +95,13 @@ export class Folder implements Place {
 
   remove(name: string): Promise<void> {
     return this.#trying('remove', name, () => rm(this.pathOf(name), { force: true }));
+  }
+
+  async #demandSize(name: string, path: string, bytes: number): Promise<void> {
+    const { size } = await stat(path);
+    if (size === bytes) return;
+    const cause = `the file system has reported success, but has kept ${size} of ${bytes} bytes`;
+    throw new BackupError('PLACE_FAILED', `cannot write ${this.pathOf(name)}: ${cause}`);
   }
 
   async #names(): Promise<string[]> {

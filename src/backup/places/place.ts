@@ -25,13 +25,13 @@ export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export interface Place extends Keys {
   /** How messages name a file, or with '' the place. */
   pathOf(name: string): string;
-  /** The files whose names start with `prefix`, in no order. */
+  /** All files whose names start with `prefix`, in no order. */
   list(prefix: string): Promise<PlaceFile[]>;
   /** Bytes [from, to), or fewer at the end of the file. Null: there is no such file. */
   read(name: string, from: number, to: number): Promise<Buffer | null>;
-  /** The file appears whole and durable, or not at all. It replaces one of the same name. */
+  /** It returns once the place has shown the file, whole and durable. It replaces one of the same name. */
   write(name: string, chunks: Chunks): Promise<void>;
-  /** It succeeds if there is no such file. */
+  /** It returns once the place has shown that there is no such file. */
   remove(name: string): Promise<void>;
 }
 

@@ -63,6 +63,10 @@ export class S3Mock {
   /** If set, every request to S3 or to STS gets this answer. */
   s3Answer: Answer | null = null;
   stsAnswer: Answer | null = null;
+  /** If it returns an answer, the request has no effect. `request` is such as `POST file?uploadId=1`. */
+  intercept: (request: string, body: Buffer) => Answer | null = () => null;
+  /** The version of ListObjects that it knows. The first has markers instead of tokens. */
+  listingVersion: 1 | 2 = 2;
   url = '';
   readonly #parts = new Map<string, Buffer[]>();
   #issued = 0;
@@ -133,7 +137,9 @@ export class S3Mock {
       return refusal(400, 'ExpiredToken', 'The token is too old.');
     const name = decodeURIComponent(url.pathname).slice(isVirtual ? 1 : '/backups/'.length);
     const query = url.searchParams;
-    if (query.has('list-type')) return this.#list(query);
+    const intercepted = this.intercept(`${request.method} ${name}${url.search}`, body);
+    if (intercepted !== null) return intercepted;
+    if (name === '') return this.#list(query);
     if (request.method === 'PUT') return this.#put(name, query, request, body);
     if (request.method === 'POST')
       return query.has('uploads') ? this.#begin(name) : this.#end(name);
@@ -142,7 +148,9 @@ export class S3Mock {
   }
 
   #list(query: URLSearchParams): Answer {
-    const [prefix, after] = [query.get('prefix') ?? '', query.get('continuation-token') ?? ''];
+    const hasTokens = this.listingVersion === 2 && query.has('list-type');
+    const prefix = query.get('prefix') ?? '';
+    const after = query.get(hasTokens ? 'continuation-token' : 'marker') ?? '';
     const first = [...this.objects.keys()].filter((it) => it.startsWith(prefix) && it > after);
     const names = first.sort().slice(0, PAGE_KEYS);
     const rows = names.map((Key) => {
@@ -150,8 +158,9 @@ export class S3Mock {
       const LastModified = new Date(storedAt).toISOString();
       return tags({ Contents: tags({ Key, Size: bytes.length, LastModified }) });
     });
-    const next = first.length > PAGE_KEYS ? tags({ NextContinuationToken: names.at(-1) }) : '';
-    return [200, tags({ ListBucketResult: rows.join('') + next })];
+    const IsTruncated = first.length > PAGE_KEYS;
+    const next = IsTruncated && hasTokens ? tags({ NextContinuationToken: names.at(-1) }) : '';
+    return [200, tags({ ListBucketResult: tags({ IsTruncated }) + rows.join('') + next })];
   }
 
   #get(name: string, range: string): Answer {
@@ -179,7 +188,8 @@ export class S3Mock {
   }
 
   #end(name: string): Answer {
-    const parts = this.#parts.get(name)!;
+    const parts = this.#parts.get(name);
+    if (parts === undefined) return refusal(404, 'NoSuchUpload', 'The upload has ended.');
     this.partSizes = parts.map(({ length }) => length);
     const [size, last] = [this.partSizes[0]!, this.partSizes.at(-1)!];
     const isWrong = (it: number): boolean => it !== size || it < PART_BYTES_MIN;

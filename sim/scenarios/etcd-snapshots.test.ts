@@ -6,7 +6,7 @@ import { ETCD_ERROR } from '../../src/core/etcd/errors.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { stampOf } from '../../src/core/store/etcd/copy.ts';
 import { COPYING } from '../../src/core/store/etcd/frozen.ts';
-import { SAVES_MAX, STALLED, STALLED_MS_MAX } from '../../src/node/etcd/snapshots.ts';
+import { SAVES_MAX, STALLED, STALLED_MS_MAX, UNCONFIRMED } from '../../src/node/etcd/snapshots.ts';
 import { fieldsOf } from '../../src/transfer/etcd/keys.ts';
 import { readBytes } from '../../src/transfer/etcd-file/testing/files.ts';
 import { startWithTrail } from './directed.ts';
@@ -54,15 +54,29 @@ function stateIn(call: ScriptedCall<'Snapshot'>) {
 }
 
 test.each([1, 4])(
-  'every node saves the same state, also without a quorum (%i groups)',
+  'every node saves the same state, and none without a quorum (%i groups)',
   (groupCount) => {
     const { scenario, follower, at, state } = start(5, groupCount);
     for (const node of scenario.world.nodes)
       expect(stateIn(at(node).start('Snapshot', {}))).toEqual(state);
     for (const node of scenario.others(follower)) scenario.kill(node);
-    expect(stateIn(at().start('Snapshot', {}))).toEqual(state);
+    expect(at().start('Snapshot', {}).end()).toBe(UNCONFIRMED.text);
   },
 );
+
+test('a node that has restarted saves nothing until a leader has told it what is committed', () => {
+  const { scenario, follower, at, state } = start(5);
+  for (const node of scenario.world.nodes) scenario.kill(node);
+  scenario.start(follower);
+  scenario.pass(1000);
+  expect(at().start('Snapshot', {}).end()).not.toBe('');
+  for (const node of scenario.others(follower)) scenario.start(node);
+  scenario.converge();
+  scenario.kill(follower);
+  scenario.start(follower);
+  scenario.pass(100);
+  expect(stateIn(at().start('Snapshot', {}))).toEqual(state);
+});
 
 test('a stalled save outlasts a compaction, and gives way only when its place is needed', () => {
   const { scenario, at, writer, state, startStalled } = start(50);

@@ -7,9 +7,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../client/access.ts';
+import type { Incompleteness } from '../core/store/completeness.ts';
 import { CHUNK_HEAD_BYTES } from '../runtime/backup/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { timeText } from '../terminal/time.ts';
+import { stateText } from '../transfer/safety/complete-source.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { BackupError, expecting } from './failure.ts';
 import { takeFull } from './full.ts';
@@ -43,6 +45,8 @@ export class Archiver {
   readonly #stopping = new AbortController();
   /** By `performance.now()`: the archive can restore everything from before then. */
   #safeAt: number;
+  /** What the archiver has last said of the cluster. */
+  #incomplete: Incompleteness | null = null;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
     const restorable = start.restorable ?? Date.now();
@@ -66,7 +70,8 @@ export class Archiver {
   /** How much a restore from the archive would lose now. */
   get ageMs(): number {
     const { base, storedAt } = this.writer;
-    if (base !== null && storedAt !== null) this.#safeAt = storedAt;
+    // A restore refuses the moments at which the cluster is incomplete.
+    if (base !== null && storedAt !== null && this.#isComplete) this.#safeAt = storedAt;
     return performance.now() - this.#safeAt;
   }
 
@@ -126,6 +131,10 @@ export class Archiver {
     await sleep(ms, null, { signal: this.#stopping.signal }).catch(() => null);
   }
 
+  get #isComplete(): boolean {
+    return !this.#source.incomplete.some(Boolean);
+  }
+
   get #isFull(): boolean {
     return this.writer.bufferedBytes >= this.#options.bufferBytes;
   }
@@ -181,9 +190,22 @@ export class Archiver {
   async #ask(tail: GroupTail, signal: AbortSignal): Promise<void> {
     const [askedAt, { group, index }] = [performance.now(), tail.received];
     const mark = await this.#source.position(group, signal);
+    this.#noteCompleteness();
     if (mark.index >= index) return tail.expect(mark, askedAt);
     const ends = `the log of group ${group} ends at entry ${mark.index}`;
     throw new BackupError('BACKUP_DIVERGED', `${ends}, and the archive at ${index}`);
+  }
+
+  #noteCompleteness(): void {
+    const state = this.#source.incomplete.find(Boolean) ?? null;
+    if (state === this.#incomplete) return;
+    this.#incomplete = state;
+    const effect = 'The archive gets no snapshot, and no moment to restore, until that has ended';
+    this.#progress.say(
+      state === null
+        ? 'the cluster is complete now'
+        : `SOURCE_INCOMPLETE the cluster is ${stateText(state)}. ${effect}`,
+    );
   }
 
   async #store(): Promise<void> {
@@ -205,6 +227,7 @@ export class Archiver {
     const { signal } = this.#stopping;
     const isDue = (): boolean => {
       const { base, time } = writer;
+      if (!this.#isComplete) return false;
       return base === null || time - stateIn(base, 0).time >= this.#options.snapshotEveryMs;
     };
     while (!isDue() && !signal.aborted) await this.#pause(5 * LOOK_EVERY_MS);

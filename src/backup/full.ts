@@ -3,13 +3,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32c } from '../base/crc32c.ts';
 import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
+import { incompletenessIn } from '../core/store/completeness.ts';
 import type { SnapshotHead } from '../core/store/snapshot/format.ts';
-import { DATABASES } from '../core/types.ts';
+import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Carriers, carriersIn, namedCarriersIn } from '../transfer/holdings.ts';
+import { CatalogScan } from './catalog-scan.ts';
 import { writeEncrypted } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { FileWriter } from './file.ts';
+import { causeText, demandComplete, standbyTextOf } from './incomplete.ts';
 import type { FullManifest, Mark } from './manifest.ts';
 import type { Chunks, Place } from './places/place.ts';
 import { hashText, headIn, useHelper } from './replica.ts';
@@ -50,38 +53,54 @@ export interface GroupSnapshot {
 export interface Written {
   readonly manifest: FullManifest;
   readonly bytes: number;
+  /** How current the copy of a standby is. Null: the cluster is none. */
+  readonly standby: string | null;
 }
 
-export interface FullJob extends Pick<FullManifest, 'cluster' | 'origin'> {
+export interface FullJob extends Pick<FullManifest, 'cluster' | 'origin' | 'incomplete'> {
   readonly place: Place;
   readonly name: string;
   readonly groups: number;
+  /** Undefined: the command has no such flag. */
+  readonly allowsIncomplete?: boolean | undefined;
+  /** It runs before the file appears, and may throw. */
+  readonly check?: (manifest: FullManifest) => void;
 }
 
+/** Throws SOURCE_INCOMPLETE before the file appears, if a snapshot has such a state. */
 export async function writeFull(
-  { place, name, cluster, origin, groups: count }: FullJob,
+  job: FullJob,
   snapshotOf: (group: number) => Promise<GroupSnapshot>,
 ): Promise<Written> {
+  const { place, name, cluster, origin, incomplete } = job;
   const writer = new FileWriter();
   const groups: FullManifest['groups'][number][] = [];
-  const manifest = { kind: 'full', cluster, origin, groups } as const;
+  const manifest = { kind: 'full' as const, cluster, origin, incomplete, groups };
+  let standby: string | null = null;
   async function* chunks() {
     yield writer.header;
-    for (let group = 0; group < count; group++) {
+    for (let group = 0; group < job.groups; group++) {
       const { pieces, time } = await snapshotOf(group);
       const heads: (SnapshotHead | null)[] = [];
+      const catalog = new CatalogScan();
       const section = yield* writer.section(
-        noteFirst(pieces, (it) => heads.push(headIn(it, group))),
+        noteFirst(catalog.watch(pieces, group), (it) => heads.push(headIn(it, group))),
       );
       groups.push({ ...stateOf(heads[0] ?? null, time), ...section });
+      const found = incompletenessIn(catalog);
+      demandComplete(found, job.allowsIncomplete);
+      if (found !== null) manifest.incomplete ??= causeText(found);
+      if (group === CATALOG_GROUP) standby = standbyTextOf(catalog);
     }
+    job.check?.(manifest);
     yield writer.end(manifest);
   }
   if (place.recipients !== undefined) {
-    return { manifest, bytes: await writeEncrypted(place, name, chunks(), manifest) };
+    const bytes = await writeEncrypted(place, name, chunks(), manifest);
+    return { manifest, bytes, standby };
   }
   await place.write(name, chunks());
-  return { manifest, bytes: writer.bytes };
+  return { manifest, bytes: writer.bytes, standby };
 }
 
 async function* noteFirst(pieces: Chunks, note: (first: Uint8Array) => void) {
@@ -122,19 +141,24 @@ export interface Taking {
   /** How long to go on trying while no node serves. */
   readonly patienceMs: number;
   readonly signal?: AbortSignal;
+  /** A position's verdict does not count then, because it may be about etcd's keys. */
+  readonly isOnlyRedis?: true;
+  /** Undefined: the command has no such flag. */
+  readonly allowsIncomplete?: boolean | undefined;
 }
 
 export function takeFull(
-  job: Pick<FullJob, 'place' | 'name' | 'origin'>,
+  job: Pick<FullJob, 'place' | 'name' | 'origin' | 'check'>,
   taking: Taking,
 ): Promise<Written> {
-  const { cluster, groups } = taking.source;
-  return patiently(taking, (snapshotOf) => writeFull({ ...job, cluster, groups }, snapshotOf));
+  const { source, allowsIncomplete } = taking;
+  const whole = { ...job, cluster: source.cluster, groups: source.groups, allowsIncomplete };
+  return patiently(taking, (snapshotOf) => writeFull(whole, snapshotOf));
 }
 
 /** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
 export async function patiently<Result>(
-  { source, progress, patienceMs, signal }: Taking,
+  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis }: Taking,
   use: (snapshotOf: (group: number) => Promise<GroupSnapshot>) => Promise<Result>,
 ): Promise<Result> {
   const { groups } = source;
@@ -145,6 +169,8 @@ export async function patiently<Result>(
   };
   const snapshotOf = async (group: number): Promise<GroupSnapshot> => {
     const mark = await source.position(group, signal);
+    // This spares the node a snapshot that would be refused.
+    if (isOnlyRedis !== true) demandComplete(source.incomplete[group]!, allowsIncomplete);
     const of = groups > 1 ? ` of group ${group}` : '';
     const bytes = await source.snapshot(
       mark,

@@ -61,6 +61,8 @@ export interface FullManifest extends Common {
   readonly kind: 'full';
   /** Entries that `recover` has applied may be uncommitted, so no log continues its backup. */
   readonly origin: 'create' | 'follow' | 'recover';
+  /** Why it holds less than what was acknowledged. Missing: the writer knew of no reason. */
+  readonly incomplete?: string | undefined;
   readonly groups: readonly (GroupState & Section)[];
 }
 
@@ -77,7 +79,7 @@ export interface HeadManifest extends Common {
 }
 
 /** What can be known of an encrypted full backup without a private key. */
-export interface OutlineManifest extends Common, Pick<FullManifest, 'origin'> {
+export interface OutlineManifest extends Common, Pick<FullManifest, 'origin' | 'incomplete'> {
   readonly kind: 'outline';
   readonly groups: readonly (Mark & Pick<GroupState, 'keys' | 'revision'>)[];
   /** The last bytes of the backup, in hexadecimal. They tell it from another file of its name. */
@@ -93,6 +95,9 @@ export const clockOf = ({ time, offset }: Pick<Mark, 'time' | 'offset'>): number
 /** By the clocks. With several groups it is that of the latest. */
 export const timeOfFull = ({ groups }: Pick<FullManifest, 'groups'>): number =>
   Math.max(...groups.map(clockOf));
+
+export const keysIn = ({ groups }: Pick<FullManifest, 'groups'>): number =>
+  groups.reduce((sum, { keys }) => sum + keys, 0);
 
 export const shortId = (cluster: string): string => cluster.slice(0, 12);
 

@@ -22,11 +22,12 @@ import {
 } from '../client/http.ts';
 import { faultIn } from '../client/http-caller.ts';
 import { reasonOf } from '../client/socket-error.ts';
+import type { Incompleteness } from '../core/store/completeness.ts';
 import {
   BACKUP_PATH,
   type BackupReader,
   type BackupSource,
-  type LogPosition,
+  type PositionAnswer,
 } from '../runtime/backup/types.ts';
 import { BackupError } from './failure.ts';
 import type { Mark } from './manifest.ts';
@@ -50,6 +51,8 @@ interface Call {
 export class Source {
   cluster = '';
   groups = 0;
+  /** By group: what its latest position has said. */
+  readonly incomplete: (Incompleteness | null)[] = [];
   readonly #addresses: readonly Address[];
   readonly #access: Access;
   readonly #reader: BackupReader;
@@ -91,7 +94,9 @@ export class Source {
     const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
     const call = { path: this.#pathOf('position', group), method: 'GET', signal } as const;
     return await firstOf(nodes, async (node) => {
-      const position = await jsonOf<LogPosition>(await this.#request(node, call));
+      const response = await this.#request(node, call);
+      const { incomplete = null, ...position } = await jsonOf<PositionAnswer>(response);
+      this.incomplete[group] = incomplete;
       this.#last = addressText(node);
       // The stream of a log may outlast every member that was known when it began.
       if (group === 0) await this.#describeSoon(node);

@@ -1,9 +1,12 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
 
+import { type Incompleteness, incompletenessOf } from '../core/store/completeness.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';
 import { listText } from '../runtime/groups/texts.ts';
 import { countText, Progress } from '../terminal/progress.ts';
+import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';
+import { ALLOW_FLAG } from '../transfer/safety/complete-source.ts';
 import {
   type Directory,
   directoriesIn,
@@ -15,6 +18,7 @@ import {
 import { AFTER_STOP, refusal } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { type Written, writeFull } from './full.ts';
+import { causeText, demandComplete } from './incomplete.ts';
 import type { Place } from './places/place.ts';
 import type { Replica } from './replica.ts';
 
@@ -26,6 +30,7 @@ const OLDER = 'name only directories with an older snapshot';
 export interface Recovery {
   readonly paths: readonly string[];
   readonly progress: Progress;
+  readonly allowsIncomplete?: boolean;
   /**
    * Where the backup of this cluster and time goes. Null: it only reports. It is also called before
    * the replay, with the time 0, so that an unusable place fails before the operator has waited.
@@ -41,21 +46,28 @@ export interface Destination {
 interface Sources {
   readonly directories: readonly Directory[];
   readonly selection: Selection;
+  /** The logs that could not be used, because their snapshots are damaged. */
+  readonly passedOver: Set<Survivor>;
 }
 
 export async function recover(
-  { paths, progress, destination }: Recovery,
+  { paths, progress, destination, allowsIncomplete = false }: Recovery,
   selection: Selection = { omissions: null, time: null },
 ) {
   const directories = usableIn(paths.flatMap(directoriesIn), progress);
-  const sources = { directories, selection };
+  const sources: Sources = { directories, selection, passedOver: new Set() };
   if (directories.length > 0) await destination(directories[0]!.cluster!, 0);
   const times: number[] = [];
   const doubtful: number[] = [];
+  const states: (Incompleteness | null)[] = [];
+  let incomplete: string | undefined;
   const survey = async (group: number): Promise<Replica> => {
     const own = await bestOf(sources, group, progress);
     times.push(clockOf(own));
-    if (mayLackWrites(directories, own)) doubtful.push(group);
+    states.push(incompletenessOf(own.state));
+    if (!mayLackWrites(sources, own)) return own;
+    doubtful.push(group);
+    incomplete ??= lossIn(sources, own);
     return own;
   };
   let replica: Replica | null = await survey(0);
@@ -81,10 +93,18 @@ export async function recover(
   progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
   if (Math.min(...times) < Math.max(...times)) progress.say(idleGroupNote(times));
   progress.say('the last writes before then may never have been acknowledged');
+  const state = states.find((it) => it !== null) ?? null;
+  const lack = incomplete ?? (state === null ? null : causeText(state));
+  if (lack !== null) progress.print(escapeControls(`the result is incomplete, because ${lack}`));
   const to = await destination(cluster, Math.max(...times));
   if (to === null) return null;
+  demandComplete(state, allowsIncomplete);
+  if (incomplete !== undefined && !allowsIncomplete) {
+    const advice = `Name the directories of further nodes, or add ${ALLOW_FLAG}`;
+    throw new BackupError('SOURCE_INCOMPLETE', `${incomplete}. ${advice}`);
+  }
   const written: Written = await writeFull(
-    { ...to, cluster, groups, origin: 'recover' },
+    { ...to, cluster, groups, origin: 'recover', incomplete, allowsIncomplete },
     async (group) => {
       const own = replica ?? (await bestOf(sources, group, QUIET));
       return { pieces: own.snapshot(), time: own.state.logTime };
@@ -175,6 +195,7 @@ async function bestOf(sources: Sources, group: number, progress: Progress): Prom
       return replica;
     }
     if (survivor === survivors.at(-1)) throw replica;
+    sources.passedOver.add(survivor);
     progress.say(`note: ${replica.detail}; trying the next directory`);
   }
   throw new BackupError('BACKUP_NOT_FOUND', `no directory has a log of group ${group}`);
@@ -196,14 +217,26 @@ async function selectedOf(survivor: Survivor, selection: Selection, progress: Pr
 }
 
 /** Whether some majority of the voters could have committed a write that no intact log here has. */
-function mayLackWrites(directories: readonly Directory[], { state }: Replica): boolean {
+function mayLackWrites({ directories, passedOver }: Sources, { state }: Replica): boolean {
   const { voters } = state.configuration!;
   const holders = directories.filter(
     ({ isDamaged, groups }) =>
-      !isDamaged && groups.some(({ group }) => group === state.config.group),
+      !isDamaged && groups.some((it) => it.group === state.config.group && !passedOver.has(it)),
   );
   const absent = voters.filter((voter) => !holders.some(({ store }) => store === voter.store));
   return 2 * absent.length > voters.length;
+}
+
+/** Names entries that a node had synced, and that the replica lacks. They may have been acknowledged. */
+function lossIn(sources: Sources, { state }: Replica): string | undefined {
+  const { group } = state.config;
+  const survivors = survivorsOf(sources, group);
+  const [best, used] = [survivors[0]!, survivors.find((it) => !sources.passedOver.has(it))!];
+  if (best.lastTerm !== used.lastTerm || best.lastIndex !== used.lastIndex) {
+    return `the most recent log of group ${group}, in ${best.path}, has a damaged snapshot`;
+  }
+  const path = sources.directories.find(({ isDamaged }) => isDamaged)?.path;
+  return path && `the log in ${path} is damaged, and the writes after the damage are missing`;
 }
 
 const QUIET = new Progress({ write() {} });

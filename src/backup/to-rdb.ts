@@ -10,6 +10,7 @@ import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import type { Value } from '../core/rdb/writer.ts';
+import { type Incompleteness, incompletenessIn } from '../core/store/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { countText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';
@@ -17,8 +18,10 @@ import type { Write } from '../transfer/files/output-file.ts';
 import { type Carriers, carriersIn, leftOutText } from '../transfer/holdings.ts';
 import { nameOf } from '../transfer/rdb/from-rdb.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
+import { CatalogScan } from './catalog-scan.ts';
 import type { Item, KeyFilter } from './contents.ts';
 import { patiently, type Taking } from './full.ts';
+import { demandComplete } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
@@ -33,6 +36,7 @@ export class RdbExport {
   leased = 0;
   /** The lines about what the file lacks, or a server cannot read. */
   listed = 0;
+  incomplete: Incompleteness | null = null;
   readonly #taking: Taking;
   readonly #wants: KeyFilter | null;
   readonly #pauses = new Pauses();
@@ -64,9 +68,13 @@ export class RdbExport {
   async run(write: Write, scratch: FileHandle): Promise<void> {
     const { source, progress } = this.#taking;
     for (let group = 0; group < source.groups; group++) {
-      const job = await patiently(this.#taking, async (snapshotOf) => {
+      const job = await patiently({ ...this.#taking, isOnlyRedis: true }, async (snapshotOf) => {
         const { pieces, time } = await snapshotOf(group);
-        const snapshot = await SpooledSnapshot.of(pieces, group, scratch);
+        const catalog = new CatalogScan();
+        const snapshot = await SpooledSnapshot.of(catalog.watch(pieces, group), group, scratch);
+        const found = incompletenessIn(catalog, 'redis');
+        demandComplete(found, this.#taking.allowsIncomplete);
+        this.incomplete ??= found;
         return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
       });
       while (this.#pauses.advance(job).done !== true) {

@@ -158,7 +158,9 @@ export class Upkeep {
       if (opened.code !== 'BACKUP_DAMAGED' || reach < log.index) continue;
       // Readers prefer the merged file. The next round merges the parts again.
       await this.#remove([log], signal);
-      this.#progress.say(`note: ${opened.detail}; it is removed, because its parts are still there`);
+      this.#progress.say(
+        `note: ${opened.detail}; it is removed, because its parts are still there`,
+      );
     }
     return [...outer];
   }

@@ -5,6 +5,7 @@
  * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
  */
 
+import { incompletenessOf } from '../core/store/completeness.ts';
 import { clientKeys, type StoreState } from '../core/store/state.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
@@ -14,6 +15,7 @@ import { librariesOf, scriptsOf, unusualSettingsOf } from './contents.ts';
 import { readOutline } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { findArchives } from './finding.ts';
+import { causeText } from './incomplete.ts';
 import { isWithin, listLogs, openLog } from './log-file.ts';
 import { hashText, loadFull, type Replica, replay } from './replica.ts';
 import { restoredUsersOf } from './restore/users.ts';
@@ -97,8 +99,12 @@ export async function verifyArchive(
         }
       }
       const run = runs.find(({ bases }) => bases.includes(full));
-      if (replica === null || run === undefined) continue;
-      await replayToNext({ archive, run, unread, progress }, full, replica).catch(noting(full));
+      if (replica === null) continue;
+      if (run !== undefined) {
+        await replayToNext({ archive, run, unread, progress }, full, replica).catch(noting(full));
+      }
+      const lack = run === undefined || full === newest ? lackIn(full, run, replica) : null;
+      if (lack !== null) faults.add(lack);
     }
   }
   if (newest && (unread.has(newest.name) || gone.has(newest.name))) held.clear();
@@ -107,6 +113,14 @@ export async function verifyArchive(
   // Only the head of now tells whether they were meant to go.
   const now = await findArchives({ place: archive.place, file: null }, archive.id);
   return [...new Set([...faults, ...now.flatMap(faultsOf)])];
+}
+
+/** `replica` has the state that a restore would take from this backup, and from the log after it. */
+function lackIn({ path, manifest }: Full, run: Run | undefined, { state }: Replica): string | null {
+  const found = incompletenessOf(state);
+  const cause = found !== null ? causeText(found) : run === undefined ? manifest.incomplete : null;
+  const subject = run === undefined ? path : `the latest state, from ${path} and the log,`;
+  return cause ? `${subject} is incomplete, because ${cause}` : null;
 }
 
 /** A restore does without a damaged outline, but `list` and `follow` need it. */

@@ -3,15 +3,17 @@
 import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
 import { Archiver } from '../backup/archiver.ts';
-import { demandRecipients } from '../backup/encryption/full-file.ts';
+import { openFullFile } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
+import { demandRecipients } from '../backup/encryption/plain-guard.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
-import { fullName, shortId } from '../backup/manifest.ts';
+import { demandSuccessor } from '../backup/incomplete.ts';
+import { type FullManifest, fullName, headName, shortId } from '../backup/manifest.ts';
 import { serveMetrics } from '../backup/metrics.ts';
-import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { type Location, locate, type PlaceFlags } from '../backup/places/place.ts';
 import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
@@ -26,9 +28,12 @@ import {
   encryptToOption,
   freeName,
   identityOption,
+  incompleteOption,
   moment,
   msOf,
   PLACE,
+  plainOption,
+  removeOutline,
   spanOption,
   stopSignal,
   withPlaceFlags,
@@ -52,6 +57,8 @@ const DATE_MS_MAX = 8.64e15;
 
 interface Flags extends AccessFlags, PlaceFlags {
   readonly force?: true;
+  readonly allowIncomplete?: true;
+  readonly allowPlain?: true;
   readonly timeout: number;
   readonly cluster?: string;
   readonly output?: OutputForm;
@@ -77,10 +84,13 @@ export function register(program: Command): void {
   const commands = [
     withNodeFlags(add('create', 'write a consistent backup', create))
       .addOption(encryptToOption())
+      .addOption(plainOption())
       .option('--force', 'replace the backup file if it exists')
+      .addOption(incompleteOption('back up a cluster that is being filled, or that has lost keys'))
       .addOption(timeoutOption(TIMEOUT_MS)),
     withNodeFlags(add('follow', 'archive every write, for a restore to any moment', follow))
       .addOption(encryptToOption())
+      .addOption(plainOption())
       .addOption(
         spanOption('--interval <duration>', 'how often new writes are stored in the archive', '5s'),
       )
@@ -125,17 +135,31 @@ const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
 const archivesOf = async ({ args }: Command, flags: Flags, progress: Progress) =>
   await findArchives(await locate(args[0]!, flags), flags.cluster, progress);
 
+/** The backup that a new one would replace. Null: there is none that this command can read. */
+async function replacedIn({ place, file }: Location): Promise<FullManifest | null> {
+  const old = file === null ? undefined : (await place.list(file)).find((it) => it.name === file);
+  if (old === undefined) return null;
+  return await openFullFile(place, old).then(
+    ({ manifest }) => manifest,
+    (error) => (error instanceof BackupError ? null : Promise.reject(error)),
+  );
+}
+
 const create: Action = async (command, flags, progress) => {
   const location = await locate(command.args[0]!, flags);
   const source = await sourceOf(command, flags);
   const usual = fullName(source.cluster, 'create', Date.now());
   const { place } = location;
-  await demandRecipients(location, source.cluster);
+  if (!flags.allowPlain) await demandRecipients(location, progress);
   const name = await freeName(location, usual, flags.force === true);
+  const allowsIncomplete = flags.allowIncomplete === true;
+  const old = flags.force && !allowsIncomplete ? await replacedIn(location) : null;
+  const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
   const signal = stopSignal();
   try {
-    const taking = { source, progress, patienceMs: flags.timeout, signal };
-    const written = await takeFull({ place, name, origin: 'create' }, taking);
+    const taking = { source, progress, patienceMs: flags.timeout, signal, allowsIncomplete };
+    const written = await takeFull({ place, name, origin: 'create', check }, taking);
+    if (flags.allowPlain) await removeOutline(location);
     progress.print(escapeControls(writtenText(place.pathOf(name), written)));
     // A job of cron would mail every line on stderr.
     if (process.stderr.isTTY) progress.say(`the backup carries: ${BACKED_UP_PARTS.join(', ')}`);
@@ -150,6 +174,9 @@ const follow: Action = async (command, flags, progress) => {
   const { place, file } = await locate(`${command.args[0]!.replace(/(?<=.)\/*$/, '/')}`, flags);
   if (file !== null) throw new BackupError('BAD_PLACE', 'an archive needs a folder or a prefix');
   const source = await sourceOf(command, flags);
+  // An archive that exists decides by its own head whether it may go on without keys (start.ts).
+  const isNew = (await place.list(headName(source.cluster))).length === 0;
+  if (isNew && !flags.allowPlain) await demandRecipients({ place, file }, progress);
   const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
   const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
   const follower = await Archiver.open(place, source, options, progress);

@@ -4,19 +4,22 @@ import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import type { KeyFilter } from '../backup/contents.ts';
 import { runAction } from '../backup/failure.ts';
+import { causeText, demandComplete } from '../backup/incomplete.ts';
 import { Source } from '../backup/source.ts';
 import { RdbExport } from '../backup/to-rdb.ts';
 import { EXIT } from '../base/exit.ts';
 import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
+import type { Incompleteness } from '../core/store/completeness.ts';
 import { countText, leasedText, type Progress } from '../terminal/progress.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
-import { notesOn, runTransfer, usage } from '../transfer/failure.ts';
+import { notesOn, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
 import { type Write, withOutput, withScratch } from '../transfer/files/output-file.ts';
 import { FileExport } from '../transfer/files/to-file.ts';
+import { ALLOW_FLAG, incompletenessAt } from '../transfer/safety/complete-source.ts';
 import { demandKeysInFile } from '../transfer/safety/read-back.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, timeoutOption } from './options/arguments.ts';
@@ -32,6 +35,7 @@ interface ExportFlags extends ClusterFlags {
   readonly db?: number;
   readonly match?: string;
   readonly prefix?: string;
+  readonly allowIncomplete?: true;
   readonly http?: readonly Address[];
 }
 
@@ -65,16 +69,23 @@ export function register(program: Command): void {
       "the nodes' HTTP addresses, which an RDB export reads from (default: client ports + 2000)",
       addresses,
     )
+    .option(ALLOW_FLAG, 'export a cluster that is being filled, or that `go-back` has emptied')
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action((path: string, flags: ExportFlags) => {
     const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';
     if (isRdb) return runAction((progress) => exportRdb(path, command, progress));
-    return runTransfer((progress) => exportTo(path, flags, progress));
+    return runAction(async (progress) => {
+      process.exitCode = await exportTo(path, flags, progress);
+    });
   });
 }
 
 const patternOf = ({ match, prefix = '' }: ExportFlags): Buffer =>
   Buffer.from(match ?? `${escapePattern(prefix)}*`);
+
+function noteIncomplete(state: Incompleteness | null, progress: Progress): void {
+  if (state !== null) progress.say(`note: the export is incomplete, because ${causeText(state)}`);
+}
 
 async function exportRdb(path: string, command: Command, progress: Progress): Promise<void> {
   const flags = command.opts<ExportFlags>();
@@ -85,7 +96,12 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
   const takesAll = [flags.db, flags.match, flags.prefix].every((it) => it === undefined);
   const source = await Source.open(nodesIn(command), await accessOf(flags));
   const copy = new RdbExport(
-    { source, progress, patienceMs: flags.timeout },
+    {
+      source,
+      progress,
+      patienceMs: flags.timeout,
+      allowsIncomplete: flags.allowIncomplete === true,
+    },
     takesAll ? null : wants,
     flags.redis8 === true,
   );
@@ -95,6 +111,7 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
     (file) => demandKeysInFile(file, { format: 'rdb', keys: copy.exported }, progress),
   );
   if (copy.leased > 0) progress.say(leasedText(copy.leased));
+  noteIncomplete(copy.incomplete, progress);
   const listed = copy.listed === 0 ? '' : `; listed ${countText(copy.listed, 'problem')}`;
   progress.say(`exported ${countText(copy.exported, 'key')}${listed}`);
   process.exitCode = copy.listed === 0 ? EXIT.OK : EXIT.ERROR;
@@ -107,6 +124,11 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
   const pattern = patternOf(flags);
   const connection = new ClusterConnection(flags.nodes, flags.timeout, await accessOf(flags));
   const copy = new FileExport(connection, csv, progress);
+  let incomplete: Incompleteness | null = null;
+  const judge = async (): Promise<void> => {
+    incomplete ??= await incompletenessAt(connection);
+    demandComplete(incomplete, flags.allowIncomplete === true);
+  };
   const fill = async (output: Write): Promise<void> => {
     const write: Write = (text) => {
       if (path === '-' && process.stdout.isTTY) progress.erase();
@@ -115,6 +137,8 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
     // Excel reads a file as UTF-8 only if it has a byte-order mark.
     if (csv !== null) await write(`${path === '-' ? '' : '\ufeff'}${csv.header}`);
     await copy.run({ db: flags.db ?? null, pattern }, write);
+    // An importer may have emptied the cluster during the scan.
+    await judge();
   };
   const check = (file: FileHandle) =>
     demandKeysInFile(
@@ -124,11 +148,13 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
     );
   try {
     await connection.open('--nodes');
+    await judge();
     await withOutput(path, fill, check);
   } finally {
     connection.close();
   }
   if (copy.leased > 0) progress.say(leasedText(copy.leased));
+  noteIncomplete(incomplete, progress);
   const skipped = copy.skipped === 0 ? '' : `, skipped ${copy.skipped}`;
   progress.say(`exported ${countText(copy.exported, 'key')}${skipped}`);
   return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;

@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { directoriesIn } from '../backup/directory.ts';
-import { demandRecipients } from '../backup/encryption/full-file.ts';
+import { demandRecipients } from '../backup/encryption/plain-guard.ts';
 import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { fullName } from '../backup/manifest.ts';
@@ -17,9 +17,12 @@ import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-fla
 import {
   encryptToOption,
   freeName,
+  incompleteOption,
   moment,
   msOf,
   PLACE,
+  plainOption,
+  removeOutline,
   withPlaceFlags,
   writtenText,
 } from './backup/flags.ts';
@@ -28,6 +31,8 @@ interface Flags extends PlaceFlags, EntryFlags {
   readonly at?: Moment;
   readonly to?: string;
   readonly force?: true;
+  readonly allowIncomplete?: true;
+  readonly allowPlain?: true;
 }
 
 export function register(program: Command): void {
@@ -43,7 +48,9 @@ export function register(program: Command): void {
       `where to write the backup: ${PLACE}; without it, only report which writes may be missing`,
     )
     .addOption(encryptToOption())
+    .addOption(plainOption())
     .option('--force', 'replace the backup file if it exists')
+    .addOption(incompleteOption('write the backup although it is known to lack keys or writes'))
     .option(
       '--at <time>',
       'leave out the writes after this time, such as "2026-03-01 14:03:05"',
@@ -61,15 +68,18 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
   if (inside !== undefined && !flags.to!.startsWith('s3://')) {
     throw new BackupError('BAD_PLACE', `--to is inside ${inside}, which must stay as it is`);
   }
+  if (location !== null && !flags.allowPlain) await demandRecipients(location, progress);
   const destination = async (cluster: string, time: number) => {
     if (location === null) return null;
-    await demandRecipients(location, cluster);
     const usual = fullName(cluster, 'recover', time);
     return { place: location.place, name: await freeName(location, usual, flags.force === true) };
   };
   const time = flags.at === undefined ? null : msOf('--at', flags.at, progress);
   const omissions = omissionsOf(flags, progress);
-  const result = await recover({ paths, progress, destination }, { omissions, time });
+  const allowsIncomplete = flags.allowIncomplete === true;
+  const recovery = { paths, progress, destination, allowsIncomplete };
+  const result = await recover(recovery, { omissions, time });
+  if (location !== null && flags.allowPlain) await removeOutline(location);
   if (result === null) progress.say('nothing was written; name a place with --to');
   else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
 }

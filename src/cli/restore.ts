@@ -10,6 +10,7 @@ import { planWithout } from '../backup/entries/plan.ts';
 import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
+import { admitFiles } from '../backup/incomplete.ts';
 import { shortId } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { EtcdTarget } from '../backup/restore/etcd-target.ts';
@@ -35,6 +36,7 @@ import {
   chooseArchive,
   clusterOption,
   identityOption,
+  incompleteOption,
   moment,
   msOf,
   PLACE,
@@ -65,6 +67,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly keepUsers?: true;
   readonly keepEtcdLeases?: true;
   readonly trustClock?: true;
+  readonly allowIncomplete?: true;
 }
 
 export function register(program: Command): void {
@@ -138,6 +141,7 @@ export function register(program: Command): void {
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
+    .addOption(incompleteOption('restore a backup or a moment that lacks keys'))
     .addOption(identityOption())
     .addOption(clusterOption())
     .addOption(nodesOption())
@@ -225,7 +229,9 @@ async function restore(
       omissions === null ? complete : planWithout(complete, omissions),
       progress,
     );
-    const job = { plan, target, progress, isDryRun: flags.dryRun === true };
+    const allowsIncomplete = flags.allowIncomplete === true;
+    const job = { plan, target, progress, isDryRun: flags.dryRun === true, allowsIncomplete };
+    admitFiles(job);
     const { before } = flags;
     const when = before
       ? `before revision ${revisionsText(before)}`

@@ -19,8 +19,8 @@ import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-
 import { type Archiver, VirtualCluster } from '../testing/virtual-archive.ts';
 import { planAt, planLatest } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
-import { demandRecipients } from './full-file.ts';
 import { type KeyFlags, keysOf } from './keys.ts';
+import { demandRecipients } from './plain-guard.ts';
 import { decryptablePlan } from './plan.ts';
 
 const PACE = { intervalMs: 1000, snapshotEveryMs: 16_000, keepMs: 1e9 };
@@ -139,13 +139,25 @@ test('after a return to an earlier key, later moments need only that key', async
   expect(await indexAt(place, cluster.now, one.file)).toBe(cluster.position(0).index);
 });
 
-test('a plain backup is not added to an encrypted archive', async () => {
+test('a plain backup is not added to a place with encrypted ones, of whatever cluster', async () => {
   const { place, follow, run } = await open();
-  const { id } = await archiveIn(place);
-  await demandRecipients({ place, file: null }, id);
+  const progress = new Transcript();
+  const demand = (file: string | null, where = place) =>
+    demandRecipients({ place: where, file }, progress);
+  await demand(null);
   await run(await follow(one.key), 18);
-  await expect(demandRecipients({ place, file: null }, id)).rejects.toThrow(/BAD_BACKUP_KEY/);
-  await demandRecipients({ place, file: null }, 'another');
+  for (const file of [null, 'today.apexkv'])
+    await expect(demand(file)).rejects.toThrow(/BAD_BACKUP_KEY .*--allow-plain/);
+
+  const single = await seenWith(new MemoryPlace(), { encryptTo: [one.key] });
+  await (await LoneNode.boot()).backUp(single);
+  await demand(null, single);
+  const withoutKeys = await seenWith(single, {});
+  for (const file of [null, 'full.apexkv'])
+    await expect(demand(file, withoutKeys)).rejects.toThrow(/full.apexkv is encrypted/);
+  expect(progress.lines).toEqual([]);
+  await demand('beside.apexkv', withoutKeys);
+  expect(progress.lines).toEqual([expect.stringMatching(/^warning: full.apexkv is encrypted/)]);
 });
 
 test('a folder shows an encrypted backup of any name, and no file of another program', async () => {

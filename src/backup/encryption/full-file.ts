@@ -10,26 +10,14 @@ import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { BackupError, damaged, expecting, removed } from '../failure.ts';
 import { BackupFile, manifestAfter, manifestFile } from '../file.ts';
-import { type FullManifest, type OutlineManifest, outlineName, shortId } from '../manifest.ts';
-import type { Location, Place, PlaceFile } from '../places/place.ts';
+import { type FullManifest, type OutlineManifest, outlineName } from '../manifest.ts';
+import type { Place, PlaceFile } from '../places/place.ts';
 import { keyFaultOf } from './keys.ts';
 import { decrypted, plaintextReader } from './plaintext.ts';
 
 const AGE_MAGIC = Buffer.from('age-encryption.org/');
 /** An age file ends with an authentication tag, which differs between any two files. */
 const TAG_BYTES = 16;
-
-/**
- * Throws BAD_BACKUP_KEY if a plain backup would go into the cluster's encrypted archive. It only lists,
- * because the machine that takes backups may have no right to read them.
- */
-export async function demandRecipients({ place, file }: Location, cluster: string): Promise<void> {
-  if (file !== null || place.recipients !== undefined) return;
-  const files = await place.list(`${shortId(cluster)}-base-`);
-  if (!files.some(({ name }) => name.endsWith(outlineName('')))) return;
-  const cause = `the archive in ${place.pathOf('')} is encrypted, and --encrypt-to is missing`;
-  throw new BackupError('BAD_BACKUP_KEY', cause);
-}
 
 /** `place` has recipients, and `manifest` is complete when `plain` ends. Returns the file's size. */
 export async function writeEncrypted(
@@ -51,6 +39,7 @@ export async function writeEncrypted(
       kind: 'outline',
       cluster: manifest.cluster,
       origin: manifest.origin,
+      incomplete: manifest.incomplete,
       recipients: recipients.labels,
       groups: manifest.groups.map(({ group, index, term, time, offset, keys, revision }) => {
         return { group, index, term, time, offset, keys, revision };
@@ -105,10 +94,10 @@ async function manifestIn(
   place: Place,
   path: string,
 ): Promise<FullManifest> {
-  const { cluster, origin, recipients } = outline;
+  const { cluster, origin, incomplete, recipients } = outline;
   if (keyFaultOf(path, recipients, place.identities) !== null) {
     const groups = outline.groups.map((it) => ({ ...it, hash: '', start: 0, end: 0, sha256: '' }));
-    return { kind: 'full', cluster, origin, recipients, groups };
+    return { kind: 'full', cluster, origin, incomplete, recipients, groups };
   }
   const text = await place.identities!.decrypt(Buffer.from(outline.manifest, 'base64'));
   if (text === null) throw damaged(outlineName(path), 'cannot be decrypted');

@@ -11,16 +11,16 @@ import { Glob } from '../../base/glob.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { boundsOf } from '../../core/commands/ranges/ordered-keys.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
 import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { leasesOf } from '../../core/store/etcd/leases.ts';
-import { isCopying } from '../../core/store/fence.ts';
-import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { keyText } from '../../transfer/etcd/target.ts';
 import { type EtcdItem, etcdItemsOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
+import { admitState } from '../incomplete.ts';
 import type { EtcdTarget, EtcdWrite } from './etcd-target.ts';
 import type { MatchJob, MatchReport } from './match.ts';
 
@@ -102,11 +102,10 @@ export class EtcdRestore {
   }
 
   #checkSource(): void {
-    const state = this.#state;
-    if (!isRestoring(state) && !(state.fence.refusesEtcdWrites && isCopying(state))) return;
+    if (incompletenessOf(this.#state, 'etcd') === null) return;
     const cause = "at that time etcd's keys were still being filled, so some may be missing";
     if (this.#choices.deletesNewer) throw new BackupError('BACKUP_NOT_FOUND', cause);
-    this.#job.progress.say(`note: ${cause}`);
+    admitState(this.#state, this.#job, 'etcd');
   }
 
   async #restoreMatches(total: number): Promise<void> {

@@ -23,6 +23,7 @@ export interface Job {
   readonly target: Target;
   readonly progress: Progress;
   readonly isDryRun: boolean;
+  readonly allowsIncomplete?: boolean;
 }
 
 /** The reply of BACKUP STATUS. */

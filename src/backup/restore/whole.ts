@@ -14,8 +14,6 @@ import type { NamedSettings } from '../../core/named-settings.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { GRANT_BYTES, leasesOf } from '../../core/store/etcd/leases.ts';
-import { isCopying } from '../../core/store/fence.ts';
-import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CLOCK_ERROR_MS, etcdRevisionAt, revisionAt } from '../../core/switch-over/revisions.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
@@ -36,6 +34,7 @@ import {
   scriptsOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
+import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
@@ -235,23 +234,13 @@ class WholeRestore {
   async #fillFrom(group: GroupPlan): Promise<void> {
     const { plan, progress, isDryRun } = this.#job;
     const { state } = await replicaAt(plan.archive, group, progress);
-    if (isRestoring(state)) {
-      throw new BackupError(
-        'BACKUP_NOT_FOUND',
-        'at that time the cluster itself was being restored',
-      );
-    }
+    admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
     const writes = [];
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
     await this.#raiseQuota(state);
     this.#demandQuota();
-    if (isCopying(state)) {
-      progress.say(
-        `note: an import was still filling group ${group.group}, so keys may be missing`,
-      );
-    }
     if (isDryRun) return;
     if (!this.isClosed) await this.#begin(state, now);
     for (const write of writes) await write?.();

@@ -9,8 +9,8 @@ import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
 import { followRecordOf } from '../../core/store/fence.ts';
-import { isRestoring } from '../../core/store/restore.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
   isFollowing,
@@ -37,6 +37,7 @@ import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
+import { demandComplete } from '../incomplete.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { absentFrom } from '../restore/users.ts';
 import { emptyEtcd } from './etcd.ts';
@@ -71,6 +72,7 @@ export class ClusterImporter {
   readonly #sparesSuccessor: boolean;
   #tails: Tail[] = [];
   #isForced: boolean;
+  #hasStarted = false;
 
   constructor(sides: Sides, progress: Progress) {
     const { origin, fence, connection, isForced = false, sparesSuccessor = false } = sides;
@@ -100,6 +102,8 @@ export class ClusterImporter {
     if (error instanceof AccessError && this.#isSealed) return 'opened';
     if (!(error instanceof BackupError)) return null;
     if (error.code === 'BACKUP_GAP') return 'gap';
+    // The target keeps its last complete state, and passes over the entries until the source has one again.
+    if (error.code === 'SOURCE_INCOMPLETE' && this.#hasStarted) return 'gap';
     return error.code === 'UNAVAILABLE' ? 'outage' : null;
   }
 
@@ -137,6 +141,7 @@ export class ClusterImporter {
   }
 
   async #start(sink: CommandSink, signal: AbortSignal): Promise<Promise<never>[]> {
+    this.#hasStarted = true;
     const shared: Mirroring = {
       sink,
       connection: this.#connection,
@@ -182,16 +187,12 @@ export class ClusterImporter {
   async #load(group: number, mayBeOld: boolean, signal: AbortSignal): Promise<Tail> {
     const { source } = this.#origin;
     const from = mayBeOld ? { group, index: 1 } : await source.position(group, signal);
+    if (!mayBeOld) demandComplete(source.incomplete[group]!);
     const show = (done = 0, total = 0): void =>
       this.#progress.show(`loading a snapshot of group ${group}`, done, total, sizeText);
     const bytes = await source.snapshot(from, show, signal);
     const replica = await Replica.load(contentOf(bytes, from, show), group, 'the source');
-    if (isRestoring(replica.state) && !mayBeOld) {
-      throw new TransferFailure(
-        EXIT.ERROR,
-        'the source is being restored. Start when that has ended.',
-      );
-    }
+    if (!mayBeOld) demandComplete(incompletenessOf(replica.state));
     const { appliedIndex: index, appliedTerm: term } = replica.state;
     return { replica, log: new LogQueue(source, { group, index, term }, signal) };
   }

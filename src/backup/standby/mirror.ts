@@ -13,6 +13,7 @@ import { assert } from '../../base/assert.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
@@ -22,6 +23,7 @@ import type { ClusterConnection } from '../../transfer/connection.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { carriersIn } from '../../transfer/holdings.ts';
 import { recordsOf } from '../contents.ts';
+import { demandComplete } from '../incomplete.ts';
 import type { Replica } from '../replica.ts';
 import {
   mirroredFunctions,
@@ -257,6 +259,7 @@ export class Mirror {
   }
 
   async #writesOf(step: Step): Promise<Iterable<Write>> {
+    if (step.kind !== 'resume') demandComplete(incompletenessOf(this.#state));
     for (const part of this.#parts) await part.prepare?.(step);
     return this.#preparedWrites(step);
   }

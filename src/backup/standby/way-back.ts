@@ -10,8 +10,9 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
+import { EMPTIED, REJOINER } from '../../core/commands/follow/owners.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { isRejoining, REJOINER } from '../../core/switch-over/go-back.ts';
+import { isRejoining } from '../../core/switch-over/go-back.ts';
 import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';
 import {
   isFollowing,
@@ -38,8 +39,6 @@ import { goBack } from './switch-over.ts';
 import { removeOldUsers } from './users.ts';
 
 const WRITE_CHARACTERS = 1024 * 1024;
-/** This name owns the old cluster's attempt from the end of step 3 until an importer begins. */
-const EMPTIED = 'emptied';
 
 export interface Site {
   readonly origin: ClusterOrigin;

@@ -214,7 +214,7 @@ export const BACKUPS = {
   ),
   BAD_BACKUP_KEY: notApplied(
     EXIT.USAGE,
-    'A key for backups is invalid or cannot be read, or an encrypted archive would continue without one.',
+    'A key for backups is invalid or cannot be read, or a plain backup would go into a place with encrypted ones.',
     'Give `--encrypt-to` a public key (`age1…`), and `--identity` the file that `age-keygen` has written.',
   ),
   BACKUP_NOT_FOUND: notApplied(
@@ -241,6 +241,11 @@ export const BACKUPS = {
     EXIT.USAGE,
     'The file is a snapshot of etcd, a file of Redis or an export, and no backup of `kv backup`.',
     'Load it with `kv import`. A cluster that awaits a restore refuses that, so first empty its data directories and start it without `--await-restore`.',
+  ),
+  SOURCE_INCOMPLETE: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The cluster or the backup holds less than what was acknowledged, so the command has not copied it.',
+    'Follow the advice in the message. docs/reference/backups.md#incomplete-sources lists the causes.',
   ),
   BACKUP_GAP: notApplied(
     EXIT.PRECONDITION_FAILED,

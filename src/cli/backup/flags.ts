@@ -2,14 +2,16 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Archive, endOf } from '../../backup/archive.ts';
+import { PLAIN_FLAG } from '../../backup/encryption/plain-guard.ts';
 import { BackupError } from '../../backup/failure.ts';
 import type { Written } from '../../backup/full.ts';
-import { timeOfFull } from '../../backup/manifest.ts';
+import { keysIn, outlineName, timeOfFull } from '../../backup/manifest.ts';
 import { CREDENTIAL_SOURCES } from '../../backup/places/credential-source.ts';
 import type { Location } from '../../backup/places/place.ts';
 import { parseDuration } from '../../base/quantities.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { type Moment, parseMoment, timeText } from '../../terminal/time.ts';
+import { ALLOW_FLAG } from '../../transfer/safety/complete-source.ts';
 import { parserOf } from '../options/arguments.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
@@ -52,6 +54,14 @@ export const identityOption = (): Option =>
     '--identity <file>',
     'decrypt with the private keys of age in this file; can be repeated',
   ).argParser(repeated);
+
+export const incompleteOption = (description: string): Option =>
+  new Option(ALLOW_FLAG, description);
+
+export const plainOption = (): Option =>
+  new Option(PLAIN_FLAG, 'write a plain backup although the place has encrypted ones').conflicts(
+    'encryptTo',
+  );
 
 export const clusterOption = (): Option =>
   new Option(
@@ -104,12 +114,18 @@ export async function freeName({ place, file }: Location, usual: string, isForce
   throw new BackupError('BAD_PLACE', `${place.pathOf(file)} exists; --force replaces it`);
 }
 
-export function writtenText(path: string, { manifest, bytes }: Written): string {
-  const keys = countText(
-    manifest.groups.reduce((sum, group) => sum + group.keys, 0),
-    'key',
-  );
-  return `${path}: ${keys} as of ${timeText(timeOfFull(manifest))}, ${sizeText(bytes)}`;
+/** A plain backup may have replaced an encrypted one, whose outline would make it look encrypted. */
+export async function removeOutline({ place, file }: Location): Promise<void> {
+  if (file === null) return;
+  const name = outlineName(file);
+  if ((await place.list(name)).some((it) => it.name === name)) await place.remove(name);
+}
+
+export function writtenText(path: string, { manifest, bytes, standby }: Written): string {
+  const { incomplete } = manifest;
+  const lack = incomplete === undefined ? standby : `incomplete, because ${incomplete}`;
+  const content = `${countText(keysIn(manifest), 'key')} as of ${timeText(timeOfFull(manifest))}`;
+  return `${path}: ${content}, ${sizeText(bytes)}${lack === null ? '' : `; ${lack}`}`;
 }
 
 /** The first signal aborts, so that a partial file is removed. The second ends the process. */

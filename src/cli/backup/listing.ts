@@ -1,7 +1,7 @@
 /** `kv backup list`: the backups of a place, the periods that it can restore, and its gaps. */
 
 import { type Archive, isCold, lacksKey } from '../../backup/archive.ts';
-import { timeOfFull } from '../../backup/manifest.ts';
+import { keysIn, timeOfFull } from '../../backup/manifest.ts';
 import { holesOf, periodsOf } from '../../backup/timeline.ts';
 import { column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { sizeText } from '../../terminal/progress.ts';
@@ -12,6 +12,7 @@ interface Row {
   readonly kind:
     | 'full'
     | 'recovered'
+    | 'incomplete'
     | 'log'
     | 'gap'
     | 'missing'
@@ -31,12 +32,10 @@ export function rowsOf(archive: Archive): Row[] {
     return { cluster: archive.id, kind, ...times, keys: null, bytes: null, file: null, ...rest };
   };
   const fulls = archive.fulls.map(({ manifest, bytes, name }) => {
-    const keys = manifest.groups.reduce((sum, group) => sum + group.keys, 0);
-    const [kind, time] = [
-      manifest.origin === 'recover' ? 'recovered' : 'full',
-      timeOfFull(manifest),
-    ] as const;
-    return row(kind, time, time, { keys, bytes, file: name });
+    const usual = manifest.origin === 'recover' ? 'recovered' : 'full';
+    const kind = manifest.incomplete === undefined ? usual : 'incomplete';
+    const time = timeOfFull(manifest);
+    return row(kind, time, time, { keys: keysIn(manifest), bytes, file: name });
   });
   const periods = periodsOf(archive).map(({ from, to }) => {
     const logs = archive.logs.filter(

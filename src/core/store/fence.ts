@@ -40,12 +40,6 @@ export const isFenced = ({ fence }: StoreState): boolean =>
 export const followRecordOf = (state: StoreState): FollowRecord =>
   readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
 
-/** Whether an import is still filling the group. An importer stores a position only after a whole copy. */
-export function isCopying(state: StoreState): boolean {
-  const { phase, position } = followRecordOf(state);
-  return phase === 'following' && position === '';
-}
-
 /** Call it when the catalog has changed. It holds for the entry's next command already. */
 export function loadFence(state: StoreState): void {
   const { fence, scratch } = state;

@@ -2,13 +2,11 @@
  * Makes the old site, the target, a standby of the cluster that has taken over from it. The old site takes
  * no write from before its own writes are saved until a later cut-over.
  */
+import { REJOINER } from '../commands/follow/owners.ts';
 import { ask, change, demand, newAttempt, read } from './rounds.ts';
 import { claim, underSeals } from './seals.ts';
 import type { Procedure, SwitchState } from './state.ts';
 import { hasLevel6, isFollowing, isOpen, isSealed, type Statuses } from './status.ts';
-
-/** The owner of the attempt until the old site is emptied. */
-export const REJOINER = 'rejoin';
 
 export const isRejoining = (status: Statuses[number]): boolean =>
   isFollowing(status) && status.attempt.startsWith(`${REJOINER}_`);

@@ -7,10 +7,12 @@
  * 1. Listing and fetching run in slices, like large ranges. The port sorts, builds pages and hashes.
  * 2. One part is under way at a time, and the next is fetched only while the client reads.
  * 3. Few saves run at once. A new one takes the place of one whose client has long stopped reading.
+ * 4. A save waits for the leader, like a linearizable read. A node that is cut off may be behind, and one
+ *    that has restarted has applied only its own snapshot. The file has no field that could say so.
  */
 import { RIGHT } from '../../core/access/categories.ts';
 import type { User } from '../../core/access/users.ts';
-import { type EtcdError, GRPC } from '../../core/etcd/errors.ts';
+import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import type { FilePart } from '../../core/etcd/file/writer.ts';
 import { type Call, OK, unimplemented } from '../../core/protocol/grpc/call.ts';
 import { FrozenKeys } from '../../core/store/etcd/frozen.ts';
@@ -31,6 +33,11 @@ const RESPONSE = { REMAINING_BYTES: 2, BLOB: 3 } as const;
 export const STALLED: EtcdError = {
   code: GRPC.ABORTED,
   text: 'apex-kv: the snapshot was not read for a minute, and another has taken its place; save it again',
+};
+
+export const UNCONFIRMED: EtcdError = {
+  code: GRPC.UNAVAILABLE,
+  text: 'apex-kv: no leader with a quorum confirms that this node is current, so a snapshot may lack acknowledged writes; try again or at another node, or after a lost quorum stop the node and run `kv recover`',
 };
 
 const notWritten = (cause: string): EtcdError => ({
@@ -93,13 +100,14 @@ class Save implements Stream {
     this.#keys = new FrozenKeys(spaceOf(node));
   }
 
-  /** Without a quorum it saves what this node has, as etcd does. */
+  /** Rule 4. */
   start(): void {
     const node = this.#node;
     const address = node.connections.find(this.call.connection)?.address ?? '';
     openStream(node, this);
-    node.etcd.reads.tryCatchUp(node, this.call, (error) => {
-      if (error !== null) return this.end(error);
+    node.etcd.reads.catchUp(this.call, (error) => {
+      const isUnconfirmed = error === ETCD_ERROR.NO_LEADER || error === ETCD_ERROR.TIMEOUT;
+      if (error !== null) return this.end(isUnconfirmed ? UNCONFIRMED : error);
       this.#read(this.#keys.list(), (listing) => {
         this.#revision = listing.revision;
         this.#port.begin(this.#file, listing, { user: this.user, address });

@@ -4,6 +4,7 @@ import { isVoter } from '../../core/members.ts';
 import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
 import { databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Heard, Route } from '../route.ts';
@@ -45,6 +46,12 @@ export function sampleStatus(node: NodeState): void {
   for (const { store } of node.groups) store.peakBytes = 0;
 }
 
+function incompletenessAt({ groups, routes }: NodeState): string | null {
+  const stores = groups.map(({ store }) => store).filter(({ settings }) => settings !== null);
+  const found = stores.map((it) => incompletenessOf(it, 'redis')).find((state) => state !== null);
+  return found ?? (stores.length > 0 && stores.length === routes.length ? 'no' : null);
+}
+
 export function serverStatus(node: NodeState): ServerStatus {
   const { config, connections, groups, routes } = node;
   const figures = routes.map(figuresOf);
@@ -60,6 +67,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     isLoading: node.phase !== 'serving',
     isCutOff: isCutOff(node),
     leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
+    incompleteness: () => incompletenessAt(node),
     arePeersProtected: () => node.ports.access.arePeersProtected(),
     process: () => node.ports.processFacts?.() ?? null,
     wallMs: node.wall,

@@ -13,6 +13,7 @@ import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, isSaving } from '../../core/snapshots/state.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
@@ -37,7 +38,7 @@ import { settingsOf } from '../groups/catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { Fetches } from './fetches.ts';
 import { streamLog } from './log-stream.ts';
-import { BACKUP_PATH, type BackupReader, type BackupSource, type LogPosition } from './types.ts';
+import { BACKUP_PATH, type BackupReader, type BackupSource, type PositionAnswer } from './types.ts';
 
 /** For each group: snapshots and logs that are being sent, and positions that wait. */
 const READERS_MAX = 8;
@@ -189,7 +190,8 @@ export class BackupRoutes {
         return json(200, {
           ...position,
           time: Math.max(time, store.logTime),
-        } satisfies LogPosition);
+          incomplete: incompletenessOf(store) ?? undefined,
+        } satisfies PositionAnswer);
       }
       await sleep(LOOK_EVERY_MS);
     }

@@ -1,5 +1,7 @@
 /** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
+import type { Incompleteness } from '../../core/store/completeness.ts';
+
 export const BACKUP_PATH = '/api/v1/backup';
 
 /** The header `x-apex-kv` names it. A standby repeats every mistake, so it counts as no backup. */
@@ -27,6 +29,11 @@ export interface LogPosition {
   /** Log time, and how far that is ahead of the clocks. */
   readonly time: number;
   readonly offset: number;
+}
+
+export interface PositionAnswer extends LogPosition {
+  /** Why a copy of the group at this position would lack keys. Missing: it would not, or the node is older. */
+  readonly incomplete?: Incompleteness | undefined;
 }
 
 /** How long ago a reader got a whole snapshot, and had all of the log. Null: no node remembers one. */

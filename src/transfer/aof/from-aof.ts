@@ -6,6 +6,7 @@
  */
 
 import { EXIT } from '../../base/exit.ts';
+import { AOF_IMPORTER } from '../../core/commands/follow/owners.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import { refusing } from '../files/input-file.ts';
@@ -16,8 +17,7 @@ import type { CommandSink } from '../follow/sink.ts';
 import { evictionAt } from '../safety/eviction.ts';
 import type { AofFile } from './aof-file.ts';
 
-const IMPORTER = 'aof';
-const OWN_KEYS = { kind: 'own-attempt', importer: IMPORTER } as const;
+const OWN_KEYS = { kind: 'own-attempt', importer: AOF_IMPORTER } as const;
 
 export class AofImport {
   /** The last file's incomplete end was left out. */
@@ -60,7 +60,7 @@ export class AofImport {
   write(fence: Fence): Promise<void> {
     const clear = (sink: CommandSink) => sink.reset(OWN_KEYS);
     const write = (sink: CommandSink) => this.#replay(sink);
-    return fill(fence, { importer: IMPORTER, clear, write }, this.#progress);
+    return fill(fence, { importer: AOF_IMPORTER, clear, write }, this.#progress);
   }
 
   async #replay(sink: CommandSink): Promise<void> {
@@ -76,7 +76,9 @@ export class AofImport {
 
 /** The files do not tell how many keys their commands leave, so each group is asked for its position. */
 async function demandReplayed(fence: Fence, end: number): Promise<void> {
-  const late = (await fence.statuses()).find(({ marks }) => marks.get(IMPORTER)?.offset !== end);
+  const late = (await fence.statuses()).find(
+    ({ marks }) => marks.get(AOF_IMPORTER)?.offset !== end,
+  );
   const fault = late
     ? `group ${late.group} of ${fence.name} lacks the last commands`
     : await evictionAt(fence);

@@ -102,6 +102,8 @@ export interface ServerStatus {
   readonly isCutOff: boolean;
   /** The time since the node last heard from a leader. Null: it has not since its start. */
   readonly leaderSilenceMs: number | null;
+  /** Why a copy of the databases would lack keys, or `no`. Null: this node lacks a group, and cannot tell. */
+  readonly incompleteness: () => string | null;
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;
   /** It asks a port too. Null: the node is simulated. */
@@ -164,6 +166,7 @@ export const NO_SERVER: Server = {
     isLoading: true,
     isCutOff: true,
     leaderSilenceMs: null,
+    incompleteness: () => null,
     arePeersProtected: () => true,
     process: () => null,
     wallMs: 0,

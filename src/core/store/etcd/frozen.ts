@@ -11,8 +11,7 @@
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { addLease, addRow, type Listing, newListing } from '../../etcd/file/listing.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import { isCopying } from '../fence.ts';
-import { isRestoring } from '../restore.ts';
+import { INCOMPLETE, type Incompleteness, incompletenessOf } from '../completeness.ts';
 import { listCells, ttlOf } from './leases.ts';
 import { LIST } from './names.ts';
 import type { Records } from './records.ts';
@@ -39,6 +38,16 @@ export const COPYING: EtcdError = {
   text: 'apex-kv: the first copy into this cluster is unfinished, so a snapshot would lack keys; let `kv import` or the standby finish it, or save the source',
 };
 
+const REFUSALS: Readonly<Record<Incompleteness, EtcdError>> = {
+  awaiting: ETCD_ERROR.RESTORING,
+  restoring: ETCD_ERROR.RESTORING,
+  copying: COPYING,
+  emptied: {
+    code: GRPC.FAILED_PRECONDITION,
+    text: `apex-kv: this cluster is ${INCOMPLETE.emptied}, so a snapshot would lack keys; save the active cluster`,
+  },
+};
+
 export class FrozenKeys {
   readonly #space: EtcdSpace;
   #revision = 0;
@@ -60,8 +69,8 @@ export class FrozenKeys {
   *list(): Steps<Listing | EtcdError> {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      if (isRestoring(space.state)) return ETCD_ERROR.RESTORING;
-      if (space.state.fence.refusesEtcdWrites && isCopying(space.state)) return COPYING;
+      const incomplete = incompletenessOf(space.state, 'etcd');
+      if (incomplete !== null) return REFUSALS[incomplete];
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);
       const steps = fill(listing, space);

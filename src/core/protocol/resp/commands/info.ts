@@ -44,6 +44,7 @@ function sectionsOf(
   const { clusterMode, maxmemory, maxmemoryPolicy } = server.directory.named();
   const level = certainLevel(server);
   const { storeBytes, peakBytes } = status;
+  const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, CPU } = processFields(status.process());
   return {
@@ -84,7 +85,11 @@ function sectionsOf(
       apex_quota: status.quotaBytes,
       apex_largest_group: status.largestGroupBytes,
     },
-    Persistence: { loading: Number(status.isLoading), aof_enabled: 1 },
+    Persistence: {
+      loading: Number(status.isLoading),
+      aof_enabled: 1,
+      ...(incomplete !== null && { apex_incomplete: incomplete }),
+    },
     Stats: statsOf(status, counts),
     Replication: replicationFields(server),
     ...(CPU === undefined ? {} : { CPU }),

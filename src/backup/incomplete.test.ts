@@ -1,0 +1,163 @@
+/** A file that holds less than what was acknowledged says so, and needs a flag. */
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { EXIT } from '../base/exit.ts';
+import * as backup from '../cli/backup.ts';
+import * as exporting from '../cli/export.ts';
+import * as recover from '../cli/recover.ts';
+import * as restore from '../cli/restore.ts';
+import { runToExit } from '../cli/testing/captured.ts';
+import { FOLLOW_RECORD } from '../core/commands/follow/phases.ts';
+import { until } from '../runtime/testing/cluster.ts';
+import { HOST } from '../runtime/testing/ports.ts';
+import { CatalogScan } from './catalog-scan.ts';
+import { writeFull } from './full.ts';
+import { replicaAt } from './replica.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
+import { start } from './testing/standby-stage.ts';
+import { planLatest } from './timeline.ts';
+
+const FLAG = '--allow-incomplete';
+
+const kv = (...args: string[]) => runToExit([backup, exporting, recover, restore], args);
+const at = ({ members }: LoneNode): string[] => {
+  const { port, httpPort } = members[0]!.listeners.ports;
+  return ['--nodes', `${HOST}:${port}`, '--http', `${HOST}:${httpPort}`];
+};
+const create = (node: LoneNode, ...words: string[]) =>
+  kv('backup', 'create', ...words, ...at(node).slice(2));
+const saying = (status: number, text: RegExp) => ({ status, text: expect.stringMatching(text) });
+const refusal = (cause: RegExp) => saying(EXIT.PRECONDITION_FAILED, cause);
+
+/** An importer has closed it, and has sent one key of its first copy. */
+async function halfFilled(): Promise<LoneNode> {
+  const node = await LoneNode.boot();
+  await node.run('FOLLOW BEGIN 0 one');
+  await node.client.callAll([
+    ['FOLLOW', 'APPLY', 0, 'one', 0, 1, ''],
+    ['SET', 'first', 1],
+  ]);
+  return node;
+}
+
+test('a backup of a cluster that is being filled needs the flag, says so, and needs it again to restore', async () => {
+  const [node, target] = [await halfFilled(), await LoneNode.boot()];
+  const file = join(node.directory, 'half.apexkv');
+  expect(await create(node, file)).toEqual(refusal(/being filled.*--allow-incomplete/));
+  expect(existsSync(file)).toBe(false);
+  expect(await create(node, file, FLAG)).toEqual(saying(0, /1 key .*; incomplete, because/));
+  expect(await kv('backup', 'list', file)).toEqual(saying(0, /\tincomplete\t/));
+  expect(await kv('backup', 'verify', file)).toEqual(
+    saying(EXIT.VIOLATION_FOUND, /fault: .* is incomplete, because the cluster was being filled/),
+  );
+  for (const part of [[], ['--prefix', 'first']]) {
+    expect(await kv('restore', file, ...at(target), ...part)).toEqual(refusal(/is incomplete/));
+  }
+  expect(await kv('restore', file, ...at(target), FLAG)).toEqual(saying(0, /restored 1 key/));
+  const lines = join(node.directory, 'half.jsonl');
+  expect(await kv('export', lines, ...at(node).slice(0, 2), FLAG)).toEqual(
+    saying(0, /the export is incomplete.*exported 1 key/s),
+  );
+});
+
+test("the copied bytes decide, also in small pieces and without the node's verdict", async () => {
+  const node = await halfFilled();
+  const file = join(node.directory, 'half.apexkv');
+  await create(node, file, FLAG);
+  const place = new MemoryPlace();
+  place.files.set('half.apexkv', readFileSync(file));
+  const plan = planLatest(await archiveIn(place));
+  const replica = await replicaAt(plan.archive, plan.groups[0]!, new Transcript());
+  const bytes = Buffer.concat([...replica.snapshot()]);
+  const headBytes = 32 + bytes.readUInt32LE(16);
+  const rest = [...bytes.subarray(headBytes)].map((byte) => Uint8Array.of(byte));
+  const pieces = [bytes.subarray(0, headBytes), ...rest];
+  const scan = new CatalogScan();
+  for await (const _ of scan.watch(pieces, 0));
+  expect(`${Buffer.from(scan.read(FOLLOW_RECORD))}`).toBe('following one 1 ');
+  const job = { place, name: 'new', cluster: 'a', origin: 'create', groups: 1 } as const;
+  await expect(writeFull(job, async () => ({ pieces, time: 0 }))).rejects.toThrow(/being filled/);
+  expect(place.files.has('new')).toBe(false);
+});
+
+test('--force keeps a backup that shows that the cluster has lost its keys', async () => {
+  const [node, other] = [await LoneNode.boot(), await LoneNode.boot()];
+  const [file, copy] = [join(node.directory, 'latest.apexkv'), join(node.directory, 'copy')];
+  await node.run('MSET a 1 b 2 c 3');
+  cpSync(node.path, copy, { recursive: true });
+  await node.run('SET d 4', 'SET e 5');
+  await create(node, file);
+  const good = readFileSync(file);
+  await other.run('SET session 1');
+  expect(await create(other, file, '--force')).toEqual(refusal(/other cluster has only 1/));
+  await node.run('FLUSHALL');
+  expect(await create(node, file, '--force')).toEqual(refusal(/is empty, and .* has 5 keys/));
+  await node.stop();
+  rmSync(node.path, { recursive: true });
+  cpSync(copy, node.path, { recursive: true });
+  await node.start();
+  expect(await create(node, file, '--force')).toEqual(refusal(/was set back/));
+  expect(readFileSync(file).equals(good)).toBe(true);
+  expect(await create(node, file, '--force', FLAG)).toEqual(saying(0, /: 3 keys as of [^;]*$/));
+  expect(await create(node, file, '--force')).toMatchObject({ status: 0 });
+});
+
+test('a recovery that has seen a loss needs the flag, and its file says so', async () => {
+  const [node, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  await node.run('SET early 1', 'SET late needle', 'SET last 1', 'SET end 1');
+  await node.stop();
+  for (const name of readdirSync(node.path)) {
+    const bytes = readFileSync(join(node.path, name));
+    if (bytes.includes('needle')) bytes[bytes.indexOf('needle')]! ^= 1;
+    writeFileSync(join(node.path, name), bytes);
+  }
+  const file = join(node.directory, 'recovered.apexkv');
+  expect(await kv('recover', node.path)).toEqual(saying(0, /the result is incomplete/));
+  expect(await kv('recover', node.path, '--to', file)).toEqual(refusal(/is damaged.*--allow-inc/));
+  expect(await kv('recover', node.path, '--to', file, FLAG)).toEqual(saying(0, /; incomplete/));
+  expect(await kv('restore', file, ...at(target))).toEqual(refusal(/is incomplete.*is damaged/));
+  expect(await kv('restore', file, ...at(target), FLAG)).toEqual(saying(0, /restored 1 key/));
+});
+
+test("a standby's backup says how current it is", async () => {
+  const { source, target, follow, caughtUp, miss } = await start(1, 1);
+  await source.run('SET a 1');
+  await follow();
+  await caughtUp();
+  await miss(async () => {});
+  expect(await create(target, join(target.directory, 'standby.apexkv'))).toEqual(
+    saying(0, /1 key .*; the cluster was following a source, whose .* may be missing/),
+  );
+});
+
+test('an archive and a standby keep the last complete state of a source that is emptied, and go on later', async () => {
+  const { source, target, progress, follow, caughtUp, miss } = await start(1, 1);
+  const place = new MemoryPlace();
+  await source.run('SET old 1');
+  await follow();
+  await caughtUp();
+  const archiver = await source.follow(place, { snapshotEveryMs: 100, keepMs: 100 });
+  const apply = (from: number, position: string, ...words: string[]) =>
+    source.client.callAll([['FOLLOW', 'APPLY', 0, 'rejoin_1', from, from + 1, position], words]);
+  await source.run('FOLLOW SEAL 0 seal', 'FOLLOW REJOIN 0 rejoin_1 seal');
+  await apply(0, '', 'FLUSHALL');
+  await archiver.progress.untilSaid(/^SOURCE_INCOMPLETE the cluster is emptied/);
+  await progress.untilSaid(/SOURCE_INCOMPLETE the cluster is emptied/);
+  expect(await target.run('GET old')).not.toBe(null);
+  const { base } = archiver.follower.writer;
+  await until(() => archiver.follower.ageMs > 300);
+  expect(archiver.follower.writer.base).toBe(base);
+  const spare = await LoneNode.boot();
+  await expect(spare.restore(planLatest(await archiveIn(place)))).rejects.toThrow(/was emptied/);
+
+  await apply(1, '', 'SET', 'new', '1');
+  await source.run('FOLLOW END 0 rejoin_1');
+  await archiver.untilStored();
+  await archiver.stop();
+  await miss(async () => {});
+  await spare.restore(planLatest(await archiveIn(place)));
+  for (const node of [target, spare]) {
+    expect([await node.run('EXISTS old'), await node.run('EXISTS new')]).toEqual([0, 1]);
+  }
+});

@@ -145,9 +145,8 @@ test('an archive and a standby keep the last complete state of a source that is 
   await archiver.progress.untilSaid(/^SOURCE_INCOMPLETE the cluster is emptied/);
   await progress.untilSaid(/SOURCE_INCOMPLETE the cluster is emptied/);
   expect(await target.run('GET old')).not.toBe(null);
-  const { base } = archiver.follower.writer;
   await until(() => archiver.follower.ageMs > 300);
-  expect(archiver.follower.writer.base).toBe(base);
+  expect(archiver.follower.writer.base!.manifest.groups).toMatchObject([{ keys: 1 }]);
   const spare = await LoneNode.boot();
   await expect(spare.restore(planLatest(await archiveIn(place)))).rejects.toThrow(/was emptied/);
 

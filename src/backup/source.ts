@@ -64,6 +64,8 @@ export class Source {
   #hinted: readonly Address[] = [];
   /** The node that gave the last position. */
   #last = '';
+  /** Whether a node has answered that it cannot serve now. */
+  #wasRefused = false;
 
   private constructor(addresses: readonly Address[], access: Access, reader: BackupReader) {
     this.#addresses = addresses;
@@ -71,18 +73,15 @@ export class Source {
     this.#reader = reader;
   }
 
+  /** `patienceMs` is how long it waits for nodes that answer, but do not serve yet. */
   static async open(
     addresses: readonly Address[],
     access: Access,
     reader: BackupReader = 'backup',
+    patienceMs = 0,
   ): Promise<Source> {
     const source = new Source(addresses, access, reader);
-    const ask = async () => firstOf(await source.#nodes(), (node) => source.#describe(node));
-    const { cluster, leads } = await ask().catch((error) => {
-      // A removed node has named the members.
-      if (source.#hinted.length === 0) throw error;
-      return ask();
-    });
+    const { cluster, leads } = await source.#describeAny(performance.now() + patienceMs);
     source.cluster = cluster;
     source.groups = leads.length;
     return source;
@@ -128,6 +127,21 @@ export class Source {
     return await firstOf(await this.#followersFirst(group), async (node) =>
       bodyOf(await this.#request(node, { path, method: 'GET', signal }), node),
     );
+  }
+
+  async #describeAny(giveUpAt: number): Promise<BackupSource> {
+    for (let isFirst = true; ; isFirst = false) {
+      this.#wasRefused = false;
+      try {
+        return await firstOf(await this.#nodes(), (node) => this.#describe(node));
+      } catch (error) {
+        // A removed node has named the members.
+        if (isFirst && this.#hinted.length > 0) continue;
+        const mayPass = error instanceof BackupError && error.code === 'UNAVAILABLE';
+        if (!mayPass || !this.#wasRefused || performance.now() >= giveUpAt) throw error;
+        await sleep(ASK_AGAIN_MS);
+      }
+    }
   }
 
   #pathOf(name: string, group: number): string {
@@ -193,6 +207,7 @@ export class Source {
     const hinted = httpAddressesIn({ addresses: members });
     if (hinted.length > 0) this.#hinted = hinted;
     const fault = faultIn(page, NO_ROUTE);
+    this.#wasRefused ||= hasBody && head.statusCode === 503;
     if (PASSING.includes(fault.code)) throw new NodeFault(fault.stage, 'UNAVAILABLE', fault.detail);
     if (ABOUT_LOG.includes(fault.code) || !this.#isReserve(node)) throw fault;
     throw new NodeFault(fault.stage, 'UNAVAILABLE', fault.message);

@@ -129,8 +129,8 @@ export function register(program: Command): void {
   for (const command of commands) withPlaceFlags(command);
 }
 
-const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
-  await Source.open(nodesIn(command), await accessOf(flags));
+const sourceOf = async (command: Command, flags: Flags, patienceMs: number): Promise<Source> =>
+  await Source.open(nodesIn(command), await accessOf(flags), 'backup', patienceMs);
 
 const archivesOf = async ({ args }: Command, flags: Flags, progress: Progress) =>
   await findArchives(await locate(args[0]!, flags), flags.cluster, progress);
@@ -147,7 +147,7 @@ async function replacedIn({ place, file }: Location): Promise<FullManifest | nul
 
 const create: Action = async (command, flags, progress) => {
   const location = await locate(command.args[0]!, flags);
-  const source = await sourceOf(command, flags);
+  const source = await sourceOf(command, flags, flags.timeout);
   const usual = fullName(source.cluster, 'create', Date.now());
   const { place } = location;
   if (!flags.allowPlain) await demandRecipients(location, progress);
@@ -173,7 +173,7 @@ const create: Action = async (command, flags, progress) => {
 const follow: Action = async (command, flags, progress) => {
   const { place, file } = await locate(`${command.args[0]!.replace(/(?<=.)\/*$/, '/')}`, flags);
   if (file !== null) throw new BackupError('BAD_PLACE', 'an archive needs a folder or a prefix');
-  const source = await sourceOf(command, flags);
+  const source = await sourceOf(command, flags, TIMEOUT_MS);
   // An archive that exists decides by its own head whether it may go on without keys (start.ts).
   const isNew = (await place.list(headName(source.cluster))).length === 0;
   if (isNew && !flags.allowPlain) await demandRecipients({ place, file }, progress);

@@ -94,7 +94,12 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
   const glob = new Glob(patternOf(flags));
   const wants: KeyFilter = (db, ...key) => (flags.db ?? db) === db && glob.matches(...key);
   const takesAll = [flags.db, flags.match, flags.prefix].every((it) => it === undefined);
-  const source = await Source.open(nodesIn(command), await accessOf(flags));
+  const source = await Source.open(
+    nodesIn(command),
+    await accessOf(flags),
+    'backup',
+    flags.timeout,
+  );
   const copy = new RdbExport(
     {
       source,

@@ -120,6 +120,8 @@ export class ClusterImporter {
     if (before.length === 0) await this.#demandOther();
     if (isFirst) this.#demandUnused(statuses);
     const mayResume = !needsSnapshot && before.length > 0 && spanOf(before, '0') !== null;
+    // A source that has just started has no leader yet, and a failure would end the first attempt for good.
+    if (isFirst && !mayResume) await this.#origin.tips();
     const tails: Tail[] = [];
     this.#tails = tails;
     while (tails.length < source.groups)

@@ -55,7 +55,9 @@ export class ClusterOrigin implements Origin {
 
   static async open(cluster: ClusterAccess, progress: Progress): Promise<ClusterOrigin> {
     return new ClusterOrigin(
-      await Source.open(cluster.http, cluster.access, 'standby').catch(throwOfSource),
+      await Source.open(cluster.http, cluster.access, 'standby', cluster.timeoutMs).catch(
+        throwOfSource,
+      ),
       cluster,
       progress,
     );

@@ -1,6 +1,6 @@
 /** Gives the switch-over machine (core/switch-over/step.ts) what it needs between two clusters. */
 
-import { spanOf } from '../../core/switch-over/marks.ts';
+import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
 import {
   isEnded,
   isFollowing,
@@ -20,6 +20,7 @@ import { noteEviction } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
+import { demandComplete } from '../incomplete.ts';
 import { applyToEtcd } from './etcd.ts';
 import type { Lookout } from './lookout.ts';
 import { isPartial } from './mirror.ts';
@@ -46,9 +47,15 @@ export async function cutOverFrom(
     await demandSafeSettings(pair, progress);
     await announceUsers(fence, 'cut-over', progress);
   };
+  // An importer waits for such a source, so the target would only seem to lag.
+  const tips = async (): Promise<Tip[]> => {
+    const latest = await origin.tips();
+    for (const state of origin.source.incomplete) demandComplete(state);
+    return latest;
+  };
   const seen = await drive(
     { kind: 'cut-over', cluster: origin.source.cluster },
-    { source: old, target: fence, tips: () => origin.tips(), check, progress, timeoutMs },
+    { source: old, target: fence, tips, check, progress, timeoutMs },
     { source: origin, target: fence },
   );
   if (seen.every(isEnded)) await demandNotEmptied(pair);

@@ -106,9 +106,12 @@ function forkOf({ active, old, isForced }: WayBack, ofActive: Statuses, ofOld: S
     facts.length > 0 && factsOf(ofOld, active).every((it) => it.revision < revision);
   if (!isSuccessor && !isForced) {
     const [name, other] = [active.fence.name, old.fence.name];
+    const advice = ofActive.every(isOpen)
+      ? `If that is so, add --force, which saves all keys of ${other}`
+      : `${name} does not take writes, because it is sealed or follows a source`;
     throw failure(
       `${name} has not taken over from ${other}. The URL names the cluster that the clients use, and --to ` +
-        `the one to empty. If that is so, add --force, which saves all keys of ${other}.`,
+        `the one to empty. ${advice}.`,
     );
   }
   const none = { revision: 0, etcdRevision: 0 };

@@ -11,7 +11,14 @@ export async function runCaptured(files: CommandFile[], args: readonly string[])
       return true;
     }),
   );
+  const signals = (['SIGINT', 'SIGTERM'] as const).map(
+    (it) => [it, process.listeners(it)] as const,
+  );
   const status = await runProgram(newProgram(files), args).finally(() => {
+    // A command keeps its listeners until its process ends.
+    for (const [name, before] of signals) {
+      for (const it of process.listeners(name)) if (!before.includes(it)) process.off(name, it);
+    }
     for (const spy of spies) spy.mockRestore();
   });
   return { status: status ?? 0, text };

@@ -204,6 +204,9 @@ export class Fence {
         if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
         if (code === 'FEATURE_LEVEL_TOO_LOW')
           throw new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_LEVEL}`));
+        if (code === 'RESTORING') {
+          throw new TransferFailure(EXIT.UNAVAILABLE, `cannot use ${this.name}: ${code} ${detail}`);
+        }
         if (!REPEATED_AFTER.includes(code) || attempt === ATTEMPTS_MAX) throwFailure(error);
         if (!isRepeatable) throw new Unconfirmed();
       }

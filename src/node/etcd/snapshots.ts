@@ -37,7 +37,7 @@ export const STALLED: EtcdError = {
 
 export const UNCONFIRMED: EtcdError = {
   code: GRPC.UNAVAILABLE,
-  text: 'apex-kv: no leader with a quorum confirms that this node is current, so a snapshot may lack acknowledged writes; try again or at another node, or after a lost quorum stop the node and run `kv recover`',
+  text: 'apex-kv: no leader with a quorum confirms that this node is current, so a snapshot may lack acknowledged writes; try again or at another node, or after a lost quorum stop the node and run `kv recover DIRECTORY --to FILE`',
 };
 
 const notWritten = (cause: string): EtcdError => ({

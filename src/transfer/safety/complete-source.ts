@@ -18,7 +18,7 @@ const LOOKS = 4;
 const LOOK_EVERY_MS = 100;
 
 const ADVICE: Readonly<Record<Incompleteness, string>> = {
-  awaiting: 'Run `kv restore` first',
+  awaiting: 'Restore it first',
   restoring: 'Wait for `kv restore`, or run it again',
   copying: 'Let that finish, or use its source',
   emptied: 'Use the active cluster, or let this one follow it first',

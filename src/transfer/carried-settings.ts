@@ -42,10 +42,10 @@ const roundedUp = (bytes: number, unit: number): number => Math.ceil(bytes / uni
 
 /**
  * `keyBytes` is what the keys count in a cluster. That may be much more than in Redis, so Redis' own
- * `maxmemory` could evict or refuse them.
+ * `maxmemory` could evict or refuse them. `heldBytes`, which the cluster has already, count as well.
  */
-export function limitsForRedis(maxmemory: number, keyBytes = 0): MemoryLimits {
-  const quota = Math.max(maxmemory, roundedUp(REDIS_HEADROOM * keyBytes, MIB));
+export function limitsForRedis(maxmemory: number, keyBytes = 0, heldBytes = 0): MemoryLimits {
+  const quota = Math.max(maxmemory, roundedUp(REDIS_HEADROOM * keyBytes + heldBytes, MIB));
   return { maxmemory: maxmemory === 0 ? 0 : quota, quota };
 }
 

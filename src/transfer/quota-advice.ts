@@ -3,10 +3,12 @@
  *
  * 1. It advises a command only for a cluster whose quota it has read, and only to raise that quota.
  * 2. Without a cluster it names a lower bound, and only one above the default.
+ * 3. With one group, `maxmemory` counts the keys of both APIs. So the second move must fit into it too.
  */
 import { exactSizeText } from '../base/quantities.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../core/settings.ts';
 import { withTarget } from '../terminal/advice.ts';
 import { sizeText } from '../terminal/progress.ts';
@@ -26,6 +28,8 @@ export interface TargetQuota {
   /** The number of groups that hold Redis' keys. */
   readonly groups: number;
   readonly usedBytes: number;
+  /** The limit of all those groups together, or 0. */
+  readonly maxmemory: number;
 }
 
 /** The cluster's quota, a sentence on why it is unknown, or null if the user has named no cluster. */
@@ -45,7 +49,8 @@ export async function quotaAt(
     const [quota, info] = [Number(fieldOf(setting!, 'quota')), infoIn(reply!)];
     const groups = Number(info.get('apex_quota')) / quota;
     if (!Number.isInteger(groups)) return `the quota of ${name}: only an admin may read it`;
-    return { name, quota, groups, usedBytes: Number(info.get('used_memory')) };
+    const [usedBytes, maxmemory] = [Number(info.get('used_memory')), Number(info.get('maxmemory'))];
+    return { name, quota, groups, usedBytes, maxmemory };
   } catch (error) {
     if (!(error instanceof TransferFailure || error instanceof AccessError)) throw error;
     return `the quota of ${name}: ${error.message}`;
@@ -89,12 +94,29 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
   return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
 }
 
+/** What the cluster holds already. The headroom of the new keys covers less than 1 MiB. */
+export const heldBytesOf = (known: KnownQuota): number =>
+  known === null || typeof known === 'string' || known.usedBytes < MIB ? 0 : known.usedBytes;
+
+/** Rule 3, for etcd's keys. Returns null if `maxmemory` has room for them, or does not count them. */
+export function adviseMaxmemory(keyBytes: number, known: KnownQuota): string | null {
+  if (known === null || typeof known === 'string' || known.groups > 1) return null;
+  const { name, maxmemory, usedBytes } = known;
+  const wanted = keyBytes + usedBytes;
+  if (maxmemory === 0 || wanted <= maxmemory) return null;
+  const cause = `${name} has a maxmemory of ${exactSizeText(maxmemory)}, which counts etcd's keys too`;
+  return `${cause}; raise it with \`kv config set maxmemory ${inMib(wanted)}MiB --nodes ${name}\``;
+}
+
 function forNewCluster(need: Need): QuotaAdvice {
   const totalBytes = Math.max(need.limitBytes, need.keyBytes);
   if (!exceedsDefaultQuota(totalBytes)) {
     const { quotaBytes } = DEFAULT_SETTINGS;
     const text = `the default quota of ${exactSizeText(quotaBytes)} is enough`;
-    return { text, totalBytes: quotaBytes };
+    // Several groups divide the default quota among them.
+    const mayNotFit = need.isOneGroup && totalBytes > quotaBytes / DATA_GROUPS_MAX;
+    const limit = ` with one group. With --groups, give each ${inMib(totalBytes)} MiB or more`;
+    return { text: mayNotFit ? text + limit : text, totalBytes: quotaBytes };
   }
   if (totalBytes > QUOTA_BYTES_MAX) return { text: tooLargeText(need, totalBytes), totalBytes };
   const whom = need.isOneGroup ? 'the cluster a quota of' : 'all groups together';

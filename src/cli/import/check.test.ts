@@ -1,6 +1,7 @@
 /** The advice of `kv import --check`. A node stands in for Redis, since it answers the same commands. */
 import { expect, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { put } from '../../backup/testing/etcd-keys.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
@@ -66,5 +67,33 @@ test.each([
   [{ groups: 3, usedBytes: 2900 * MIB }, true, 'is enough'],
 ])('the advice for %j counts the keys that share the quota', (held, isOneGroup, advice) => {
   const need = { keyBytes: 500 * MIB, limitBytes: 0, isOneGroup };
-  expect(adviseQuota(need, { name: 'new:7001', quota: GIB, ...held }).text).toContain(advice);
+  expect(adviseQuota(need, { name: 'new:7001', quota: GIB, maxmemory: 0, ...held }).text).toContain(
+    advice,
+  );
+});
+
+test('the advised maxmemory holds the keys of both APIs, whichever moves second', async () => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  await send(source, 'CONFIG SET maxmemory 2mb', 'SET cart book');
+  for (const key of ['a', 'b', 'c']) await put(target, key, 'v'.repeat(MIB));
+  const to = ['--to', addressOf(target)];
+  const advice = `CONFIG SET maxmemory ${4 * MIB}`;
+  expect(await check(`redis://${addressOf(source)}`, ...to)).toContain(advice);
+
+  await send(target, advice);
+  await put(source, 'd', 'v'.repeat(MIB));
+  const url = `etcd://${addressOf(source)}`;
+  const [, size] = /`kv config set maxmemory (\S+) /.exec(await check(url, ...to))!;
+  await send(target, `CONFIG SET maxmemory ${size}`);
+  expect(await check(url, ...to)).not.toContain('maxmemory');
+});
+
+test("the check does not pass over etcd's quota of 2 GiB, which its file may name", async () => {
+  const source = await LoneNode.boot({ quotaBytes: 2 * GIB });
+  expect(await check(`etcd://${addressOf(source)}`)).toContain('quota-backend-bytes, keep that');
+});
+
+test("several groups divide the default quota, and etcd's keys get one share", () => {
+  const need = { keyBytes: 500 * MIB, limitBytes: 0, isOneGroup: true };
+  expect(adviseQuota(need, null).text).toContain('With --groups, give each 500 MiB');
 });

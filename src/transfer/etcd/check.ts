@@ -6,7 +6,7 @@ import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { ETCD_DEFAULT_QUOTA_BYTES, quotaForEtcd } from '../carried-settings.ts';
 import { unlessRefused } from '../failure.ts';
-import { adviseQuota, type KnownQuota } from '../quota-advice.ts';
+import { adviseMaxmemory, adviseQuota, type KnownQuota } from '../quota-advice.ts';
 import type { EtcdClient } from './client.ts';
 import { pagesOf, revisionOf } from './keys.ts';
 import { leaseIdsOf } from './leases.ts';
@@ -42,7 +42,7 @@ export async function checkEtcd(
     progress.show("reading etcd's keys", keys, keys + page.remaining);
   }
   print('keys', `${keys}, of which ${leased} belong to ${countText(leases, 'lease')}`);
-  // etcd tells its quota from version 3.6 on.
+  // etcd tells its quota from version 3.6 on, but not whether that is its default.
   const told = Number(status?.dbSizeQuota ?? 0);
   const own = told === ETCD_DEFAULT_QUOTA_BYTES ? 0 : Math.max(0, told);
   const need = {
@@ -56,7 +56,9 @@ export async function checkEtcd(
     'quota',
     `they count up to ${sizeText(bytes)}${limit}; for them and their history, ${text}`,
   );
-  if (told === 0)
+  const tooLow = adviseMaxmemory(need.keyBytes, target);
+  if (tooLow !== null) print('settings', tooLow);
+  if (own === 0)
     print('unknown', "etcd's own quota: if it has quota-backend-bytes, keep that size");
   if (typeof target === 'string') print('unknown', target);
   if (largestBytes > REQUEST_BYTES_MAX) {

@@ -15,7 +15,7 @@ import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-s
 import { TransferFailure } from '../failure.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, whyTooLarge } from '../parts.ts';
-import { adviseQuota, type KnownQuota } from '../quota-advice.ts';
+import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
 import type { RedisOrigin } from './origin.ts';
@@ -272,7 +272,7 @@ export class RedisCheck {
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
-    const { maxmemory, quota } = limitsForRedis(this.#cache.bytes, bytes);
+    const { maxmemory, quota } = limitsForRedis(this.#cache.bytes, bytes, heldBytesOf(target));
     const need = { keyBytes: limitsForRedis(0, bytes).quota, limitBytes: quota, isOneGroup: false };
     const { text, totalBytes } = adviseQuota(need, target);
     const grown = maxmemory > bytes ? `, and may grow to ${sizeText(maxmemory)}` : '';

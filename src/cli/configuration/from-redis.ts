@@ -118,7 +118,7 @@ function translateAddress(to: Translation, files: RedisFiles, needsLogin: boolea
   const [bind, protection] = [to.find('bind'), to.find('protected-mode')];
   to.cover(protection);
   if (to.has('listen')) return;
-  const hosts = (bind?.value ?? '* ::*').split(' ').map(hostOf);
+  const hosts = (bind?.value ?? '* ::*').replace(/ #.*/, '').split(' ').map(hostOf);
   const host = widestOf(hosts);
   const keepLocal = (cause: string): void => {
     to.set('listen', LOOPBACK);

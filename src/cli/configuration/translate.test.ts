@@ -48,6 +48,7 @@ test("Redis' values keep their meaning, and every other line has a note", () => 
 test.each([
   ['bind 127.0.0.1 -::1\nrequirepass x', '127.0.0.1'],
   ['bind 0.0.0.0', '127.0.0.1'],
+  ['bind 127.0.0.1 # not 10.0.0.5\nrequirepass x', '127.0.0.1'],
   ['user default on nopass ~* &* +@all', '127.0.0.1'],
   ['include local.conf', '127.0.0.1'],
   ['bind 127.0.0.1 10.0.0.5\nrequirepass x', '10.0.0.5'],
@@ -280,3 +281,9 @@ test.each([
 ])('%j is refused with its line', (source) =>
   expect(() => translated(source)).toThrow('source:2: '),
 );
+
+test('an option is not called unknown because a later line has a value that does not fit', () => {
+  const { text, warned } = translated('maxclients 500', 'maxclients 99999999');
+  expect(warned).toEqual(['maxclients']);
+  expect(text).toContain('It is replaced by line 2.');
+});

@@ -175,11 +175,12 @@ export class Translation {
     const notes = this.#notes.filter((note) => note.about === about);
     if (notes.length > 0 || this.#carried.has(about)) return notes;
     const last = this.find(about.name)!;
-    if (this.#carried.has(last)) {
+    const advice = adviceOn(this.#product, about.name) ?? UNKNOWN;
+    const isKnownByLast = advice === UNKNOWN && this.#notes.some((note) => note.about === last);
+    if (this.#carried.has(last) || isKnownByLast) {
       const text = `It is replaced by ${placeOf(last, about.path)}.`;
       return [{ about, text, needsAction: false }];
     }
-    const advice = adviceOn(this.#product, about.name) ?? UNKNOWN;
     return [{ about, ...(advice.needsAction && about.value === '' ? EMPTY : advice) }];
   }
 }

@@ -49,8 +49,10 @@ export async function replicaBefore(archive: Archive, plan: GroupPlan, progress:
   const { state } = replica;
   const isEarly = (): boolean => state.revision < plan.before! - 1;
   await replayWhile(isEarly, replica, { archive, logs: plan.logs, progress });
-  if (isEarly()) throw endsEarly(`group ${plan.group}`, state.revision, state);
-  return replica;
+  if (!isEarly()) return replica;
+  const mayMeanEtcd = etcdRevisionOf(state) >= plan.before!;
+  const advice = mayMeanEtcd ? `${WAIT}. For a revision of etcd, add --etcd` : WAIT;
+  throw endsEarly(`group ${plan.group}`, state.revision, state, advice);
 }
 
 /** A plan with all of group 0's latest log. Manifests lack etcd's revision, so only a replay finds it. */
@@ -84,10 +86,11 @@ async function replayWhile(isEarly: () => boolean, replica: Replica, job: Omit<R
   if (isEarly()) await replay(replica, { ...job, apply });
 }
 
-function endsEarly(what: string, revision: number, state: StoreState): BackupError {
+const WAIT = 'Wait for `kv backup follow`, or restore an earlier state without --before';
+
+function endsEarly(what: string, revision: number, state: StoreState, advice = WAIT): BackupError {
   const end = timeText(state.logTime - state.clockOffset);
   const cause = `the archive has ${what} only up to revision ${revision}, of ${end}`;
-  const advice = 'Wait for `kv backup follow`, or restore an earlier state without --before';
   return new BackupError('BACKUP_NOT_FOUND', `${cause}. ${advice}`);
 }
 

@@ -207,6 +207,16 @@ test.each([1, 3])(
   },
 );
 
+test('--before names --etcd if only etcd has reached that revision', async () => {
+  const { node, restore, backUp } = await start();
+  for (let count = 0; count < 20; count++) await put(node, '/c/a');
+  await backUp();
+  const adviceAt = async (revision: number) =>
+    (await restore(`--prefix /c/ --before ${revision}`)).said;
+  expect(await adviceAt(20)).toMatch(/only up to revision .* add --etcd/);
+  expect(await adviceAt(99)).not.toContain('--etcd');
+});
+
 test("another tool's file is named with the command that loads it, and is not called damaged", async () => {
   const { node } = await start();
   const gzipped = readFileSync(

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
-import { addressOf, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
+import { addressOf, ask, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
@@ -41,6 +41,7 @@ test.each([1, 3])(
     await node.run('SET during 1');
     await put(etcd, '/late');
     expect((await put(node, '/early')).message).toContain('follows another server');
+    expect(JSON.stringify(await ask(node, 'maintenance/status', {}))).toContain('READ_ONLY');
     expect((await kv(node, 'import a.aof')).said).toContain('another move into');
     expect(await kv(node, `import ${url} --cut-over`)).toMatchObject({ exit: 0 });
     await following;

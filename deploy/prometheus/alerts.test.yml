@@ -700,6 +700,8 @@ tests:
       - { series: 'apex_standby_importer_up{job="healthy",instance="b"}', values: 0x10 }
       - { series: 'apex_standby_source_up{job="healthy",instance="b"}', values: 0x10 }
       - { series: 'apex_standby_lag_seconds{job="healthy",instance="b"}', values: 900x10 }
+      - { series: 'apex_standby_diverged{job="healthy",instance="a"}', values: 0x10 }
+      - { series: 'apex_standby_diverged{job="dead",instance="a"}', values: 1x10 }
       - { series: 'apex_standby{job="dead",instance="a"}', values: 1x10 }
       - { series: 'apex_standby_importer_up{job="dead",instance="a"}', values: 0x10 }
       - { series: 'apex_standby_source_up{job="dead",instance="a"}', values: 0x10 }
@@ -727,6 +729,13 @@ tests:
             exp_annotations:
               summary: The source of the standby cut does not answer its importer.
               remedy: Check the source and the network. If the source is lost, run kv standby promote apex://SOURCE --to STANDBY.
+      - alertname: ApexStandbyDiverged
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "dead" }
+            exp_annotations:
+              summary: The source of the standby dead has gone back to an earlier state.
+              remedy: Do not switch over. Run kv standby status, which names the choices.
       - alertname: ApexStandbyBehind
         eval_time: 10m
         exp_alerts:

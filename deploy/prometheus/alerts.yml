@@ -397,6 +397,15 @@ groups:
           remedy: >-
             Check the source and the network. If the source is lost, run kv standby promote apex://SOURCE --to STANDBY.
 
+      - alert: ApexStandbyDiverged
+        expr: max by (job) (apex_standby_diverged) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The source of the standby {{ $labels.job }} has gone back to an earlier state.
+          remedy: >-
+            Do not switch over. Run kv standby status, which names the choices.
+
       - alert: ApexStandbyBehind
         expr: |
           min by (job) (apex_standby_lag_seconds) > 60

@@ -13,6 +13,9 @@ export const MOVE_FAULTS = [
   'election',
   // The source is lost, and may return.
   'disaster',
+  // A whole cluster is put back to a copy of its disks, or drops the start of its logs.
+  'set-back',
+  'compaction',
 ] as const;
 
 export type MoveFault = (typeof MOVE_FAULTS)[number];

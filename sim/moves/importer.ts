@@ -1,11 +1,14 @@
 /**
  * The importer's twin. It takes the target over with the production machine. Then it sends the keys that
  * have changed as numbered batches with their position, as src/backup/standby/mirror.ts does.
+ * Production code decides whether the source still has the history of that position.
  */
 import { assert } from '../../src/base/assert.ts';
 import { NOT_APPLIED } from '../../src/core/commands/follow/phases.ts';
+import type { Verdict } from '../../src/core/lineage.ts';
+import { verdictOnMark } from '../../src/core/switch-over/history.ts';
 import { type Mark, positionOf, spanOf } from '../../src/core/switch-over/marks.ts';
-import type { Statuses } from '../../src/core/switch-over/status.ts';
+import { marksOf, type Statuses } from '../../src/core/switch-over/status.ts';
 import { errorIn, isLock, type Words } from './site.ts';
 import { callOf, type Pair, Tool } from './tool.ts';
 
@@ -28,9 +31,12 @@ export class Importer {
   readonly #name: string;
   /** It is empty between two attempts. */
   #attempt = '';
+  /** Whether the first attempt replaces a copy of another history. */
+  #isForced: boolean;
 
-  constructor(pair: Pair) {
+  constructor(pair: Pair, isForced = false) {
     this.#pair = pair;
+    this.#isForced = isForced;
     this.#name = pair.network.newName('importer');
     this.#begin(false);
   }
@@ -50,7 +56,12 @@ export class Importer {
   #copy(statuses: Statuses): void {
     const { network, source } = this.#pair;
     this.#attempt = statuses[0]!.attempt;
-    const hasCopy = source.groups.every((group) => spanOf(statuses, `${group}`) !== null);
+    const isReplacing =
+      this.#isForced && marksOf(statuses).some((it) => this.#verdictOn(it) === 'other');
+    this.#isForced = false;
+    network.probes.sometimes('standby-replaced', isReplacing);
+    const hasCopy =
+      !isReplacing && source.groups.every((group) => spanOf(statuses, `${group}`) !== null);
     network.probes.sometimes('importer-resumed', hasCopy);
     const lanes = statuses.map(
       ({ group, attempt, marks }): Lane => ({
@@ -80,11 +91,15 @@ export class Importer {
     const { network, source } = this.#pair;
     const restMs = network.stream.between(1, network.strikes('pause', 20) ? 10 * IDLE_MS : IDLE_MS);
     const next = (): void => network.after(restMs, () => this.#follow(lane));
+    const lost = [...lane.marks.values()].filter(
+      (mark) => source.serves(Number(mark.source)) && this.#verdictOn(mark) === 'other',
+    );
     const offsetOf = (group: number): number => lane.marks.get(`${group}`)?.offset ?? 0;
     const ahead = source.groups.filter(
       (it) => source.serves(it) && source.indexOf(it) > offsetOf(it),
     );
-    if (ahead.length === 0) next();
+    if (lost.length > 0) this.#refuse(lane, lost);
+    else if (ahead.length === 0) next();
     else
       this.#send(
         lane,
@@ -93,13 +108,35 @@ export class Importer {
       );
   }
 
+  /** Where the log still has the entry, the real importer's replica compares the state hash too. */
+  #verdictOn(mark: Mark): Verdict {
+    const { source } = this.#pair;
+    const [group, verdict] = [Number(mark.source), verdictOnMark(mark, source.testimony(mark))];
+    if (verdict !== 'unknown' || !source.hasEntry(group, mark.offset)) return verdict;
+    return source.loggedAt(group, mark.offset).facts.hash === mark.facts!.hash ? 'same' : 'other';
+  }
+
+  /** Records the mismatch in the marks, and ends. */
+  #refuse(lane: Lane, lost: readonly Mark[]): void {
+    for (const mark of lost) {
+      lane.marks.set(mark.source, { ...mark, facts: { ...mark.facts!, hasDiverged: true } });
+    }
+    this.#pair.network.tell(null, () => `${this.#name} finds another history`);
+    this.#send(lane, [], () => {
+      this.isAlive = false;
+    });
+  }
+
   /** Takes the lane to a later index of this group of the source. */
   #round(lane: Lane, group: number): Words[] {
     const { network, oracle, source, target } = this.#pair;
-    const [from, tip] = [lane.marks.get(`${group}`)?.offset ?? null, source.indexOf(group)];
-    const isPart = from !== null && network.stream.permille(200);
+    const [before, tip] = [lane.marks.get(`${group}`), source.indexOf(group)];
+    const isSure = before === undefined || this.#verdictOn(before) === 'same';
+    network.probes.sometimes('history-unknown', !isSure);
+    const from = before?.offset ?? null;
+    const isPart = from !== null && isSure && network.stream.permille(200);
     const offset = isPart ? network.stream.between(from + 1, tip) : tip;
-    const facts = source.facts[group]![offset]!;
+    const { facts } = source.loggedAt(group, offset);
     lane.marks.set(`${group}`, {
       source: `${group}`,
       history: source.id,
@@ -110,8 +147,9 @@ export class Importer {
     lane.floor = Math.max(lane.floor, facts.revision);
     const keys = oracle.keysIn(target, lane.group).filter((key) => source.groupOf(key) === group);
     return keys.flatMap((key): Words[] => {
-      const value = oracle.valueAt(key, offset);
-      if (value === (from === null ? null : oracle.valueAt(key, from))) return [];
+      const { value } = oracle.versions.at(key, offset);
+      const held = from === null ? null : oracle.versions.at(key, from).value;
+      if (isSure && value === held) return [];
       if (value === null) return [['DEL', key]];
       if (!isLock(key)) return [['SET', key, value]];
       return [
@@ -131,7 +169,9 @@ export class Importer {
       if (!this.#isCurrent(lane)) return;
       if (answer === null) return network.after(IDLE_MS, () => this.#send(lane, commands, then));
       const error = answer.value;
-      if (error === NOT_APPLIED.OTHER_ATTEMPT) return this.#begin(true);
+      // A standby that was put back lacks changes that it has confirmed.
+      const isSetBack = error === NOT_APPLIED.EARLY && this.#pair.oracle.wasStandbySetBack;
+      if (error === NOT_APPLIED.OTHER_ATTEMPT || isSetBack) return this.#begin(true);
       assert(
         error === null || error === NOT_APPLIED.REPEATED,
         'standby-prefix',

@@ -3,7 +3,8 @@
  *
  * 1. Chaos. Clients write to every cluster. Importers come and go, and operators give orders at random,
  *    without looking at each other, and some with the two clusters swapped.
- * 2. Calm. One operator must be able to end the move, with force only if a promotion has begun.
+ * 2. Calm. One operator must be able to end the move, with force only if a promotion has begun or the
+ *    source was put back. The operator then follows the advice of the refusal.
  */
 import { assert } from '../../src/base/assert.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
@@ -13,6 +14,7 @@ import type { MoveFault } from './faults.ts';
 import { Importer, LEASE_MS } from './importer.ts';
 import type { Network } from './network.ts';
 import { type Cast, Oracle } from './oracle.ts';
+import { SetBacks } from './set-backs.ts';
 import { isLock, type Site } from './site.ts';
 import { outcomeText, type Pair, Tool } from './tool.ts';
 
@@ -20,6 +22,8 @@ const OPERATORS_MAX = 4;
 /** Chaos goes on for so long after a standby has opened its first group. */
 const AFTERMATH_MS = 300;
 const CALM_TIMEOUT_MS = 10_000;
+/** Without faults, a forced importer has replaced the copy after this time. */
+const REPLACING_MS = 1_500;
 const EVENTS_MAX = 100_000;
 
 export class Leg {
@@ -32,6 +36,7 @@ export class Leg {
   /** Clients and operators leave a new cluster alone until an importer has closed it. */
   readonly #known: Site[];
   readonly #hasPromotions: boolean;
+  readonly #setBacks: SetBacks | null;
   #operators = 0;
   #isChaos = true;
 
@@ -44,6 +49,8 @@ export class Leg {
     this.#importers = standbys.map(() => []);
     this.#known = [source];
     this.#hasPromotions = network.stream.permille(400) && standbys.length === 1;
+    const hasSetBacks = network.stream.permille(500) && standbys.length === 1 && cast.hasLevel6;
+    this.#setBacks = hasSetBacks ? new SetBacks(this.#pairs[0]!) : null;
   }
 
   /** Returns the standby that has taken over. At level 6 the old site is then ready to follow it. */
@@ -78,6 +85,7 @@ export class Leg {
     this.#recur(stream.pick([20, 50, 120]), () => this.#operate());
     this.#recur(50, () => this.#startImporters());
     this.#recur(200, () => this.#disturb());
+    if (this.#setBacks !== null) this.#recur(40, () => this.#setBacks!.act(this.#operators === 0));
     const endMs = network.nowMs + chaosMs;
     scheduler.runWhile(() => network.nowMs < endMs && this.#oracle.successor === null, EVENTS_MAX);
     scheduler.runUntil(1_000 * Math.min(endMs, network.nowMs + AFTERMATH_MS));
@@ -119,7 +127,10 @@ export class Leg {
     for (const [at, pair] of this.#pairs.entries()) {
       const living = this.#importers[at]!.filter(({ isAlive }) => isAlive);
       const isExtra = this.#isChaos && this.#network.stream.permille(50);
-      if (living.length === 0 || isExtra) living.push(new Importer(pair));
+      // A forced promotion could open a standby that force has just emptied, and an importer may close that.
+      const mayForce = this.#isChaos && this.#setBacks !== null && !this.#hasPromotions;
+      const isForced = mayForce && this.#network.stream.permille(300);
+      if (living.length === 0 || isExtra) living.push(new Importer(pair, isForced));
       this.#importers[at] = living;
       const isNew = pair.target.writableGroups.length === 0 && !this.#known.includes(pair.target);
       if (isNew) this.#known.push(pair.target);
@@ -136,6 +147,8 @@ export class Leg {
       network.tell(site, () => `has no leader in the groups ${groups}`);
       network.after(stream.below(200), () => site.leaderless.clear());
     }
+    if (network.strikes('compaction', 500))
+      for (const group of source.groups) source.compact(group);
     if (this.#hasPromotions && !source.isLost && network.strikes('disaster', 250)) {
       source.isLost = true;
       this.#oracle.mayPromote = true;
@@ -160,8 +173,8 @@ export class Leg {
       [this.#hasPromotions && isWhole() ? 3 : 0, pair, { kind: 'promote', isForced: true }],
       [target.isOpen ? 15 : 1, swapped(pair), { kind: 'go-back' }],
       [1, swapped(pair), { kind: 'reopen', cluster: target.id }],
-      // After a promotion both clusters take writes, so the operator's choice of a side is final.
-      [this.#hasPromotions ? 0 : 1, pair, { kind: 'go-back' }],
+      // Once both clusters take writes, the operator's choice of a side is final.
+      [this.#hasPromotions || this.#setBacks !== null ? 0 : 1, pair, { kind: 'go-back' }],
     ];
     const [, sides, order] = choices[stream.weighted(choices.map(([weight]) => weight))]!;
     oracle.mayPromote ||= order.kind === 'promote' && order.isForced;
@@ -180,6 +193,7 @@ export class Leg {
       ];
       if (opens && text === 'done') this.#oracle.reportedOpen(pair.target);
       probes.sometimes('cut-over-met-promotion', order.kind === 'cut-over' && text === 'promoting');
+      probes.sometimes('cut-over-met-other-history', text === 'source-diverged');
       probes.sometimes('sealed-for-other-standby', text === 'sealed-for-other');
       onEnd(text);
     });
@@ -213,10 +227,40 @@ export class Leg {
       assert(source.isOpen, 'liveness', `the source cannot be reopened: ${outcomes}`);
     }
     this.#startImporters();
+    const outcome = this.#cutOver(pair);
+    if (outcome === 'done') return pair;
+    const isAdvised =
+      outcome === 'source-diverged' || (outcome === 'both-open' && this.#oracle.isSplit);
+    assert(
+      isAdvised && this.#setBacks !== null,
+      'liveness',
+      `without faults, cut-over ends with ${outcome}`,
+    );
+    this.#settle();
+    const isWhole = hasWholeCopy(target.groups.map((group) => target.status(group)));
+    if (outcome === 'both-open' || (isWhole && stream.permille(500))) {
+      this.#oracle.mayPromote = true;
+      this.#demand(pair, { kind: 'promote', isForced: true });
+      return pair;
+    }
+    this.#importers[0]!.push(new Importer(pair, true));
+    const hasOtherHistory = (group: number) => /hasDiverged/.test(target.recordOf(group).position);
+    const endMs = this.#network.nowMs + REPLACING_MS;
+    this.#network.scheduler.runWhile(() => this.#network.nowMs < endMs, EVENTS_MAX);
+    assert(
+      !target.groups.some(hasOtherHistory),
+      'liveness',
+      'force leaves the record of a mismatch',
+    );
+    const last = this.#cutOver(pair);
+    assert(last === 'done', 'liveness', `after a forced copy, cut-over ends with ${last}`);
+    return pair;
+  }
+
+  #cutOver(pair: Pair): string {
     const isBeginning = () => this.#importers.flat().some((it) => it.isBeginning);
     this.#network.scheduler.runWhile(isBeginning, EVENTS_MAX);
-    this.#demand(pair, { kind: 'cut-over', cluster });
-    return pair;
+    return this.#await(pair, { kind: 'cut-over', cluster: pair.source.id });
   }
 
   #await(pair: Pair, order: Order): string {

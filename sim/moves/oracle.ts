@@ -4,15 +4,18 @@
  *
  * - one-writer: once a cut-over has opened a group, no group of another cluster takes writes.
  * - moved-writes: a group that a cut-over opens has every acknowledged write, and stays open. The old
- *   site follows only if it has taken no write since it was saved.
+ *   site follows only if each of its writes has reached the standby or has been saved.
  * - standby-prefix: a standby has exactly the source's writes up to its stored position.
  * - fencing-tokens: the tokens of a lock rise, and a promoted cluster has none of the source's leases.
+ *
+ * A source that is put back has lost writes by itself. The checks then count those of its new history. If
+ * that happens after a cut-over has claimed the seals, no tool can know, and going back must save them.
  */
 import { assert } from '../../src/base/assert.ts';
+import type { Revisions } from '../../src/core/switch-over/history.ts';
 import { marksIn } from '../../src/core/switch-over/marks.ts';
 import { isLock, type Site, type Words } from './site.ts';
-
-type Value = string | null;
+import { type Value, type Version, Versions } from './versions.ts';
 
 export interface Cast {
   readonly source: Site;
@@ -31,19 +34,24 @@ export class Oracle {
   hasPromotionBegun = false;
   /** Whether the source was ever lost, or an operator has forced a promotion. */
   mayPromote = false;
+  /** Whether a cut-over or going back has claimed a seal of the source. */
+  hasClaim = false;
+  /** Whether the source was put back while a claim held its seals, or after a standby had opened. */
+  isSplit = false;
+  wasStandbySetBack = false;
+  readonly versions: Versions;
   readonly #cast: Cast;
-  /** By key: the source's values, with the index of the entry that wrote each. */
-  readonly #versions = new Map<string, { readonly index: number; readonly value: Value }[]>();
   /** What the successor's open groups must hold. */
   readonly #moved = new Map<string, Value>();
   readonly #openGroups = new Set<number>();
   #isCutOver = false;
-  #isSaved = false;
+  /** The source's writes that a standby has opened with, or that going back has saved. */
+  readonly #kept = new Set<Version>();
 
   constructor(cast: Cast) {
     this.#cast = cast;
     const { source, standbys, keys } = cast;
-    for (const key of keys) this.#versions.set(key, [{ index: 0, value: source.heldAt(key) }]);
+    this.versions = new Versions(source, keys);
     for (const site of [source, ...standbys]) {
       site.onApplied = (group, words) => {
         if (words[0] === 'FOLLOW') this.#applied(site, group, words);
@@ -55,17 +63,21 @@ export class Oracle {
     return this.#cast.keys.filter((key) => site.groupOf(key) === group);
   }
 
-  /** The key's value after this entry of its group in the source. */
-  valueAt(key: string, index: number): Value {
-    return this.#versions.get(key)!.findLast((version) => version.index <= index)!.value;
+  /** Call it before the source is put back. It will give out tokens a second time. */
+  settingBack(): void {
+    const { source, tokens } = this.#cast;
+    const records = source.groups.map((group) => source.recordOf(group));
+    const isClaimed = records.some(({ phase, count }) => phase === 'sealed' && count > 0);
+    this.isSplit ||= isClaimed || this.successor !== null;
+    this.#isCutOver = false;
+    tokens.clear();
   }
 
   acknowledged(site: Site, key: string, value: Value): void {
     const { source, tokens } = this.#cast;
     if (site === source) {
       assert(!this.#isCutOver, 'one-writer', `the source has taken ${key} after the cut-over`);
-      this.#versions.get(key)!.push({ index: site.indexOf(site.groupOf(key)), value });
-      this.#isSaved = false;
+      this.versions.add(key, value);
     } else {
       const isOpened = site === this.successor && this.#moved.has(key);
       assert(isOpened, 'one-writer', `a standby has taken ${key}`);
@@ -75,12 +87,20 @@ export class Oracle {
     const [token, latest] = [Number(value), tokens.get(key) ?? 0];
     // A source that returns after a promotion gives out low tokens. That is how they fence it off.
     const isDeposed = site === source && this.successor !== null;
-    assert(isDeposed || token > latest, 'fencing-tokens', `${key} got ${token} after ${latest}`);
-    tokens.set(key, Math.max(token, latest));
+    // The two clusters count their revisions apart once both take writes without a promotion.
+    const isExcused = isDeposed || this.isSplit;
+    assert(isExcused || token > latest, 'fencing-tokens', `${key} got ${token} after ${latest}`);
+    if (this.isSplit) tokens.delete(key);
+    else tokens.set(key, Math.max(token, latest));
   }
 
-  saved(site: Site): void {
-    this.#isSaved ||= site === this.#cast.source;
+  /** Going back has saved the keys of `site` that are newer than these revisions, by group. */
+  saved(site: Site, shared: readonly Revisions[]): void {
+    if (site !== this.#cast.source) return;
+    for (const key of this.#cast.keys) {
+      const version = this.versions.latest(key);
+      if (version.revision > shared[site.groupOf(key)]!.revision) this.#kept.add(version);
+    }
   }
 
   /** A cut-over or a promotion has reported success. */
@@ -100,11 +120,12 @@ export class Oracle {
     const { source, hasLevel6 } = this.#cast;
     const { phase, attempt } = site.recordOf(group);
     if (site === source) {
-      assert(
-        phase !== 'following' || this.#isSaved,
-        'moved-writes',
-        'the old site has unsaved writes',
-      );
+      this.hasClaim ||= verb === 'CLAIM';
+      for (const key of phase === 'following' ? this.keysIn(site, group) : []) {
+        const version = this.versions.latest(key);
+        const isKept = version.value === null || this.#kept.has(version);
+        assert(isKept, 'moved-writes', `the old site has an unsaved write of ${key}`);
+      }
     } else if (site === this.successor && this.#openGroups.has(group)) {
       const mayClose = !hasLevel6 && this.keysIn(site, group).length === 0;
       assert(
@@ -131,11 +152,14 @@ export class Oracle {
     this.successor ??= site;
     assert(site === this.successor, 'one-writer', 'two standbys take writes');
     this.#openGroups.add(group);
-    this.#isCutOver ||= isCutOver;
+    this.#isCutOver ||= isCutOver && !this.isSplit;
+    const marks = marksIn(site.recordOf(group).position);
     for (const key of this.keysIn(site, group)) {
-      const [held, latest] = [site.heldAt(key), this.#versions.get(key)!.at(-1)!.value];
+      const [held, latest] = [site.heldAt(key), this.versions.latest(key).value];
       this.#moved.set(key, held);
-      if (this.#isUnsure(key)) continue;
+      const hash = marks.get(`${this.#cast.source.groupOf(key)}`)?.facts?.hash;
+      if (hash !== undefined) this.#kept.add(this.versions.inState(key, hash));
+      if (this.#isUnsure(key) || this.isSplit) continue;
       if (this.#isCutOver)
         assert(held === latest, 'moved-writes', `${key} is ${held}, not ${latest}`);
       else assert(!isLock(key) || held === null, 'fencing-tokens', `${key} outlives a promotion`);
@@ -147,7 +171,7 @@ export class Oracle {
     for (const key of this.keysIn(site, group)) {
       const mark = marks.get(`${this.#cast.source.groupOf(key)}`);
       if (mark === undefined || (isLock(key) && isPromoting) || this.#isUnsure(key)) continue;
-      const [held, due] = [site.heldAt(key), this.valueAt(key, mark.offset)];
+      const [held, due] = [site.heldAt(key), this.versions.inState(key, mark.facts!.hash!).value];
       assert(held === due, 'standby-prefix', `${key} is ${held}, but was ${due} at ${mark.offset}`);
     }
   }

@@ -2,9 +2,11 @@
  * A cluster in the world of moves: one production store for each group, behind a log that never fails.
  *
  * The world of clusters shows that a group acts like that. Its elections and crashes appear here as
- * outages, and as requests that are lost, late or unanswered (network.ts).
+ * outages, and as requests that are lost, late or unanswered (network.ts). Its disks are its logs: it can
+ * be put back to a copy of them, and then elects leaders in terms that it may have used before.
  */
 import { assert } from '../../src/base/assert.ts';
+import { hashToHex } from '../../src/base/hash.ts';
 import {
   type ClusterId,
   groupId,
@@ -19,10 +21,11 @@ import { latin1Bytes } from '../../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../src/core/commands/result-reader.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../../src/core/entry.ts';
+import { evidenceAt } from '../../src/core/lineage.ts';
 import { RespReader, type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import type { ResultLane } from '../../src/core/results.ts';
 import { keyRing, type Ring } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeFormation } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeFormation, LEVEL_7 } from '../../src/core/settings.ts';
 import { followRecordOf } from '../../src/core/store/fence.ts';
 import {
   clearStoreOut,
@@ -32,7 +35,8 @@ import {
   timesAt,
 } from '../../src/core/store/state.ts';
 import { store } from '../../src/core/store/step.ts';
-import type { GroupFacts } from '../../src/core/switch-over/marks.ts';
+import { entryOf, type Testimony } from '../../src/core/switch-over/history.ts';
+import type { GroupFacts, Mark } from '../../src/core/switch-over/marks.ts';
 import { fieldsIn, type GroupStatus, statusIn } from '../../src/core/switch-over/status.ts';
 import { OPERATION, STATUS } from '../../src/core/types.ts';
 import { STORE_SCRIPTS } from '../world/scripts.ts';
@@ -47,6 +51,16 @@ export interface SiteConfig {
   readonly clockMs: () => number;
 }
 
+/** An entry, with the group's state after it. */
+export interface Logged {
+  readonly entry: Uint8Array;
+  readonly facts: GroupFacts & Required<Pick<GroupFacts, 'term' | 'stamp' | 'hash'>>;
+}
+
+/** A copy of a cluster's disks: each group's entries, from index 1 on. */
+export type Copy = readonly (readonly Logged[])[];
+
+const SIZES = { regionBytes: 64 * 1024, expiredPerEntryMax: 4, preimageBytesMax: 1024 * 1024 };
 const CONFIGURATION = {
   voters: [{ id: nodeId(1), store: '1'.repeat(32) as StoreId }],
   outgoing: [],
@@ -61,17 +75,23 @@ export class Site {
   readonly number: number;
   readonly id: string;
   readonly groups: readonly number[];
-  /** By group and index: the group's state after that entry. */
-  readonly facts: GroupFacts[][];
   /** No node answers. */
   isLost = false;
+  /** The nodes answer, but have not elected leaders since they were put back. */
+  isStarting = false;
   /** The groups that have no leader. */
   readonly leaderless = new Set<number>();
   /** It is called after each entry, with its first command. */
   onApplied: (group: number, first: Words) => void = () => {};
   readonly #clockMs: () => number;
   readonly #ring: Ring;
-  readonly #stores: StoreState[];
+  readonly #featureLevel: number;
+  #stores: StoreState[];
+  #logs: Logged[][];
+  /** By group: the first index of which the log still tells the term and the stamp. */
+  readonly #bases: number[];
+  /** By group: how many more entries repeat the previous stamp, because their leader is new. */
+  readonly #undated: number[];
   /** By group: the status since the latest entry, if anybody has asked. Tools poll it. */
   readonly #statuses: (GroupStatus | null)[] = [];
   readonly #out = newStoreOut();
@@ -81,13 +101,13 @@ export class Site {
     this.number = number;
     this.id = `${number}`.repeat(32);
     this.groups = Array.from({ length: groupCount }, (_, group) => group);
-    this.facts = this.groups.map(() => [{ revision: 0, etcdRevision: 0, time: clockMs() }]);
+    this.#featureLevel = featureLevel;
+    this.#logs = this.groups.map(() => []);
+    this.#bases = this.groups.map(() => 1);
+    this.#undated = this.groups.map(() => 0);
     this.#clockMs = clockMs;
     this.#ring = keyRing(groupCount);
-    const sizes = { regionBytes: 64 * 1024, expiredPerEntryMax: 4, preimageBytesMax: 1024 * 1024 };
-    this.#stores = this.groups.map((group) =>
-      store.init({ group, allocate, keyLookup: null, ...sizes, scripts: STORE_SCRIPTS }),
-    );
+    this.#stores = this.groups.map(newStore);
     const identity = { clusterId: this.id as ClusterId, tableSeed: this.id.slice(16) };
     const settings = { ...DEFAULT_SETTINGS, ...identity, groupCount, featureLevel };
     const formation = encodeFormation({ settings, configuration: CONFIGURATION });
@@ -95,7 +115,55 @@ export class Site {
   }
 
   serves(group: number): boolean {
-    return !this.isLost && !this.leaderless.has(group);
+    return !this.isLost && !this.isStarting && !this.leaderless.has(group);
+  }
+
+  /** The group's entry at this index in its present history. */
+  loggedAt(group: number, index: number): Logged {
+    return this.#logs[group]![index - 1]!;
+  }
+
+  /** Returns null in the millisecond of an entry, because no real copy is that fast. */
+  copy(): Copy | null {
+    const isBusy = this.#stores.some(({ logTime }) => logTime >= this.#clockMs());
+    return isBusy ? null : this.#logs.map((log) => [...log]);
+  }
+
+  /** Replaces the cluster's state. Call `elect` for each group before it serves again. */
+  putBack(copy: Copy): void {
+    this.#logs = copy.map((log) => [...log]);
+    this.#stores = this.groups.map(newStore);
+    for (const [group, log] of copy.entries()) {
+      for (const { entry } of log) this.#step(group, { kind: 'apply', entry, reads: null });
+      this.#statuses[group] = null;
+      this.#bases[group] = Math.min(this.#bases[group]!, log.length);
+    }
+  }
+
+  /**
+   * A new leader appends its no-op. The first `undated` entries of its term repeat the previous stamp. Below
+   * level 7 only the no-op does, because nothing tells later ones apart there (ADR 0104).
+   */
+  elect(group: number, undated: number): void {
+    this.#undated[group] = this.#featureLevel >= LEVEL_7 ? undated : Math.min(undated, 1);
+    const next = this.#stores[group]!.appliedTerm + 1;
+    this.#append(group, ENTRY_KIND.COMMANDS, new Uint8Array(0), next);
+  }
+
+  compact(group: number): void {
+    this.#bases[group] = this.indexOf(group);
+  }
+
+  /** Whether the log still leads on from this index. */
+  hasEntry(group: number, index: number): boolean {
+    return index >= this.#bases[group]! && index <= this.indexOf(group);
+  }
+
+  /** Answers as src/runtime/backup/routes.ts does. */
+  testimony(mark: Mark): Testimony {
+    const [group, index] = [Number(mark.source), entryOf(mark)];
+    const held = this.hasEntry(group, index) ? this.loggedAt(group, index).facts : null;
+    return { evidence: evidenceAt(this.#stores[group]!, index, held), clockOffset: 0 };
   }
 
   groupOf(key: string): number {
@@ -153,17 +221,24 @@ export class Site {
     return this.#repliesIn(this.#out.reads)[0]!;
   }
 
-  #append(group: number, kind: EntryKind, body: Uint8Array): void {
-    const [index, stamp] = [logIndex(this.indexOf(group) + 1), this.#clockMs()];
-    const count = Number(kind === ENTRY_KIND.COMMANDS);
-    const entry = encodeEntry(
-      { kind, group: groupId(group), term: term(1), index, stamp, count },
-      body,
-    );
+  #append(group: number, kind: EntryKind, body: Uint8Array, newTerm?: number): void {
+    const state = this.#stores[group]!;
+    const stamp = this.#undated[group]!-- > 0 ? state.logTime : this.#clockMs();
+    const head = {
+      kind,
+      group: groupId(group),
+      term: term(newTerm ?? Math.max(1, state.appliedTerm)),
+      index: logIndex(state.appliedIndex + 1),
+      stamp,
+      count: Number(kind === ENTRY_KIND.COMMANDS && body.length > 0),
+    };
+    const entry = encodeEntry(head, body);
     this.#step(group, { kind: 'apply', entry, reads: null });
     this.#statuses[group] = null;
-    const { revision } = this.#stores[group]!;
-    this.facts[group]!.push({ revision, etcdRevision: 0, time: stamp });
+    const { revision, chainHigh, chainLow } = state;
+    const hash = hashToHex(chainHigh, chainLow);
+    const facts = { revision, etcdRevision: 0, time: stamp, term: head.term, stamp, hash };
+    this.#logs[group]!.push({ entry, facts });
   }
 
   #step(group: number, event: StoreEvent): void {
@@ -180,6 +255,9 @@ export class Site {
     return this.#reader.receive(lane.value(0).slice(RESULT_HEAD_BYTES));
   }
 }
+
+const newStore = (group: number): StoreState =>
+  store.init({ group, allocate, keyLookup: null, ...SIZES, scripts: STORE_SCRIPTS });
 
 function encoded(operation: number, commands: readonly Words[]): Uint8Array {
   const list = commands.map((words) => ({ words: words.map(String), protocol: 2 as const }));

@@ -2,6 +2,12 @@
 import { unreachable } from '../../src/base/assert.ts';
 import { millis, NEVER } from '../../src/base/units.ts';
 import { CLAIMED, NOT_APPLIED } from '../../src/core/commands/follow/phases.ts';
+import {
+  marksToCheck,
+  type Revisions,
+  sharedRevisions,
+  verdictsOn,
+} from '../../src/core/switch-over/history.ts';
 import { positionOf, type Tip } from '../../src/core/switch-over/marks.ts';
 import {
   type Answer,
@@ -128,6 +134,11 @@ export class Tool {
         this.#gather(calls, reply, (tips) => tips);
         break;
       }
+      case 'testimony': {
+        const { mark } = request;
+        one(callOf(source, Number(mark.source), () => source.testimony(mark)));
+        break;
+      }
       case 'look':
         network.after(1, () => reply(sightingOf(source, network.stream.permille(200))));
         break;
@@ -135,7 +146,7 @@ export class Tool {
         task(() => {});
         break;
       case 'save':
-        task(() => oracle.saved(target));
+        task(() => oracle.saved(target, sharedBy(source, target)));
         break;
       case 'end-leases': {
         const calls = request.statuses.map((it) =>
@@ -199,6 +210,19 @@ export const callOf = <Value>(site: Site, group: number, run: () => Value): Call
   isRepeatable: true,
   run,
 });
+
+/** Finds what going back need not save, as src/backup/standby/way-back.ts does. */
+function sharedBy(active: Site, old: Site): Revisions[] {
+  const statuses = active.groups.map((group) => active.status(group));
+  const marks = marksToCheck(statuses).filter(({ history }) => history === old.id);
+  const verdicts = verdictsOn(
+    marks,
+    marks.map((mark) => old.testimony(mark)),
+  );
+  return old.groups.map((it) =>
+    sharedRevisions(statuses, `${it}`, verdicts.get(`${it}`) ?? 'unknown'),
+  );
+}
 
 function tipOf(site: Site, group: number): Tip {
   const offset = site.indexOf(group);

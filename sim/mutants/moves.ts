@@ -122,6 +122,30 @@ const rows: readonly Row[] = [
     note: 'UNSEAL ignores the claims that have come since its sender looked.',
     edits: [edit('phases', '    if (count !== claims) return out.error(CLAIMED);\n', '')],
   },
+  {
+    id: 'MOVE13',
+    also: SPLIT,
+    note: 'A cut-over compares only offsets, so it opens a standby of a history that the source has lost.',
+    edits: [edit('target', 'yield* demandSameHistory(statuses, tips);', 'void demandSameHistory;')],
+  },
+  {
+    id: 'MOVE14',
+    also: ['standby-prefix', 'moved-writes'],
+    note: 'An entry is known by its index and term, which a cluster that was put back uses again.',
+    edits: [
+      {
+        file: 'src/core/lineage.ts',
+        find: 'if (hasOtherTerm || hasOtherTime)',
+        replace: 'if (hasOtherTerm)',
+      },
+    ],
+  },
+  {
+    id: 'MOVE15',
+    also: ['moved-writes'],
+    note: 'Going back trusts the revisions of a site that has another history, and saves too little.',
+    edits: [edit('history', "  if (verdict !== 'same') return NO_REVISIONS;\n", '')],
+  },
 ];
 
 export const MOVE_MUTANTS: readonly Mutant[] = rows.map((row) =>

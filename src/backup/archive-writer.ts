@@ -53,8 +53,9 @@ export class ArchiveWriter {
   readonly #askedAt: (number | null)[];
   /** Snapshots that the next head adds (true) or drops. */
   readonly #bases = new Map<string, boolean>();
-  /** The names from `beforeKeyChange`, as of the start. */
-  readonly #outdated: ReadonlySet<string>;
+  /** The names from `beforeKeyChange` as of the start, and those from `disown`. */
+  readonly #outdated: Set<string>;
+  #hasDiverged = false;
   #isChanged = true;
   /** When `hasWork` first saw the change. */
   #changedAt: number | null = null;
@@ -107,6 +108,17 @@ export class ArchiveWriter {
     this.#bases.set(name, true);
     this.#isChanged = true;
     await readFulls(this.archive, 'base');
+  }
+
+  /** The log does not continue this backup, because it is of another history. */
+  disown(name: string): void {
+    this.#outdated.add(name);
+  }
+
+  /** The next head says that the cluster no longer has this log's history. */
+  noteDivergence(): void {
+    this.#hasDiverged = true;
+    this.#isChanged = true;
   }
 
   dropBases(names: readonly string[]): void {
@@ -186,7 +198,15 @@ export class ArchiveWriter {
     for (const [name, isKept] of changes) isKept ? bases.add(name) : bases.delete(name);
     const [cluster, groups, askedAt] = [this.#cluster, [...this.#groups], this.#oldestAskedAt];
     const recipients = archive.place.recipients?.labels ?? stored?.recipients;
-    const head: HeadManifest = { kind: 'head', cluster, recipients, groups, bases: [...bases] };
+    const ending = this.#hasDiverged && { hasDiverged: true as const };
+    const head: HeadManifest = {
+      kind: 'head',
+      cluster,
+      recipients,
+      groups,
+      bases: [...bases],
+      ...ending,
+    };
     this.#isChanged = false;
     await archive.place.write(headName(cluster), manifestFile(head)).catch((error) => {
       this.#isChanged = true;

@@ -146,7 +146,7 @@ const byAge = ({ manifest: left }: Full, { manifest: right }: Full): number =>
 export function endOf({ fulls, head, unreadable }: Archive): number {
   const ends = (head?.groups ?? []).map(({ time, offset }) => time - offset);
   for (const { time } of unreadable.filter(isCold)) ends.push(time ?? 0);
-  return Math.max(0, ...ends, ...fulls.slice(-1).map(({ manifest }) => timeOfFull(manifest)));
+  return Math.max(0, ...ends, ...fulls.map(({ manifest }) => timeOfFull(manifest)));
 }
 
 /** Null: there is none that can be read. */

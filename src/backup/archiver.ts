@@ -3,10 +3,14 @@
  *
  * Five kinds of loop run side by side, so that none delays another: reading each group's log, asking
  * for its position, storing files, taking snapshots, and upkeep. A failure only repeats its own loop.
+ *
+ * An archive holds one history (ADR 0104). Each request names the last entry that was read, and the run
+ * ends if the cluster no longer has it. The head records that, because the nodes may later be unable to tell.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../client/access.ts';
+import { type Verdict, verdictOn } from '../core/lineage.ts';
 import type { Incompleteness } from '../core/store/completeness.ts';
 import { CHUNK_HEAD_BYTES } from '../runtime/backup/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
@@ -16,7 +20,7 @@ import { ArchiveWriter } from './archive-writer.ts';
 import { BackupError, expecting } from './failure.ts';
 import { takeFull } from './full.ts';
 import { GroupTail } from './group-tail.ts';
-import { clockOf, fullName } from './manifest.ts';
+import { boundsOfMark, clockOf, fullName, type ReadEntry } from './manifest.ts';
 import type { Place } from './places/place.ts';
 import { entriesIn, plain, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
@@ -47,6 +51,7 @@ export class Archiver {
   #safeAt: number;
   /** What the archiver has last said of the cluster. */
   #incomplete: Incompleteness | null = null;
+  #hasCheckedBase = false;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
     const restorable = start.restorable ?? Date.now();
@@ -64,7 +69,12 @@ export class Archiver {
 
   static async open(place: Place, source: Source, options: FollowOptions, progress: Progress) {
     useHelper();
-    return new Archiver(await startOf(place, source), source, options, progress);
+    const start = await startOf(place, source);
+    if (start.archive.head?.hasDiverged === true) {
+      const verdicts = await verdictsOn(start.groups, source);
+      if (verdicts.some((verdict) => verdict !== 'same')) throw divergence(place);
+    }
+    return new Archiver(start, source, options, progress);
   }
 
   /** How much a restore from the archive would lose now. */
@@ -84,14 +94,23 @@ export class Archiver {
       this.#repeat('taking a snapshot', () => this.#snapshot()),
       this.#repeat('merging and pruning', () => this.#keepUp()),
     ];
+    let mismatch: BackupError | undefined;
     try {
-      await Promise.race([...loops, this.#finish(stop)]);
+      const ending = Promise.race([...loops, this.#finish(stop)]);
+      mismatch = (await ending.catch(expecting('BACKUP_DIVERGED'))) ?? undefined;
     } finally {
       this.#stopping.abort();
       await Promise.allSettled(loops);
       for (const tail of this.#tails) tail.flush();
     }
-    await this.writer.finish();
+    if (mismatch === undefined) return await this.writer.finish();
+    // The entries that wait here may be the only copy of what the cluster has lost.
+    this.writer.noteDivergence();
+    await this.writer.finish().catch((error) => {
+      if (!(error instanceof CommandError)) throw error;
+      this.#progress.say(`the last entries could not be stored: ${error.message}`);
+    });
+    throw divergence(this.writer.archive.place);
   }
 
   async #finish(stop: AbortSignal): Promise<void> {
@@ -103,7 +122,10 @@ export class Archiver {
       await this.#ask(tail, late);
       while (tail.isBehind && !late.aborted) await sleep(LOOK_EVERY_MS);
     };
-    await Promise.allSettled(this.#tails.map(catchUp));
+    for (const result of await Promise.allSettled(this.#tails.map(catchUp))) {
+      if (result.status === 'rejected' && result.reason?.code === 'BACKUP_DIVERGED')
+        throw result.reason;
+    }
   }
 
   /** Reports a failure when it begins, changes or ends. */
@@ -163,7 +185,7 @@ export class Archiver {
 
   async #skip(tail: GroupTail): Promise<void> {
     const before = tail.received;
-    const mark = await this.#source.position(before.group, this.#stopping.signal);
+    const mark = await this.#source.position(before.group, this.#stopping.signal, before);
     tail.skipTo(mark);
     this.counts.gaps++;
     const entries = `entries ${before.index + 1} to ${mark.index} of group ${mark.group}`;
@@ -188,12 +210,10 @@ export class Archiver {
   }
 
   async #ask(tail: GroupTail, signal: AbortSignal): Promise<void> {
-    const [askedAt, { group, index }] = [performance.now(), tail.received];
-    const mark = await this.#source.position(group, signal);
+    const [askedAt, { received }] = [performance.now(), tail];
+    const mark = await this.#source.position(received.group, signal, received);
     this.#noteCompleteness();
-    if (mark.index >= index) return tail.expect(mark, askedAt);
-    const ends = `the log of group ${group} ends at entry ${mark.index}`;
-    throw new BackupError('BACKUP_DIVERGED', `${ends}, and the archive at ${index}`);
+    tail.expect(mark, askedAt);
   }
 
   #noteCompleteness(): void {
@@ -230,17 +250,43 @@ export class Archiver {
       if (!this.#isComplete) return false;
       return base === null || time - stateIn(base, 0).time >= this.#options.snapshotEveryMs;
     };
+    await this.#disownOtherHistories();
     while (!isDue() && !signal.aborted) await this.#pause(5 * LOOK_EVERY_MS);
     if (signal.aborted) return;
     const { place } = writer.archive;
     const [source, progress] = [this.#source, this.#progress];
     const name = fullName(source.cluster, 'follow', Date.now());
-    const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal };
+    const earlier = this.#tails.map(({ received }) => received);
+    const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal, earlier };
     const written = await takeFull({ place, name, origin: 'follow' }, taking);
     await writer.addBase(name);
     progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
   }
+
+  /** The place may have a backup from before the cluster went back, with a higher index than the log. */
+  async #disownOtherHistories(): Promise<void> {
+    const { writer } = this;
+    for (let base = writer.base; base !== null && !this.#hasCheckedBase; base = writer.base) {
+      const verdicts = await verdictsOn(base.manifest.groups, this.#source, this.#stopping.signal);
+      if (!verdicts.includes('other')) break;
+      this.#progress.say(`note: ${base.path} has writes that the cluster has lost since`);
+      writer.disown(base.name);
+    }
+    this.#hasCheckedBase = true;
+  }
 }
+
+function verdictsOn(entries: readonly ReadEntry[], source: Source, signal?: AbortSignal) {
+  const verdictOf = async (entry: ReadEntry): Promise<Verdict> =>
+    verdictOn(boundsOfMark(entry), (await source.testimony(entry, signal)).evidence);
+  return Promise.all(entries.map(verdictOf));
+}
+
+const divergence = (place: Place): BackupError =>
+  new BackupError(
+    'BACKUP_DIVERGED',
+    `the cluster has gone back to an earlier state. The archive in ${place.pathOf('')} has writes that the cluster has lost, and lacks its later ones`,
+  );
 
 /** A new cluster or new credentials need a new start. A cluster that lost entries needs a new place. */
 const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];

@@ -45,7 +45,7 @@ export function planBefore(archive: Archive, revisions: readonly GroupRevision[]
 }
 
 export async function replicaBefore(archive: Archive, plan: GroupPlan, progress: Progress) {
-  const replica = await loadBase(plan, progress);
+  const replica = await loadBase(archive, plan, progress);
   const { state } = replica;
   const isEarly = (): boolean => state.revision < plan.before! - 1;
   await replayWhile(isEarly, replica, { archive, logs: plan.logs, progress });
@@ -65,7 +65,7 @@ const etcdRevisionOf = ({ etcd }: StoreState): number => etcd?.revision ?? 1;
 export async function replicaBeforeEtcd(archive: Archive, before: number, progress: Progress) {
   for (let count = archive.fulls.length; count > 0; count--) {
     const [plan] = planOfEtcdRevisions({ ...archive, fulls: archive.fulls.slice(0, count) }).groups;
-    const replica = await loadBase(plan!, progress);
+    const replica = await loadBase(archive, plan!, progress);
     const { state } = replica;
     if (etcdRevisionOf(state) >= before) continue;
     const isEarly = (): boolean => etcdRevisionOf(state) < before - 1;

@@ -13,13 +13,13 @@ import { writeEncrypted } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { FileWriter } from './file.ts';
 import { causeText, demandComplete, standbyTextOf } from './incomplete.ts';
-import type { FullManifest, Mark } from './manifest.ts';
+import type { FullManifest, Mark, ReadEntry } from './manifest.ts';
 import type { Chunks, Place } from './places/place.ts';
 import { hashText, headIn, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
 
-/** Enough for the header of a snapshot file and its HEAD block, with the most members. */
-const START_BYTES = 16 * 1024;
+/** Enough for the header of a snapshot file and its HEAD block, with the most members and epochs. */
+const START_BYTES = 32 * 1024;
 const RETRY_AFTER_MS = 250;
 
 interface StoredPart {
@@ -86,7 +86,10 @@ export async function writeFull(
       const section = yield* writer.section(
         noteFirst(catalog.watch(pieces, group), (it) => heads.push(headIn(it, group))),
       );
-      groups.push({ ...stateOf(heads[0] ?? null, time), ...section });
+      const state = stateOf(heads[0] ?? null, time);
+      const { lineage } = heads[0]!;
+      const hasLineage = origin === 'recover' && lineage.length > 0;
+      groups.push({ ...state, ...(hasLineage && { lineage }), ...section });
       const found = incompletenessIn(catalog);
       demandComplete(found, job.allowsIncomplete);
       if (found !== null) manifest.incomplete ??= causeText(found);
@@ -127,6 +130,7 @@ function stateOf(head: SnapshotHead | null, time: number) {
     group,
     index,
     term,
+    stamp: head.logTime,
     ...times,
     keys,
     revision: head.revision,
@@ -145,6 +149,8 @@ export interface Taking {
   readonly isOnlyRedis?: true;
   /** Undefined: the command has no such flag. */
   readonly allowsIncomplete?: boolean | undefined;
+  /** By group: an entry that the snapshot's history must have. */
+  readonly earlier?: readonly ReadEntry[];
 }
 
 export function takeFull(
@@ -158,7 +164,7 @@ export function takeFull(
 
 /** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
 export async function patiently<Result>(
-  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis }: Taking,
+  { source, progress, patienceMs, signal, allowsIncomplete, isOnlyRedis, earlier }: Taking,
   use: (snapshotOf: (group: number) => Promise<GroupSnapshot>) => Promise<Result>,
 ): Promise<Result> {
   const { groups } = source;
@@ -168,7 +174,7 @@ export async function patiently<Result>(
     progress.show(label, done, total, sizeText);
   };
   const snapshotOf = async (group: number): Promise<GroupSnapshot> => {
-    const mark = await source.position(group, signal);
+    const mark = await source.position(group, signal, earlier?.[group]);
     // This spares the node a snapshot that would be refused.
     if (isOnlyRedis !== true) demandComplete(source.incomplete[group]!, allowsIncomplete);
     const of = groups > 1 ? ` of group ${group}` : '';

@@ -50,7 +50,8 @@ export class GroupTail {
     const offset = this.#offsetSetBy(entry);
     this.received = { ...this.received, time: Math.max(time, header.stamp) };
     if (offset !== this.received.offset) this.#cut(null, true);
-    this.received = { ...this.received, index: header.index, term: header.term, offset };
+    const { term, stamp } = header;
+    this.received = { ...this.received, index: header.index, term, stamp, offset };
     this.#entries.push(entry);
     this.#bytes += entry.length;
     if (this.#bytes >= FILE_BYTES_MAX) this.flush();

@@ -12,7 +12,7 @@ import type { Archive, Full, LogFile } from './archive.ts';
 import { expiryOf, leasedAmong, recordsOf } from './contents.ts';
 import { EtcdKeyTrace } from './etcd-history.ts';
 import { loadFull, type Replica, replay } from './replica.ts';
-import { groupsOf, logsIn, runsOf, stateIn } from './timeline.ts';
+import { continuedRunsOf, groupsOf, logsIn, stateIn } from './timeline.ts';
 
 export interface KeyState {
   readonly type: string;
@@ -70,7 +70,7 @@ export async function historyOf(archive: Archive, question: Question): Promise<v
 
 async function historyIn(archive: Archive, group: number, question: Question): Promise<void> {
   const { since, until } = question;
-  const runs = runsOf(archive, group);
+  const runs = await continuedRunsOf(archive, group);
   const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;
   for (const full of archive.fulls.filter((it) => clockOf(it) <= until)) {
     const run = runs.find(({ bases }) => bases.includes(full));

@@ -1,4 +1,5 @@
 /** A backup that holds less than what was acknowledged says so, and needs a flag (ADR 0106). */
+
 import {
   FOLLOW_RECORD,
   type MovedApi,
@@ -19,6 +20,7 @@ import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';
 import { ALLOW_FLAG, stateText, whyNotCopy } from '../transfer/safety/complete-source.ts';
+import type { Full } from './archive.ts';
 import { BackupError } from './failure.ts';
 import { clockOf, type FullManifest, keysIn, shortId } from './manifest.ts';
 import type { Plan } from './timeline.ts';
@@ -57,10 +59,13 @@ function admit(cause: string, { progress, allowsIncomplete }: Restore): void {
 
 /** Checks what the manifests say, before a restore reads any data. */
 export function admitFiles(restore: Restore): void {
-  const { bases, logs } = restore.plan.groups[0]!;
-  const { path, manifest } = bases[0]!;
-  // The log may lead on to a complete state.
-  if (manifest.incomplete !== undefined && logs.length === 0) {
+  // Groups may come from different files. A log may lead on from its snapshot to a complete state.
+  const withoutLog = restore.plan.groups.filter(({ logs }) => logs.length === 0);
+  for (const full of new Set(withoutLog.map(({ bases }) => bases[0]!))) admitFile(full, restore);
+}
+
+function admitFile({ path, manifest }: Full, restore: Restore): void {
+  if (manifest.incomplete !== undefined) {
     admit(`${path} is incomplete, because ${escapeControls(manifest.incomplete)}`, restore);
   }
   if (manifest.origin !== 'recover') return;

@@ -2,6 +2,7 @@
  * The manifests and names of an archive's files. docs/internals/formats/backup.md has the rules.
  */
 
+import type { EntryBounds, Lineage } from '../core/lineage.ts';
 import type { LogPosition } from '../runtime/backup/types.ts';
 import { EXTENSION } from './places/place.ts';
 
@@ -11,7 +12,20 @@ export const FORMAT_VERSION = { plain: 1, encrypted: 2 } as const;
 /** A group's log through `index`, with every entry from before `time`. */
 export interface Mark extends LogPosition {
   readonly group: number;
+  /** The stamp of the entry at `index`. It is missing if the writer has not seen that entry. */
+  readonly stamp?: number;
 }
+
+/** An entry that has been read from a group's log. It names the history up to there (ADR 0104). */
+export type ReadEntry = Pick<Mark, 'group' | 'index' | 'term' | 'stamp'> &
+  Partial<Pick<Mark, 'time'>>;
+
+/** No entry has a later stamp than the time of its mark. */
+export const boundsOfMark = ({ term, stamp, time }: ReadEntry): EntryBounds => ({
+  term,
+  earliest: stamp ?? 0,
+  latest: stamp ?? time ?? Number.MAX_SAFE_INTEGER,
+});
 
 /** The chunks in bytes [start, end) of the file. */
 export interface Section {
@@ -27,6 +41,8 @@ export interface GroupState extends Mark {
   readonly hash: string;
   /** Missing: the cluster has none. */
   readonly tagPatterns?: string;
+  /** Only a backup from `recover` has it, because no log in the place tells where that one comes from. */
+  readonly lineage?: Lineage;
 }
 
 export interface GroupLog extends Mark {
@@ -76,6 +92,8 @@ export interface HeadManifest extends Common {
   readonly groups: readonly GroupHead[];
   /** The names of the snapshots that `follow` keeps. */
   readonly bases: readonly string[];
+  /** `follow` has ended because the cluster no longer has the history of this log. */
+  readonly hasDiverged?: true;
 }
 
 /** What can be known of an encrypted full backup without a private key. */
@@ -120,7 +138,7 @@ export function timeInName(name: string): number | null {
 export const isBaseName = (name: string): boolean =>
   name.startsWith('-base-', 12) && timeInName(name) !== null;
 
-export type LogRange = Omit<GroupLog, 'term' | 'quietUntil' | 'quiet'>;
+export type LogRange = Omit<GroupLog, 'term' | 'stamp' | 'quietUntil' | 'quiet'>;
 
 /** The name says all that planning needs, so that a restore opens only the files that it replays. */
 export function logName(cluster: string, log: LogRange): string {

@@ -27,7 +27,9 @@ import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
 import { heapWarning, replayEntry } from './entries/guard.ts';
 import { BackupError, damaged, expecting } from './failure.ts';
+import { isOfOtherHistory, otherHistoryText } from './joining.ts';
 import { listLogs, openLog, outermost, timesIn } from './log-file.ts';
+import type { ReadEntry } from './manifest.ts';
 import type { Chunks } from './places/place.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
 
@@ -90,6 +92,12 @@ export class Replica {
     if (fault === null) return replica!;
     if (fault === 'TOO_NEW') throw new BackupError(TOO_NEW.code, `${path}: ${TOO_NEW.detail}`);
     throw damaged(path, `has an invalid snapshot of group ${group} (${fault})`);
+  }
+
+  /** The entry that was applied last. */
+  get lastEntry(): ReadEntry {
+    const { config, appliedIndex: index, appliedTerm: term, logTime: stamp } = this.state;
+    return { group: config.group, index, term, stamp };
   }
 
   step(event: StoreEvent): void {
@@ -202,12 +210,18 @@ async function replayFiles(replica: Replica, job: Replay, end: number): Promise<
   }
 }
 
-/** The plan's newest snapshot that is not damaged. */
-export async function loadBase(plan: GroupPlan, progress: Progress): Promise<Replica> {
+/** The plan's newest snapshot that is not damaged, and that the plan's log continues. */
+export async function loadBase(archive: Archive, plan: GroupPlan, progress: Progress) {
+  const load = async (base: Full): Promise<Replica> => {
+    const loaded = await loadFull(base, plan.group, progress);
+    if (!(await isOfOtherHistory(loaded.lastEntry, archive, plan.logs))) return loaded;
+    const advice = 'To restore that backup, name its file instead of the place';
+    throw new BackupError('BACKUP_NOT_FOUND', `${otherHistoryText(base.path)}. ${advice}`);
+  };
   let replica: Replica | BackupError | null = null;
   for (const base of plan.bases) {
     if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
-    replica = await loadFull(base, plan.group, progress).catch(
+    replica = await load(base).catch(
       expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
     );
     if (replica instanceof Replica) break;
@@ -218,7 +232,7 @@ export async function loadBase(plan: GroupPlan, progress: Progress): Promise<Rep
 
 /** A group as it was at the plan's time. */
 export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Progress) {
-  const loaded = await loadBase(plan, progress);
+  const loaded = await loadBase(archive, plan, progress);
   const apply = (entry: Uint8Array, time: number): boolean => {
     if (time <= plan.time) loaded.applyWatched(entry, progress);
     return time <= plan.time;

@@ -22,19 +22,26 @@ import {
 } from '../client/http.ts';
 import { faultIn } from '../client/http-caller.ts';
 import { reasonOf } from '../client/socket-error.ts';
+import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
+import { boundsOf, type Evidence, verdictOn } from '../core/lineage.ts';
 import type { Incompleteness } from '../core/store/completeness.ts';
+import type { Testimony } from '../core/switch-over/history.ts';
 import {
   BACKUP_PATH,
   type BackupReader,
   type BackupSource,
+  CHUNK_HEAD_BYTES,
   type PositionAnswer,
+  STAMP_CHECKED_HEADER,
 } from '../runtime/backup/types.ts';
 import { BackupError } from './failure.ts';
-import type { Mark } from './manifest.ts';
+import { boundsOfMark, type Mark, type ReadEntry } from './manifest.ts';
 
 const SILENCE_MS_MAX = 10_000;
 const ASK_AGAIN_MS = 100;
 const DESCRIBE_WITHIN_MS = 1000;
+/** How many terms `#reread` tries. */
+const TERMS_TRIED_MAX = 16;
 
 /** If all nodes refuse, the first of these is reported. Any other code comes before them. */
 const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
@@ -87,11 +94,45 @@ export class Source {
     return source;
   }
 
-  /** Everything that was acknowledged before this call is in the log through the mark. */
-  async position(group: number, signal?: AbortSignal): Promise<Mark> {
+  /**
+   * Everything that was acknowledged before this call is in the log through the mark. Throws
+   * BACKUP_DIVERGED if the log no longer has the `earlier` entry.
+   */
+  async position(group: number, signal?: AbortSignal, earlier?: ReadEntry): Promise<Mark> {
+    const { entry, ...position } = await this.#position(group, earlier?.index, signal);
+    if (earlier === undefined) return { group, ...position };
+    const isOther =
+      entry === undefined
+        ? position.index < earlier.index
+        : verdictOn(boundsOfMark(earlier), entry) === 'other';
+    if (isOther) throw new BackupError('BACKUP_DIVERGED', divergedText(earlier));
+    return { group, ...position };
+  }
+
+  /** What the group knows of its entry at `index`. `term` is the one that the caller expects. */
+  async testimony(
+    { group, index, term }: Pick<Mark, 'group' | 'index'> & { readonly term?: number | undefined },
+    signal?: AbortSignal,
+  ): Promise<Testimony> {
+    const { entry, ...position } = await this.#position(group, index, signal);
+    const clockOffset = position.offset;
+    if (entry !== undefined || position.index < index)
+      return { evidence: entry ?? null, clockOffset };
+    const wanted = { group, index, term: term ?? position.term };
+    const nodes = await this.#followersFirst(group);
+    const evidence = await firstOf(nodes, (node) => this.#reread(node, wanted, signal));
+    return { evidence, clockOffset };
+  }
+
+  async #position(
+    group: number,
+    entry?: number,
+    signal?: AbortSignal,
+  ): Promise<Omit<PositionAnswer, 'incomplete'>> {
     const isLast = (node: Address): number => Number(addressText(node) === this.#last);
     const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
-    const call = { path: this.#pathOf('position', group), method: 'GET', signal } as const;
+    const path = this.#pathOf('position', group) + (entry === undefined ? '' : `&entry=${entry}`);
+    const call = { path, method: 'GET', signal } as const;
     return await firstOf(nodes, async (node) => {
       const response = await this.#request(node, call);
       const { incomplete = null, ...position } = await jsonOf<PositionAnswer>(response);
@@ -99,7 +140,7 @@ export class Source {
       this.#last = addressText(node);
       // The stream of a log may outlast every member that was known when it began.
       if (group === 0) await this.#describeSoon(node);
-      return { group, ...position };
+      return position;
     });
   }
 
@@ -121,12 +162,47 @@ export class Source {
     });
   }
 
-  /** The chunks of the log after the mark. BACKUP_GAP: no node that answers has those entries. */
-  async log({ group, index, term }: Pick<Mark, 'group' | 'index' | 'term'>, signal: AbortSignal) {
-    const path = `${this.#pathOf('log', group)}&after=${index}&term=${term}`;
-    return await firstOf(await this.#followersFirst(group), async (node) =>
-      bodyOf(await this.#request(node, { path, method: 'GET', signal }), node),
-    );
+  /**
+   * The chunks of the log after an entry. BACKUP_GAP: no node that answers has those entries.
+   * BACKUP_DIVERGED: the log has another entry at that index.
+   */
+  async log(after: ReadEntry, signal: AbortSignal) {
+    const kept = boundsOfMark(after);
+    const path = `${this.#logPathOf(after)}&earliest=${Math.floor(kept.earliest)}&latest=${Math.ceil(kept.latest)}`;
+    return await firstOf(await this.#followersFirst(after.group), async (node) => {
+      const response = await this.#request(node, { path, method: 'GET', signal });
+      try {
+        const isChecked = STAMP_CHECKED_HEADER in response.headers;
+        if (isChecked || verdictOn(kept, await this.#reread(node, after, signal)) !== 'other') {
+          return bodyOf(response, node);
+        }
+        throw new BackupError('BACKUP_DIVERGED', divergedText(after));
+      } catch (error) {
+        response.destroy();
+        throw error;
+      }
+    });
+  }
+
+  /**
+   * Reads an entry again, from a node of a version that tells no stamps. Such a node asks for the term of
+   * the entry before, so this tries `term` and some lower ones.
+   */
+  async #reread(node: Address, { group, index, term }: ReadEntry, signal?: AbortSignal) {
+    for (let before = term; before > Math.max(0, term - TERMS_TRIED_MAX); before--) {
+      const path = this.#logPathOf({ group, index: index - 1, term: before });
+      const response = await this.#request(node, { path, method: 'GET', signal }).catch((error) => {
+        if (error instanceof NodeFault && ABOUT_LOG.includes(error.code)) return error;
+        throw error;
+      });
+      if (!(response instanceof NodeFault)) return await firstEntryIn(bodyOf(response, node));
+      if (response.code === 'BACKUP_GAP') break;
+    }
+    return NO_EVIDENCE;
+  }
+
+  #logPathOf({ group, index, term }: ReadEntry): string {
+    return `${this.#pathOf('log', group)}&after=${index}&term=${term}`;
   }
 
   async #describeAny(giveUpAt: number): Promise<BackupSource> {
@@ -212,6 +288,29 @@ export class Source {
     if (ABOUT_LOG.includes(fault.code) || !this.#isReserve(node)) throw fault;
     throw new NodeFault(fault.stage, 'UNAVAILABLE', fault.message);
   }
+}
+
+const NO_EVIDENCE: Evidence = {
+  term: null,
+  earliest: 0,
+  latest: Number.MAX_SAFE_INTEGER,
+  isCertain: false,
+};
+
+const divergedText = ({ group, index }: ReadEntry): string =>
+  `entry ${index} of group ${group} is not the one that was read earlier`;
+
+/** A node that has not applied that entry yet begins with an empty chunk. */
+async function firstEntryIn(log: AsyncIterable<Buffer>): Promise<Evidence> {
+  let start = Buffer.alloc(0);
+  for await (const piece of log) {
+    start = Buffer.concat([start, piece]);
+    if (start.length >= CHUNK_HEAD_BYTES && start.readUInt32LE(0) === 0) break;
+    if (start.length < CHUNK_HEAD_BYTES + ENTRY_HEADER_BYTES) continue;
+    const entry = start.subarray(CHUNK_HEAD_BYTES);
+    return { ...boundsOf({ term: entryTerm(entry), stamp: entryStamp(entry) }), isCertain: true };
+  }
+  throw new NodeFault('unanswered', 'UNAVAILABLE', 'the node did not send the entry');
 }
 
 /** A body that breaks off counts as empty. */

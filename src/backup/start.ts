@@ -39,11 +39,12 @@ export async function startOf(
     const logs = await listLogs(archive, group);
     const last = logs.toSorted((a, b) => a.index - b.index || a.time - b.time).at(-1);
     const isAhead = last !== undefined && (head === undefined || last.time > head.time);
-    const { index, term, time, offset } = isAhead
+    const { index, term, stamp, time, offset } = isAhead
       ? (await openLog(archive, last)).log
       : (head ?? (await source.position(group)));
     const first = head?.first ?? logs[0]?.after ?? index;
-    groups.push({ group, index, term, time, offset, first, gaps: head?.gaps ?? [] });
+    const mark = { group, index, term, ...(stamp !== undefined && { stamp }), time, offset };
+    groups.push({ ...mark, first, gaps: head?.gaps ?? [] });
     filedUntil.push(last?.index === index ? last.time : time);
     const stretches = runsOf({ ...archive, logs }, group).flatMap(stretchesOf);
     ends.push(...stretches.slice(-1).map(clockOf));

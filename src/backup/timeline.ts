@@ -16,6 +16,7 @@ import {
   type Unreadable,
 } from './archive.ts';
 import { BackupError } from './failure.ts';
+import { type GroupEnd, isOfOtherHistory, laterOf } from './joining.ts';
 import {
   clockOf,
   type HeadManifest,
@@ -102,6 +103,20 @@ export function runsOf({ logs, head, fulls }: Archive, group: number): Run[] {
   for (const full of fulls.filter(({ manifest }) => manifest.origin !== 'recover')) {
     const { index } = stateIn(full, group);
     runs.find((run) => run.after <= index && index <= run.index)?.bases.push(full);
+  }
+  return runs;
+}
+
+/** Like `runsOf`, but it reads the log, and moves the backups of other histories to `strangers`. */
+export async function continuedRunsOf(archive: Archive, group: number) {
+  const runs: (Run & { readonly strangers: Full[] })[] = [];
+  for (const run of runsOf(archive, group)) {
+    const [bases, strangers]: [Full[], Full[]] = [[], []];
+    for (const full of run.bases) {
+      const isOther = await isOfOtherHistory(stateIn(full, group), archive, logsIn(run));
+      (isOther ? strangers : bases).push(full);
+    }
+    runs.push({ ...run, bases, strangers });
   }
   return runs;
 }
@@ -204,20 +219,72 @@ function planOfFull(archive: Archive, full: Full): Plan {
   return { archive, groups, time: timeOfFull(full.manifest) };
 }
 
-/** Never an older state than the archive should have: that needs `--at`. */
-export function planLatest(archive: Archive): Plan {
-  const ends = groupsOf(archive).map((group) => runsOf(archive, group).at(-1));
-  const full = archive.fulls.at(-1);
+const isRecovered = ({ manifest }: Full): boolean => manifest.origin === 'recover';
+
+/** One group's part of a plan for the latest state, and the end of its log. */
+interface Latest {
+  readonly plan: GroupPlan | null;
+  readonly end: GroupEnd | null;
+  readonly isOfLog: boolean;
+}
+
+/** By group: the latest state without the backups from `recover`. It has no plan if it lacks a snapshot. */
+function latestArchived(archive: Archive): Latest[] {
+  const groups = groupsOf(archive);
+  const runs = groups.map((group) => runsOf(archive, group).at(-1));
+  const full = archive.fulls.findLast((it) => !isRecovered(it));
   const isAhead = (run: Run | undefined, group: number): boolean =>
     run !== undefined && run.ranges.at(-1)!.time > (full ? stateIn(full, group).time : 0);
-  const stretches = ends.map((run) => run && stretchesOf(run).at(-1));
-  let plan = full === undefined ? null : planOfFull(archive, full);
-  if (ends.some(isAhead)) {
-    const known = stretches.filter((stretch) => stretch !== undefined);
-    const groups = known.map(({ run, time }) => planIn(run, time));
-    const time = Math.min(...known.map(clockOf));
-    plan = known.length === ends.length ? { archive, groups, time } : null;
-  }
+  if (full !== undefined && !runs.some(isAhead)) return latestIn(archive, full);
+  return runs.map((run, group) => {
+    if (run === undefined) return { plan: null, end: null, isOfLog: true };
+    const stretch = stretchesOf(run).at(-1);
+    const { time, offset } = stretch ?? run.ranges.at(-1)!;
+    const head = archive.head?.groups[group];
+    const entry = head?.index === run.index ? head : { group, index: run.index };
+    return {
+      plan: stretch ? planIn(run, time) : null,
+      end: { ...entry, time, offset },
+      isOfLog: true,
+    };
+  });
+}
+
+const latestIn = (archive: Archive, full: Full): Latest[] =>
+  planOfFull(archive, full).groups.map((plan) => ({
+    plan,
+    end: stateIn(full, plan.group),
+    isOfLog: false,
+  }));
+
+/** Each group comes from where it is most recent, so the result has all writes of both. */
+function withRecovered(archive: Archive, latest: readonly Latest[], full: Full): Latest[] {
+  return latestIn(archive, full).map((own, group) => {
+    const other = latest[group];
+    if (other === undefined || other.end === null) return own;
+    const later = laterOf(stateIn(full, group), other.end);
+    if (later === null) {
+      const cause = `${full.path} and the other files there are of different histories, and each has writes that the other lacks`;
+      const choices =
+        'To restore that file, name it instead of the place. To restore the others, move it away';
+      throw new BackupError('BACKUP_AMBIGUOUS', `${cause}. ${choices}`);
+    }
+    const isEnough = other.plan === null && own.end!.index >= other.end.index;
+    return later === 'recovered' || isEnough ? own : other;
+  });
+}
+
+/** Never an older state than the archive should have: that needs `--at`. */
+export function planLatest(archive: Archive): Plan {
+  const latest = archive.fulls
+    .filter(isRecovered)
+    .reduce((before, full) => withRecovered(archive, before, full), latestArchived(archive));
+  const groups = latest.flatMap(({ plan }) => plan ?? []);
+  const times = latest.flatMap(({ end }) => (end === null ? [] : clockOf(end)));
+  // Logs are whole only up to the earliest of their ends. A backup has the time of its latest group.
+  const time = latest.every(({ isOfLog }) => isOfLog) ? Math.min(...times) : Math.max(...times);
+  const plan =
+    groups.length > 0 && groups.length === latest.length ? { archive, groups, time } : null;
   const lacksHead = archive.head === null && archive.logs.length > 0;
   const mayBeNewer = ({ time }: Unreadable): boolean =>
     (time ?? Number.POSITIVE_INFINITY) > plan!.time;

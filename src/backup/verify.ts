@@ -16,10 +16,11 @@ import { readOutline } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { findArchives } from './finding.ts';
 import { causeText } from './incomplete.ts';
+import { otherHistoryText } from './joining.ts';
 import { isWithin, listLogs, openLog } from './log-file.ts';
 import { hashText, loadFull, type Replica, replay } from './replica.ts';
 import { restoredUsersOf } from './restore/users.ts';
-import { faultsOf, groupsOf, logsIn, type Run, runsOf, stateIn } from './timeline.ts';
+import { continuedRunsOf, faultsOf, groupsOf, logsIn, type Run, stateIn } from './timeline.ts';
 
 /** Adds one group to the count of a part. */
 type Counter = (state: StoreState, before: number) => number;
@@ -89,8 +90,9 @@ export async function verifyArchive(
     }
   }
   const newest = archive.fulls.at(-1);
+  const strange = new Set<Full>();
   for (const group of groupsOf(archive)) {
-    const runs = runsOf(archive, group);
+    const runs = await continuedRunsOf(archive, group);
     for (const full of archive.fulls) {
       const replica = await loadFull(full, group, progress).catch(noting(full));
       if (replica !== null && full === newest) {
@@ -99,6 +101,7 @@ export async function verifyArchive(
         }
       }
       const run = runs.find(({ bases }) => bases.includes(full));
+      if (runs.some(({ strangers }) => strangers.includes(full))) strange.add(full);
       if (replica === null) continue;
       if (run !== undefined) {
         await replayToNext({ archive, run, unread, progress }, full, replica).catch(noting(full));
@@ -107,6 +110,7 @@ export async function verifyArchive(
       if (lack !== null) faults.add(lack);
     }
   }
+  for (const { path } of strange) progress.say(`note: ${otherHistoryText(path)}`);
   if (newest && (unread.has(newest.name) || gone.has(newest.name))) held.clear();
   if (gone.size === 0) return [...faults];
   progress.say('note: files were merged or removed meanwhile');

@@ -11,6 +11,7 @@ import { findArchives } from '../backup/finding.ts';
 import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
 import { demandSuccessor } from '../backup/incomplete.ts';
+import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { type FullManifest, fullName, headName, shortId } from '../backup/manifest.ts';
 import { serveMetrics } from '../backup/metrics.ts';
 import { type Location, locate, type PlaceFlags } from '../backup/places/place.ts';
@@ -208,6 +209,7 @@ const verify: Action = async (command, flags, progress) => {
     for (const gap of holesOf(archive).filter(({ isGap }) => isGap)) {
       progress.print(`gap: ${holeText(gap)}`);
     }
+    if (archive.head?.hasDiverged) progress.print(`diverged: ${DIVERGED_TEXT}`);
     for (const fault of faults) progress.print(`fault: ${escapeControls(fault)}`);
     const [fulls = 0, logs = 0] = [archive.fulls, archive.logs].map(
       (files) => files.filter(({ name }) => !cold.has(name)).length,

@@ -11,6 +11,7 @@ import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { admitFiles } from '../backup/incomplete.ts';
+import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { shortId } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { EtcdTarget } from '../backup/restore/etcd-target.ts';
@@ -26,6 +27,7 @@ import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { assignmentsIn, settingText } from '../core/setting-table.ts';
+import { listText } from '../runtime/groups/texts.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
@@ -321,10 +323,28 @@ async function planOf(
   if (flags.before !== undefined && flags.etcd) return planOfEtcdRevisions(archive);
   if (flags.before !== undefined) return planBefore(archive, flags.before);
   const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
+  for (const note of notesOn(plan, ms === null)) progress.say(`note: ${note}`);
   for (const { name } of archive.unreadable.filter(isCold)) {
     progress.say(`note: passing over ${archive.place.pathOf(name)}, which is in cold storage`);
   }
   return plan;
+}
+
+/** Says where the latest state comes from, if the place leaves a choice or lacks later writes. */
+function notesOn({ archive, groups }: Plan, isLatest: boolean): string[] {
+  if (!isLatest) return [];
+  const notes = archive.head?.hasDiverged ? [DIVERGED_TEXT] : [];
+  if (archive.head === null && archive.fulls.length === 1) return notes;
+  for (const full of archive.fulls.filter(({ manifest }) => manifest.origin === 'recover')) {
+    const taken = groups.filter(({ bases }) => bases.includes(full)).map(({ group }) => group);
+    const part = taken.length === groups.length ? 'all data' : listText('group', taken);
+    notes.push(
+      taken.length === 0
+        ? `passing over ${full.path}, which has no later entries than the other files`
+        : `taking ${part} from ${full.path}, which has later entries than the other files`,
+    );
+  }
+  return notes;
 }
 
 function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Progress): void {

@@ -160,6 +160,9 @@ const SWIM = {
 
 const MOVES = {
   'importer-resumed': 'An importer went on from a stored position.',
+  'history-unknown': 'An importer sent all keys, because the source could not prove its history.',
+  'standby-replaced': 'A forced importer replaced the copy of a history that the source had lost.',
+  'cut-over-met-other-history': 'A cut-over found that the source had been put back.',
   'takeover-refused': 'A takeover failed, because another run had come between.',
   'seal-kept-by-claim': 'A seal stayed, because another run had claimed it.',
   'claim-refused': 'A claim failed, because its seal had been lifted.',

@@ -41,6 +41,7 @@ import { demandComplete } from '../incomplete.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { absentFrom } from '../restore/users.ts';
 import { emptyEtcd } from './etcd.ts';
+import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
 import { KeyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
@@ -56,7 +57,7 @@ interface Sides {
   /** The fence and the connection both lead to the target. */
   readonly fence: Fence;
   readonly connection: ClusterConnection;
-  /** Whether the first copy may replace an unfinished earlier copy that has many more keys. */
+  /** Whether the first copy may replace a copy of another history, or an unfinished one with many more keys. */
   readonly isForced?: boolean;
   /** An empty cluster that has taken over is closed only with force. By default a note names it. */
   readonly sparesSuccessor?: boolean;
@@ -70,9 +71,13 @@ export class ClusterImporter {
   readonly #note: (topic: string, text: string) => void;
   readonly #seenSettings: Mirroring['seenSettings'] = new Map();
   readonly #sparesSuccessor: boolean;
+  readonly #history: HistoryCheck;
+  /** This importer's name at the target, once it has begun there. */
+  #name: string | undefined;
   #tails: Tail[] = [];
   #isForced: boolean;
-  #hasStarted = false;
+  /** Force is the operator's answer to a mismatch before the start, and not to a later one. */
+  #hasFollowed = false;
 
   constructor(sides: Sides, progress: Progress) {
     const { origin, fence, connection, isForced = false, sparesSuccessor = false } = sides;
@@ -83,6 +88,7 @@ export class ClusterImporter {
     this.#connection = connection;
     this.#progress = progress;
     this.#note = notesOn(progress);
+    this.#history = new HistoryCheck(origin, fence);
   }
 
   /** Returns once the target takes writes. */
@@ -94,7 +100,10 @@ export class ClusterImporter {
       open: (occasion) => this.#open(occasion),
       setbackOf: (error) => this.#setbackOf(error),
     };
-    return follow(feed, this.#fence, this.#progress);
+    return follow(feed, this.#fence, this.#progress).catch((error) => {
+      if (error instanceof WrongState) return this.#history.refuse(error.verdicts, this.#name);
+      throw error;
+    });
   }
 
   #setbackOf(error: unknown): Setback | null {
@@ -103,8 +112,9 @@ export class ClusterImporter {
     if (!(error instanceof BackupError)) return null;
     if (error.code === 'BACKUP_GAP') return 'gap';
     // The target keeps its last complete state, and passes over the entries until the source has one again.
-    if (error.code === 'SOURCE_INCOMPLETE' && this.#hasStarted) return 'gap';
-    return error.code === 'UNAVAILABLE' ? 'outage' : null;
+    if (error.code === 'SOURCE_INCOMPLETE' && this.#name !== undefined) return 'gap';
+    if (error.code === 'BACKUP_DIVERGED') this.#history.suspect();
+    return ['UNAVAILABLE', 'BACKUP_DIVERGED'].includes(error.code) ? 'outage' : null;
   }
 
   get #isSealed(): boolean {
@@ -119,7 +129,10 @@ export class ClusterImporter {
     this.#origin.demandFollowedBy(fence, statuses);
     if (before.length === 0) await this.#demandOther();
     if (isFirst) this.#demandUnused(statuses);
-    const mayResume = !needsSnapshot && before.length > 0 && spanOf(before, '0') !== null;
+    // The first check spares a refused importer the loading of snapshots.
+    const isReplacing = areDiverged(await this.#verdictsOn(before));
+    const hasPosition = before.length > 0 && spanOf(before, '0') !== null;
+    const mayResume = hasPosition && !needsSnapshot && !isReplacing;
     // A source that has just started has no leader yet, and a failure would end the first attempt for good.
     if (isFirst && !mayResume) await this.#origin.tips();
     const tails: Tail[] = [];
@@ -136,14 +149,21 @@ export class ClusterImporter {
       counts: async (): Promise<Counts> => counter.counts(),
       start: () => this.#start(sink, signal),
       tips: async () => {
-        const tips = await this.#origin.tips(0).catch(expecting('UNAVAILABLE'));
+        const applied = tails.map(({ replica }) => replica.lastEntry);
+        const tips = await this.#origin.tips(0, applied).catch(expecting('UNAVAILABLE'));
         return tips instanceof BackupError ? null : tips;
       },
     });
   }
 
+  #verdictsOn(standby: CommandSink['stored']): Promise<Verdicts> {
+    return this.#history.verdictsOn(standby, this.#name, this.#isForced && !this.#hasFollowed);
+  }
+
   async #start(sink: CommandSink, signal: AbortSignal): Promise<Promise<never>[]> {
-    this.#hasStarted = true;
+    this.#name = sink.importer;
+    const verdicts = await this.#verdictsOn(sink.stored);
+    await this.#history.accept(sink, verdicts);
     const shared: Mirroring = {
       sink,
       connection: this.#connection,
@@ -155,7 +175,13 @@ export class ClusterImporter {
     };
     const mirrors = this.#tails.map((tail) => new Mirror(shared, tail));
     const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
-    await (hasCopy ? this.#resume(mirrors) : this.#copy(sink, mirrors));
+    if (areDiverged(verdicts)) {
+      const cause = `${this.#origin.name} has gone back to an earlier state`;
+      this.#progress.say(`${cause}, so its data replaces that of ${this.#fence.name}`);
+    }
+    const mayResume = hasCopy && !areDiverged(verdicts);
+    await (mayResume ? this.#resume(mirrors, verdicts) : this.#copy(sink, mirrors));
+    this.#hasFollowed = true;
     return mirrors.map((mirror) => mirror.follow(signal));
   }
 
@@ -195,8 +221,7 @@ export class ClusterImporter {
     const bytes = await source.snapshot(from, show, signal);
     const replica = await Replica.load(contentOf(bytes, from, show), group, 'the source');
     if (!mayBeOld) demandComplete(incompletenessOf(replica.state));
-    const { appliedIndex: index, appliedTerm: term } = replica.state;
-    return { replica, log: new LogQueue(source, { group, index, term }, signal) };
+    return { replica, log: new LogQueue(source, replica.lastEntry, signal) };
   }
 
   /** Prints notes on what the standby will lack. Call it before the target is closed. */
@@ -228,14 +253,22 @@ export class ClusterImporter {
     onTooLong: (text) => this.#note(text, text),
   };
 
-  async #resume(mirrors: readonly Mirror[]): Promise<void> {
+  async #resume(mirrors: readonly Mirror[], verdicts: Verdicts): Promise<void> {
     const late = mirrors.filter(({ canResume }) => !canResume);
     for (const mirror of mirrors)
       await (late.includes(mirror) ? mirror.overtake() : mirror.resume());
     if (late.length === 0) return this.#progress.say('going on from the stored position');
     const states = this.#tails.map(({ replica }) => replica.state);
     const leftovers = await leftoversOf(this.#connection, states, this.#progress);
-    for (const mirror of late) await mirror.catchUp(leftovers[mirrors.indexOf(mirror)]!);
+    for (const mirror of late) {
+      const { source: group } = mirror.mark;
+      const isSameHistory = verdicts.get(group) === 'same';
+      if (!isSameHistory) {
+        const cause = `the source cannot show that its group ${group} still has the history that was copied`;
+        this.#progress.say(`note: ${cause}, so all keys of that group are sent again`);
+      }
+      await mirror.catchUp(leftovers[mirrors.indexOf(mirror)]!, isSameHistory);
+    }
     this.#progress.say('going on with the keys that have changed since the stored position');
   }
 

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readEntryHeader } from '../../core/entry.ts';
 import { chunksOf } from '../archiver.ts';
 import { BackupError, expecting } from '../failure.ts';
+import type { ReadEntry } from '../manifest.ts';
 import { entriesIn, plain } from '../replica.ts';
 import type { Source } from '../source.ts';
 
@@ -16,7 +17,7 @@ const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
 export class LogQueue {
   readonly #source: Source;
   readonly #signal: AbortSignal;
-  #end: { readonly group: number; readonly index: number; readonly term: number };
+  #end: ReadEntry;
   /** The next entry is the last of `#older`, or else the first of `#newer`. */
   #older: Uint8Array[] = [];
   #newer: Uint8Array[] = [];
@@ -25,11 +26,7 @@ export class LogQueue {
   #wake = (): void => {};
 
   /** The queue reads until `signal` fires, and outlasts outages. */
-  constructor(
-    source: Source,
-    after: { group: number; index: number; term: number },
-    signal: AbortSignal,
-  ) {
+  constructor(source: Source, after: ReadEntry, signal: AbortSignal) {
     this.#source = source;
     this.#signal = signal;
     this.#end = after;
@@ -47,7 +44,7 @@ export class LogQueue {
     return entry;
   }
 
-  /** Waits for an entry. Throws BACKUP_GAP if the nodes no longer have it. */
+  /** Waits for an entry. Throws BACKUP_GAP if the nodes no longer have it, or BACKUP_DIVERGED. */
   async filled(): Promise<void> {
     while (this.#bytes === 0) {
       if (this.#failure !== null) throw this.#failure;
@@ -68,7 +65,8 @@ export class LogQueue {
         if (header?.index !== this.#end.index + 1) {
           throw new BackupError('UNAVAILABLE', 'a node sent an invalid entry');
         }
-        this.#end = { group: this.#end.group, index: header.index, term: header.term };
+        const { index, term, stamp } = header;
+        this.#end = { group: this.#end.group, index, term, stamp };
         this.#newer.push(entry!);
         this.#bytes += entry!.length;
       }

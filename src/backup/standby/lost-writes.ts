@@ -3,6 +3,9 @@
  *
  * The log may be gone, so revisions tell them. A key is lost if it is newer than the position at which
  * the standby opened. A removal is lost if the standby still has the key as the importer wrote it.
+ *
+ * That holds only for a group that still has the history which the standby copied (ADR 0104). Of any other
+ * group every key counts as lost, and a key that it lacks is only *absent*: it may never have had it.
  */
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
@@ -10,7 +13,7 @@ import { ringOf } from '../../core/router/ring.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import type { GroupFacts } from '../../core/switch-over/marks.ts';
+import type { Revisions } from '../../core/switch-over/history.ts';
 import { jsonLine, lostLine } from '../../transfer/files/json-writer.ts';
 import { type Carriers, carriersIn, leftOutText } from '../../transfer/holdings.ts';
 import type { Part } from '../../transfer/parts.ts';
@@ -26,12 +29,12 @@ import {
 import { isTooLong } from '../long-keys.ts';
 import { partsOf } from '../restore/parts.ts';
 
-export type Revisions = Pick<GroupFacts, 'revision' | 'etcdRevision'>;
-
 /** Where the histories of the two clusters part. */
 export interface Fork {
   /** For each group of the old cluster: the active one got all of its writes up to here. */
   readonly shared: readonly Revisions[];
+  /** The groups of the old cluster that have another history than the standby copied, or cannot tell. */
+  readonly doubtful: readonly number[];
   /** All writes of the active cluster's own clients are above these revisions. */
   readonly opened: Revisions;
 }
@@ -60,7 +63,7 @@ const KEYS: Finder = {
       for (const item of itemsOf(state, state.logTime, isLost)) if (!item.isLeased) yield item;
     }
   },
-  *against({ old, opened }, active) {
+  *against({ old, opened, doubtful }, active) {
     const ring = ringOf(old[0]!.settings!);
     const isRemoved: KeyFilter = (database, bytes, from, to) => {
       const key = bytes.subarray(from, to);
@@ -68,7 +71,8 @@ const KEYS: Finder = {
       return recordAt(old[ring.ownerOf(key, 0, key.length)]!, database, key) === null;
     };
     for (const { database: db, key, isLeased } of itemsOf(active, active.logTime, isRemoved)) {
-      if (!isLeased) yield lostLine('removal', { db, key });
+      const isDoubtful = doubtful.includes(ring.ownerOf(key, 0, key.length));
+      if (!isLeased) yield lostLine(isDoubtful ? 'absent' : 'removal', { db, key });
     }
   },
 };
@@ -79,12 +83,12 @@ const ETCD: Finder = {
       if (mod > shared[0]!.etcdRevision && !isLeased) yield lostLine('etcd-key', { key, value });
     }
   },
-  *against({ old, opened }, active) {
+  *against({ old, opened, doubtful }, active) {
     if (active.config.group !== 0) return;
     const kept = new Set(Array.from(etcdItemsOf(old[0]!), ({ key }) => latin1(key)));
     for (const { key, mod, isLeased } of etcdItemsOf(active)) {
       if (isLeased || mod > opened.etcdRevision || kept.has(latin1(key))) continue;
-      yield lostLine('etcd-removal', { key });
+      yield lostLine(doubtful.includes(0) ? 'etcd-absent' : 'etcd-removal', { key });
     }
   },
 };

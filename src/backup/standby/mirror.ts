@@ -6,7 +6,9 @@
  * 2. A round that exceeds a transaction goes in parts. Until the last, its mark is half an index lower.
  * 3. A round ends at each index that a group of the target has stored. So that group skips whole rounds.
  * 4. If the entries after the stored position are gone, the first round stands for all of them. It has
- *    the keys with a newer revision, and those that only the target has.
+ *    the keys with a newer revision, and those that only the target has. If the source cannot prove that
+ *    it has the stored history, revisions tell nothing, and that round has all keys.
+ * 5. Where the replica passes a stored position, it must have the state that the position names.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
@@ -15,7 +17,8 @@ import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import type { Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
+import { entryOf } from '../../core/switch-over/history.ts';
+import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf } from '../../transfer/batcher.ts';
@@ -24,7 +27,7 @@ import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { carriersIn } from '../../transfer/holdings.ts';
 import { recordsOf } from '../contents.ts';
 import { demandComplete } from '../incomplete.ts';
-import type { Replica } from '../replica.ts';
+import { hashText, type Replica } from '../replica.ts';
 import {
   mirroredFunctions,
   mirroredIndexes,
@@ -33,6 +36,7 @@ import {
   toAll,
 } from './catalog.ts';
 import { MirroredEtcd } from './etcd.ts';
+import { WrongState } from './history-check.ts';
 import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
 import { mirroredSettings, storedSettingsOf } from './settings.ts';
@@ -99,6 +103,8 @@ export class Mirror {
   readonly #settings: (() => StoredSettings) | null;
   /** The state after the last round. */
   #whole: Moment;
+  /** The facts of the positions that the target had at the start, by the index of their last entry. */
+  readonly #expected: Map<number, GroupFacts>;
 
   constructor(shared: Mirroring, tail: Tail) {
     const { sink, connection, tails } = shared;
@@ -112,16 +118,20 @@ export class Mirror {
     this.#settings =
       this.#state.config.group === CATALOG_GROUP ? storedSettingsOf(this.#state) : null;
     this.#whole = this.mark.facts!;
+    this.#expected = new Map(this.#stored.map((mark) => [entryOf(mark), mark.facts!]));
     // A flush must spare the keys that came from other groups.
     this.#changes.listsFlushedKeys = tails.length > 1;
   }
 
   get mark(): Mark {
-    const { config, appliedIndex, revision, etcd, logTime, clockOffset } = this.#state;
+    const { config, appliedIndex, appliedTerm, revision, etcd, logTime, clockOffset } = this.#state;
     const facts = {
       revision,
       etcdRevision: etcd?.revision ?? 0,
       time: logTime - clockOffset,
+      term: appliedTerm,
+      stamp: logTime,
+      hash: hashText(this.#state),
       ...(this.#settings && { settings: this.#settings() }),
     };
     const history = this.#shared.cluster;
@@ -131,6 +141,7 @@ export class Mirror {
   /** Writes the replica to an empty target. `advance` gets the number of commands so far. */
   async copy(advance: (commands: number) => void): Promise<void> {
     const sink = this.#sink;
+    this.#expected.clear();
     sink.raiseRevision(this.#state.revision);
     let commands = 0;
     for (const [group, database, words] of await this.#writesOf({ kind: 'copy' })) {
@@ -170,9 +181,9 @@ export class Mirror {
    * Sends all that has changed since the stored position as one round (rule 4). Call `overtake`
    * before you look for the leftovers, which are by database.
    */
-  async catchUp(leftovers: readonly Leftovers[]): Promise<void> {
+  async catchUp(leftovers: readonly Leftovers[], isSameHistory: boolean): Promise<void> {
     const moments = this.#stored.map(({ facts }) => facts!.whole ?? facts!);
-    const revision = Math.min(...moments.map((it) => it.revision));
+    const revision = isSameHistory ? Math.min(...moments.map((it) => it.revision)) : 0;
     this.#whole = { revision, time: Math.min(...moments.map((it) => it.time)) };
     await this.#send({ kind: 'catch-up', since: revision, leftovers });
   }
@@ -205,6 +216,7 @@ export class Mirror {
 
   async #replayTo(index: number): Promise<void> {
     const { log } = this.#tail;
+    this.#demandExpected();
     while (this.#state.appliedIndex < index) {
       await log.filled();
       this.#apply(log.take()!);
@@ -216,6 +228,22 @@ export class Mirror {
     const replica: Replica = this.#tail.replica;
     replica.check(entry, `the source's group ${this.#state.config.group}`);
     replica.apply(entry);
+    this.#demandExpected();
+  }
+
+  /** Rule 5. A position of an earlier version has no hash. */
+  #demandExpected(): void {
+    const { config, appliedIndex } = this.#state;
+    const expected = this.#expected.get(appliedIndex);
+    if (expected === undefined) return;
+    const { revision, time, hash } = this.mark.facts!;
+    if (
+      expected.revision === revision &&
+      expected.time === time &&
+      (expected.hash ?? hash) === hash
+    )
+      return;
+    throw new WrongState(`${config.group}`);
   }
 
   #noteChanges({ changed, flushed }: Step & { kind: 'round' }): void {

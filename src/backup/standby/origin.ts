@@ -4,11 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
+import type { Verdict } from '../../core/lineage.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
-import type { Tip } from '../../core/switch-over/marks.ts';
+import {
+  entryOf,
+  marksToCheck,
+  type Testimony,
+  verdictsOn,
+} from '../../core/switch-over/history.ts';
+import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import {
   followsOnly,
+  type GroupStatus,
   isFollowing,
   isSealed,
   type Statuses,
@@ -25,6 +33,7 @@ import type { Counts } from '../../transfer/safety/counts.ts';
 import { commandText, namesOf, type Reach } from '../../transfer/switch-over/advice.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { BackupError, expecting } from '../failure.ts';
+import type { ReadEntry } from '../manifest.ts';
 import { Source } from '../source.ts';
 import { throwOfSource } from './source-flags.ts';
 
@@ -45,6 +54,8 @@ export class ClusterOrigin implements Origin {
   readonly source: Source;
   readonly #cluster: ClusterAccess;
   readonly #progress: Progress;
+  /** By `Mark.source`: the last question about a mark that has no answer yet. */
+  readonly #asking = new Map<string, Promise<Testimony>>();
 
   private constructor(source: Source, cluster: ClusterAccess, progress: Progress) {
     ({ name: this.name, reach: this.reach } = namesOf(cluster));
@@ -84,21 +95,41 @@ export class ClusterOrigin implements Origin {
     throw failureOf({ reason: 'follows-other' }, wording);
   }
 
-  /** Returns the end of each group's log. It waits up to `patienceMs` for groups that have no leader. */
-  tips(patienceMs = this.#cluster.timeoutMs): Promise<Tip[]> {
+  /**
+   * Returns the end of each group's log. It waits up to `patienceMs` for groups that have no leader. It
+   * throws BACKUP_DIVERGED if a group's log no longer has its entry in `earlier`.
+   */
+  tips(patienceMs = this.#cluster.timeoutMs, earlier: readonly ReadEntry[] = []): Promise<Tip[]> {
     const { source } = this;
-    const endAt = performance.now() + patienceMs;
     const tipOf = async (group: number): Promise<Tip> => {
-      for (; ; await sleep(RETRY_MS)) {
-        const mark = await source.position(group).catch(expecting('UNAVAILABLE'));
-        if (!(mark instanceof BackupError)) {
-          const { index } = mark;
-          return { source: `${group}`, history: source.cluster, offset: index, writes: `${index}` };
-        }
-        if (performance.now() >= endAt) throw mark;
-      }
+      const ask = () => source.position(group, undefined, earlier[group]);
+      const { index } = await whileUnavailable(patienceMs, ask);
+      return { source: `${group}`, history: source.cluster, offset: index, writes: `${index}` };
     };
     return Promise.all(Array.from({ length: source.groups }, (_, group) => tipOf(group)));
+  }
+
+  /** Asks each group one question at a time, because a node serves only a few readers at once. */
+  readonly testimony = (mark: Mark, patienceMs = this.#cluster.timeoutMs): Promise<Testimony> => {
+    const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
+    const ask = () => whileUnavailable(patienceMs, () => this.source.testimony(entry));
+    const answer = this.#asking.get(mark.source)?.then(ask) ?? ask();
+    // A failure ends the questions that wait behind it, but not later ones.
+    const forget = () =>
+      this.#asking.get(mark.source) === answer && this.#asking.delete(mark.source);
+    this.#asking.set(mark.source, answer);
+    answer.then(forget, forget);
+    return answer;
+  };
+
+  /** Tells for each group of this cluster whether it has the history that a standby has copied. */
+  async verdictsOn(
+    standby: readonly Pick<GroupStatus, 'marks'>[],
+    patienceMs?: number,
+  ): Promise<Map<string, Verdict>> {
+    const marks = marksToCheck(standby).filter(({ history }) => history === this.source.cluster);
+    const testimonies = marks.map((mark) => this.testimony(mark, patienceMs));
+    return verdictsOn(marks, await Promise.all(testimonies));
   }
 
   async counts(): Promise<Counts> {
@@ -135,5 +166,13 @@ export class ClusterOrigin implements Origin {
     } finally {
       connection.close();
     }
+  }
+}
+
+async function whileUnavailable<Value>(patienceMs: number, ask: () => Promise<Value>) {
+  for (const endAt = performance.now() + patienceMs; ; await sleep(RETRY_MS)) {
+    const answer = await ask().catch(expecting('UNAVAILABLE'));
+    if (!(answer instanceof BackupError)) return answer;
+    if (performance.now() >= endAt) throw answer;
   }
 }

@@ -55,7 +55,7 @@ export async function cutOverFrom(
   };
   const seen = await drive(
     { kind: 'cut-over', cluster: origin.source.cluster },
-    { source: old, target: fence, tips, check, progress, timeoutMs },
+    { source: old, target: fence, tips, testimony: origin.testimony, check, progress, timeoutMs },
     { source: origin, target: fence },
   );
   if (seen.every(isEnded)) await demandNotEmptied(pair);

@@ -13,6 +13,7 @@ import { EXIT } from '../../base/exit.ts';
 import { EMPTIED, REJOINER } from '../../core/commands/follow/owners.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
+import { NO_REVISIONS, sharedRevisions } from '../../core/switch-over/history.ts';
 import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';
 import {
   isFollowing,
@@ -21,6 +22,7 @@ import {
   marksOf,
   type Statuses,
 } from '../../core/switch-over/status.ts';
+import { listText } from '../../runtime/groups/texts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
@@ -66,18 +68,19 @@ export async function makeStandby(job: WayBack, progress: Progress): Promise<voi
     job.active.origin.demandFollowedBy(old, statuses);
     return progress.say(`${old.name} is a standby already, so nothing was saved or removed`);
   }
-  const fork = forkOf(job, ofActive, statuses);
+  const isSuccessor = demandSuccessor(job, ofActive, statuses);
+  const findFork = () => forkOf(job, isSuccessor ? ofActive : null, progress);
   if (job.path === '-' || (!statuses.some(isFollowing) && existsSync(job.path))) {
     throw usage(`--save needs the name of a new file, which ${job.path} is not.`);
   }
   if (statuses.some(isOpen) && ofActive.every(isOpen)) await job.confirm();
   let lost = null as LostWrites | null;
   const saveAll = async (): Promise<void> => {
-    lost = await lostAt(job.old, fork, progress);
+    lost = await lostAt(job.old, await findFork(), progress);
     await save(job, lost, statesOf(job.active, progress), progress);
   };
   await goBack({ active, old }, saveAll, progress);
-  await empty(job, lost ?? (await resume(job, fork, progress)), progress);
+  await empty(job, lost ?? (await resume(job, await findFork(), progress)), progress);
   progress.say(`${old.name} is empty, and waits to follow ${active.name}`);
 }
 
@@ -98,7 +101,8 @@ const factsOf = (statuses: Statuses, { origin }: Site) =>
     history === origin.source.cluster && facts !== undefined ? facts : [],
   );
 
-function forkOf({ active, old, isForced }: WayBack, ofActive: Statuses, ofOld: Statuses): Fork {
+/** Returns whether the active cluster has taken over from the old one. Without force it must have. */
+function demandSuccessor({ active, old, isForced }: WayBack, ofActive: Statuses, ofOld: Statuses) {
   const facts = factsOf(ofActive, old);
   const revision = highest(facts.map((it) => it.revision));
   // After two promotions each has a record of the other. The later one has the higher revisions.
@@ -114,19 +118,43 @@ function forkOf({ active, old, isForced }: WayBack, ofActive: Statuses, ofOld: S
         `the one to empty. ${advice}.`,
     );
   }
-  const none = { revision: 0, etcdRevision: 0 };
-  if (!isSuccessor) return { shared: old.fence.groups.map(() => none), opened: none };
-  const shared = old.fence.groups.map((group) => {
-    const stored = ofActive.map(({ marks }) => marks.get(`${group}`)?.facts);
-    return {
-      revision: Math.min(...stored.map((it) => (it?.whole ?? it ?? none).revision)),
-      etcdRevision: (stored[0] ?? none).etcdRevision,
-    };
-  });
+  return isSuccessor;
+}
+
+/**
+ * Call it when the old cluster is sealed, and before its snapshots are taken, which compact its log.
+ * `ofActive` is null if the active cluster has not taken over from the old one.
+ */
+async function forkOf(
+  { active, old }: WayBack,
+  ofActive: Statuses | null,
+  progress: Progress,
+): Promise<Fork> {
+  const { groups, name } = old.fence;
+  if (ofActive === null) {
+    return { shared: groups.map(() => NO_REVISIONS), doubtful: [], opened: NO_REVISIONS };
+  }
+  const verdicts = await old.origin.verdictsOn(ofActive);
+  // A group of which the standby has no copy shares nothing with it, whatever its history.
+  const verdictOf = (group: number) => verdicts.get(`${group}`) ?? 'same';
+  const doubtful = groups.filter((group) => verdictOf(group) !== 'same');
+  if (doubtful.length > 0) {
+    const cause = doubtful.some((group) => verdictOf(group) === 'other')
+      ? `${name} has gone back to an earlier state since ${active.fence.name} copied it`
+      : `${name} cannot show that it still has the history that ${active.fence.name} copied`;
+    const which = doubtful.length === groups.length ? '' : ` of ${listText('group', doubtful)}`;
+    progress.say(
+      `note: ${cause}. So the file gets all keys${which}, also those that both sites have`,
+    );
+  }
+  const shared = groups.map((group) => sharedRevisions(ofActive, `${group}`, verdictOf(group)));
+  const facts = factsOf(ofActive, old);
+  const revision = highest(facts.map((it) => it.revision));
   // The importer's own writes have revisions a little above the source's. Only a promotion leaves a gap after them.
   const floor = highest([revision, ...facts.map(({ time }) => revisionAt(time))]) + REVISION_MARGIN;
-  const opened = { ...shared[0]!, revision: ofActive.every(isOfPromotion) ? floor : revision };
-  return { shared, opened };
+  const { etcdRevision } = sharedRevisions(ofActive, '0', 'same');
+  const opened = { etcdRevision, revision: ofActive.every(isOfPromotion) ? floor : revision };
+  return { shared, doubtful, opened };
 }
 
 async function lostAt(old: Site, fork: Fork, progress: Progress): Promise<LostWrites> {

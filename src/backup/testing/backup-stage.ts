@@ -1,4 +1,5 @@
 /** What the tests of backups share: a place in memory, and lone nodes with a client. */
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
@@ -20,6 +21,9 @@ import { Target } from '../restore/target.ts';
 import { restoreWhole, type WholeJob } from '../restore/whole.ts';
 import { Source } from '../source.ts';
 import { type Plan, planLatest } from '../timeline.ts';
+
+/** A node that restarts waits for one election timeout, even if it is alone. */
+const QUICK_ELECTIONS = { electionTimeoutMs: 100, heartbeatMs: 20 };
 
 export class MemoryPlace implements Place {
   readonly files = new Map<string, Buffer>();
@@ -70,6 +74,7 @@ export class Transcript extends Progress {
 /** It is closed after the test. */
 export class LoneNode extends Stage {
   client!: ApexClient;
+  #flags: [Partial<Settings>, Partial<NodeConfig>] = [{}, {}];
 
   #options: BootOptions = {};
 
@@ -88,11 +93,17 @@ export class LoneNode extends Stage {
   }
 
   /** Starts it, or restarts it on its directory. `settings` are those that its flags ask for. */
-  async start(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}): Promise<void> {
+  async start(
+    settings: Partial<Settings> = {},
+    knobs: Partial<NodeConfig> = {},
+    ports?: BootOptions['ports'],
+  ): Promise<void> {
+    this.#flags = [settings, knobs];
     await this.client?.close();
     await this.stop();
     await this.boot(1, {
       ...this.#options,
+      ports,
       knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs },
     });
     const { listeners, daemon } = this.members[0]!;
@@ -101,6 +112,38 @@ export class LoneNode extends Stage {
     await until(() => state.groups.filter(({ store }) => store.settings).length === groupCount);
     await until(() => state.groups.every(({ raft }) => isFormed(raft)));
     this.client = new ApexClient(HOST, listeners.ports.port, { environment: false });
+  }
+
+  /** Copies its directory during a restart. The result puts the node back to that copy. */
+  async copy(): Promise<() => Promise<void>> {
+    const copy = mkdtempSync(join(this.directory, 'copy-'));
+    await this.#restartAround(() => cpSync(this.path, copy, { recursive: true }));
+    return () =>
+      this.#restartAround(() => {
+        rmSync(this.path, { recursive: true });
+        cpSync(copy, this.path, { recursive: true });
+      });
+  }
+
+  /** Restarts it on the same ports, so that tools find it again. */
+  async #restartAround(change: () => void): Promise<void> {
+    const ports = this.members.map(({ listeners }) => listeners.ports);
+    await this.client.close();
+    await this.stop();
+    change();
+    const [settings, knobs] = this.#flags;
+    await this.start(settings, { ...QUICK_ELECTIONS, ...knobs }, ports);
+    await this.settle();
+  }
+
+  /** Takes a snapshot of every group. With `trailingEntries: 0`, that drops all of its log. */
+  async compact(): Promise<void> {
+    const source = await this.source();
+    for (const { id, raft } of this.members[0]!.daemon.node.state.groups) {
+      const mark = await source.position(id);
+      for await (const _ of await source.snapshot(mark, () => {}));
+      await until(() => raft.log.baseIndex >= mark.index);
+    }
   }
 
   get path(): string {

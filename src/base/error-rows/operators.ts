@@ -177,6 +177,11 @@ export const BACKUPS = {
     'The importer runs, but the source does not answer it.',
     'Check the source, and the network to it. If the source is lost, run `kv standby promote apex://SOURCE --to STANDBY`.',
   ),
+  SOURCE_DIVERGED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'The source has gone back to an earlier state. The standby has writes that the source has lost, and lacks its later ones.',
+    "To go on with the source's data, run `kv standby follow apex://SOURCE --to STANDBY --force`. To go on with the standby's, run `kv standby promote apex://SOURCE --to STANDBY --force`, and then `kv standby go-back apex://STANDBY --to SOURCE --save FILE`.",
+  ),
   STANDBY_LAGS: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'The standby may lack more than a minute of writes.',
@@ -254,7 +259,7 @@ export const BACKUPS = {
   ),
   BACKUP_DIVERGED: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'The log of the cluster does not continue the archive: the cluster has lost committed entries.',
+    'The log of the cluster does not continue the archive: the cluster has gone back to an earlier state.',
     'Keep the archive, and run `kv backup follow` with a new folder or bucket prefix.',
   ),
   CLUSTER_NOT_EMPTY: notApplied(

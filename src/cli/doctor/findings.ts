@@ -63,6 +63,7 @@ export const FINDINGS = {
   EVICTION_SCOPE_EMPTY: ['store', 'warning', FILL_REMEDIES.EVICTION_SCOPE_EMPTY],
   IMPORTER_SILENT: ['standby', 'error', errorRow('IMPORTER_SILENT').remedy],
   SOURCE_SILENT: ['standby', 'error', errorRow('SOURCE_SILENT').remedy],
+  SOURCE_DIVERGED: ['standby', 'error', errorRow('SOURCE_DIVERGED').remedy],
   STANDBY_LAGS: ['standby', 'warning', errorRow('STANDBY_LAGS').remedy],
   WRONG_CLUSTER: ['health', 'error', errorRow('WRONG_CLUSTER').remedy],
   ADDRESS_OUTDATED: ['health', 'warning', ADDRESS_REMEDY],

@@ -21,7 +21,7 @@ const STATUS_TIMEOUT_MS = 10_000;
 // biome-ignore format: a table
 const VERBS: readonly (readonly [verb: string, step: Step, text: string, force?: string])[] = [
   ['follow', 'follow', "copy the source into an empty cluster, and keep applying the source's writes there",
-    'replace an unfinished copy that has far more keys than the source, or make a standby of an empty cluster that has taken over'],
+    'replace the copy of a source that has gone back to an earlier state, or an unfinished copy that has far more keys than the source, or make a standby of an empty cluster that has taken over'],
   ['compare', 'compare', 'list what differs between the source and its standby; clients may keep writing'],
   ['switch-over', 'cutOver', 'make the source refuse writes, and open its standby without losing a write'],
   ['reopen', 'reopen', 'let the source take writes again, after a switch-over that failed',

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { goBack } from '../../backup/standby/switch-over.ts';
+import { goBack, promote } from '../../backup/standby/switch-over.ts';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import {
   allOfEtcd,
@@ -230,3 +230,20 @@ test.each([5, 6])(
     expect(alarms).toEqual(alarms.map(() => featureLevel === 6));
   },
 );
+
+test('going back saves all keys of a site that has used its revisions a second time', async () => {
+  const east = await LoneNode.boot();
+  await east.run('SET shared 1');
+  const putBack = await east.copy();
+  const { target: west, sides, progress, follow, miss } = await start(east, 1);
+  await follow();
+  await east.run(...numbers(10).map(() => 'INCR visits'));
+  await miss(async () => {});
+  await promote({ ...sides, isForced: false }, progress);
+  await putBack();
+  await east.run('SET order paid');
+  const back = direction(west, east);
+  await back.goBack();
+  const lines = back.saved().map(({ lost = 'key', key }) => `${lost} ${key}`);
+  expect(lines.sort()).toEqual(['absent visits', 'key order', 'key shared']);
+});

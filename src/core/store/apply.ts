@@ -28,9 +28,10 @@ import {
   isEntryBodyIntact,
   readEntryHeader,
 } from '../entry.ts';
+import { lineageAfter } from '../lineage.ts';
 import { decodeConfiguration } from '../members.ts';
 import type { ResultLane } from '../results.ts';
-import { decodeFormation, SESSIONS_LEVEL } from '../settings.ts';
+import { decodeFormation, LEVEL_7, SESSIONS_LEVEL } from '../settings.ts';
 import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
 import { setSettings } from './cache/eviction.ts';
 import { advanceChain } from './chain.ts';
@@ -172,8 +173,12 @@ function* workAndEnd(state: StoreState): Job {
  * Log time can stall for hours and then jump, when a clock is set or nodes come back. Key expiry
  * follows the jump. Session time limits it, so that active sessions do not all expire.
  */
-function advanceTime(state: StoreState, { stamp, term }: EntryHeader): void {
+function advanceTime(state: StoreState, header: EntryHeader): void {
+  const { stamp, term } = header;
   const { sessions, settings } = state;
+  if (settings !== null && settings.featureLevel >= LEVEL_7) {
+    state.lineage = lineageAfter(state.lineage, header, state.logTime);
+  }
   const elapsed = stamp - state.logTime;
   state.logTime = stamp;
   if (hasLeaseClock(state)) state.leaseClock.advance(elapsed, term !== state.appliedTerm);

@@ -14,6 +14,7 @@ import type { Arguments } from '../commands/arguments.ts';
 import type { TrailRecord } from '../commands/audit/record.ts';
 import type { MessageTarget } from '../commands/publish.ts';
 import type { Command } from '../commands/row.ts';
+import type { Lineage } from '../lineage.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
@@ -159,6 +160,8 @@ export interface StoreState {
   /** The state hash after the last entry (chain.ts). */
   chainHigh: number;
   chainLow: number;
+  /** The log's latest epochs. It is empty below feature level 7. */
+  lineage: Lineage;
   /** Log time minus the clocks' time. It is 0 unless they were set back. */
   clockOffset: number;
   readonly leaseClock: LeaseClock;
@@ -337,6 +340,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     revision: 0,
     chainHigh: 0,
     chainLow: 0,
+    lineage: [],
     clockOffset: 0,
     leaseClock,
     tables: [table],

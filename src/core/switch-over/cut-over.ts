@@ -6,6 +6,7 @@ import type { Procedure, Refusal, SwitchState } from './state.ts';
 import {
   followsCluster,
   followsOnly,
+  hasLevel6,
   hasWholeCopy,
   isEnded,
   isFollowing,
@@ -65,7 +66,9 @@ function* decide(state: SwitchState, cluster: string, seals: Statuses): Procedur
 
 /** An earlier cut-over has opened some groups, so its claims must still stand. */
 function earlierDecision(seals: Statuses, seen: Statuses): Decision {
-  demand(hasWholeCopy(seen), 'not-copied');
+  // Below level 6, a late BEGIN can close an empty group again, and that drops its position.
+  const copies = seen.filter((it) => hasLevel6(it) || isEnded(it) || !it.isEmpty);
+  demand(hasWholeCopy(copies), 'not-copied');
   demand(
     seals.every((it) => isSealed(it) && it.count > 0),
     'both-open',

@@ -23,6 +23,12 @@ export interface GroupFacts {
   readonly etcdRevision: number;
   /** The time of the group's last entry, by the source's clocks. */
   readonly time: number;
+  /** The term and stamp of that entry, and the state hash after it. Earlier versions stored none of them. */
+  readonly term?: number;
+  readonly stamp?: number;
+  readonly hash?: string;
+  /** An importer has found that the source's log no longer has that entry (history.ts). */
+  readonly hasDiverged?: true;
   /** The state before a change that has arrived only in part. It is missing otherwise. */
   readonly whole?: Moment;
   /** Only the facts of group 0 have the settings, and not those of a released importer. */

@@ -39,7 +39,7 @@ export function* caught<Value>(procedure: Procedure<Value>): Procedure<Value | S
   }
 }
 
-function* askAll<Asked extends Request>(
+export function* askAll<Asked extends Request>(
   requests: readonly Asked[],
 ): Procedure<Answers[Asked['kind']][]> {
   const results = requests.length === 0 ? [] : yield { requests };

@@ -1,6 +1,7 @@
 /** The orders, requests, events and outcomes of the switch-over machine (step.ts). */
 import type { Millis } from '../../base/units.ts';
-import type { Tip } from './marks.ts';
+import type { Testimony } from './history.ts';
+import type { Mark, Tip } from './marks.ts';
 import type { GroupStatus, Statuses } from './status.ts';
 
 /** Data flows from the source to the target. In going back, the old site is the target. */
@@ -50,6 +51,8 @@ export type Request =
       readonly isRepeatable: boolean;
     }
   | { readonly kind: 'tips' }
+  /** Asks a source cluster about the entry that this mark names. */
+  | { readonly kind: 'testimony'; readonly mark: Mark }
   | { readonly kind: 'look' }
   /** The tool's own checks of the target, before anything is decided. */
   | { readonly kind: 'check' }
@@ -69,6 +72,7 @@ export interface Answers {
   readonly change: boolean;
   /** The tips cover every write that was acknowledged before the request. */
   readonly tips: readonly Tip[];
+  readonly testimony: Testimony;
   readonly look: Sighting;
   readonly check: null;
   readonly 'end-leases': null;
@@ -105,6 +109,7 @@ export type Reason =
   | 'contended'
   | 'same-cluster'
   | 'source-mixed'
+  | 'source-diverged'
   | 'source-follows'
   | 'source-closed'
   | 'source-writes'

@@ -1,7 +1,8 @@
 /** The steps on the cluster that follows: take it over, wait for it, and open it. */
 import { assert } from '../../base/assert.ts';
-import { bytesBehind } from './marks.ts';
-import { ask, change, demand, newAttempt, read, refuse } from './rounds.ts';
+import { marksToCheck, verdictsOn } from './history.ts';
+import { bytesBehind, type Tip } from './marks.ts';
+import { ask, askAll, change, demand, newAttempt, read, refuse } from './rounds.ts';
 import type { Procedure, SwitchState } from './state.ts';
 import {
   type GroupStatus,
@@ -95,14 +96,26 @@ function take(status: GroupStatus, attempt: string): Procedure<boolean> {
 export function* catchUp(state: SwitchState): Procedure<Statuses> {
   let tips = yield* ask({ kind: 'tips' });
   const endAt = state.now + state.config.timeoutMs;
-  for (;;) {
+  for (let isFirst = true; ; isFirst = false) {
     const statuses = yield* read(state, 'target');
+    if (!statuses.every(isFollowing)) return statuses;
     const distance = bytesBehind(statuses, tips);
-    if (distance === 0 || !statuses.every(isFollowing)) return statuses;
-    if (state.now > endAt) refuse({ reason: 'behind', distance });
+    const isLate = state.now > endAt;
+    if (isFirst || isLate || distance === 0) yield* demandSameHistory(statuses, tips);
+    if (distance === 0) return statuses;
+    if (isLate) refuse({ reason: 'behind', distance });
     if (distance === null) tips = yield* ask({ kind: 'tips' });
     yield { pauseMs: POLL_MS };
   }
+}
+
+/** A source that has gone back to an earlier state counts its offsets a second time. */
+function* demandSameHistory(target: Statuses, tips: readonly Tip[]): Procedure<void> {
+  const marks = marksToCheck(target).filter((mark) =>
+    tips.some(({ source, history }) => source === mark.source && history === mark.history),
+  );
+  const testimonies = yield* askAll(marks.map((mark) => ({ kind: 'testimony' as const, mark })));
+  demand(![...verdictsOn(marks, testimonies).values()].includes('other'), 'source-diverged');
 }
 
 /**

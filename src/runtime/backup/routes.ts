@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
+import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
 import { isConfirmed } from '../../core/raft/lease.ts';
-import { lastIndex, termAt } from '../../core/raft/log.ts';
+import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, isSaving } from '../../core/snapshots/state.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
@@ -38,7 +39,13 @@ import { settingsOf } from '../groups/catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { Fetches } from './fetches.ts';
 import { streamLog } from './log-stream.ts';
-import { BACKUP_PATH, type BackupReader, type BackupSource, type PositionAnswer } from './types.ts';
+import {
+  BACKUP_PATH,
+  type BackupReader,
+  type BackupSource,
+  type PositionAnswer,
+  STAMP_CHECKED_HEADER,
+} from './types.ts';
 
 /** For each group: snapshots and logs that are being sent, and positions that wait. */
 const READERS_MAX = 8;
@@ -64,6 +71,17 @@ function numberIn({ query }: Exchange, name: string): number | null {
 const isBackup = ({ request }: Exchange): boolean =>
   request.headers['x-apex-kv'] !== ('standby' satisfies BackupReader);
 
+/** Returns what this replica knows of its applied entry at `index`, or null if it has none yet. */
+function evidenceIn({ raft, store }: Group, index: number): Evidence | null {
+  const term = termAt(raft.log, logIndex(index));
+  if (term === null) return evidenceAt(store, index, null);
+  const stamp = index === raft.log.baseIndex ? raft.baseStamp : stampAt(raft.log, logIndex(index));
+  // A replica that started with a damaged snapshot may not know the stamp of its base.
+  const isKnown = stamp > 0 || index > raft.log.baseIndex || store.logTime === 0;
+  const evidence = evidenceAt(store, index, isKnown ? { term, stamp } : null);
+  return evidence && { ...evidence, term };
+}
+
 export class BackupRoutes {
   readonly #sources: BackupSources;
   readonly #readers = new Map<GroupId, number>();
@@ -86,7 +104,9 @@ export class BackupRoutes {
       needs: 'backup',
       answer: (exchange, caller) => this.#inGroup(exchange, caller!, serve),
     });
-    const position = ofGroup('position', 'GET', (group) => this.#position(group));
+    const position = ofGroup('position', 'GET', (group, it) =>
+      this.#position(group, numberIn(it, 'entry')),
+    );
     return [
       { path: BACKUP_PATH, methods: ['GET'], needs: 'backup', answer: () => this.#describe() },
       { ...position, answer: (it, caller) => this.#askLeader(it) ?? position.answer(it, caller) },
@@ -173,8 +193,8 @@ export class BackupRoutes {
     return unavailable(`the leader, node ${leader.node}, gives no position on its HTTP port`);
   }
 
-  /** A read index (raft/reads.ts) for the leader's whole log. */
-  async #position(group: Group): Promise<Answer> {
+  /** A read index (raft/reads.ts) for the leader's whole log, and what it knows of the entry at `asked`. */
+  async #position(group: Group, asked: number | null): Promise<Answer> {
     const { node, ask } = this.#sources;
     const { raft, store } = group;
     const { leading, currentTerm: term } = raft;
@@ -190,6 +210,7 @@ export class BackupRoutes {
         return json(200, {
           ...position,
           time: Math.max(time, store.logTime),
+          ...(asked !== null && { entry: evidenceIn(group, asked) }),
           incomplete: incompletenessOf(store) ?? undefined,
         } satisfies PositionAnswer);
       }
@@ -240,13 +261,16 @@ export class BackupRoutes {
     if (exchange.response.destroyed) return null;
     const { raft, store } = group;
     if (after > store.appliedIndex) return unavailable('this node is behind');
-    const ownTerm = termAt(raft.log, logIndex(after));
-    if (ownTerm === null) {
+    const earliest = numberIn(exchange, 'earliest') ?? 0;
+    const latest = numberIn(exchange, 'latest') ?? Number.MAX_SAFE_INTEGER;
+    if (verdictOn({ term, earliest, latest }, evidenceIn(group, after)) === 'other') {
+      const detail = `entry ${after} of group ${group.id} is not the one that was read earlier`;
+      return refusal(409, 'BACKUP_DIVERGED', detail);
+    }
+    if (after < raft.log.baseIndex) {
       return refusal(410, 'BACKUP_GAP', `its log starts after entry ${raft.log.baseIndex}`);
     }
-    if (ownTerm !== term) {
-      return refusal(409, 'BACKUP_DIVERGED', `its entry ${after} has term ${ownTerm}, not ${term}`);
-    }
+    exchange.response.setHeader(STAMP_CHECKED_HEADER, '1');
     this.#note(exchange, caller, `the log of group ${group.id}`);
     const mayGoOn = () => this.#replicaOf(group.id) === group && this.#mayRead(caller);
     const onCurrent = () => isBackup(exchange) && this.#fetches.noteLog(group.id);

@@ -1,11 +1,15 @@
 /** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
+import type { Evidence } from '../../core/lineage.ts';
 import type { Incompleteness } from '../../core/store/completeness.ts';
 
 export const BACKUP_PATH = '/api/v1/backup';
 
 /** The header `x-apex-kv` names it. A standby repeats every mistake, so it counts as no backup. */
 export type BackupReader = 'backup' | 'standby';
+
+/** The answer of a node that has compared the stamp of the entry before a log's stream has this header. */
+export const STAMP_CHECKED_HEADER = 'x-apex-kv-stamp-checked';
 
 /** The log's stream is a series of chunks: this many bytes of length, then whole entries. */
 export const CHUNK_HEAD_BYTES = 4;
@@ -34,6 +38,8 @@ export interface LogPosition {
 export interface PositionAnswer extends LogPosition {
   /** Why a copy of the group at this position would lack keys. Missing: it would not, or the node is older. */
   readonly incomplete?: Incompleteness | undefined;
+  /** What the leader knows of the `entry` that was asked for. Null: its log ends before it. Missing: the node is older. */
+  readonly entry?: Evidence | null;
 }
 
 /** How long ago a reader got a whole snapshot, and had all of the log. Null: no node remembers one. */

@@ -37,6 +37,11 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
     reported((view) => isImporterUp(view) && view.isSourceUp),
   );
   gauge(
+    'apex_standby_diverged',
+    "Whether a standby's source has gone back to an earlier state, so that the standby no longer follows it.",
+    ofStandby(({ hasDiverged }) => hasDiverged),
+  );
+  gauge(
     'apex_standby_lag_seconds',
     "How far the standby may be behind: it has all of its source's writes that are older. +Inf if that is not known.",
     reported(({ lagMs }) => (lagMs ?? Number.POSITIVE_INFINITY) / 1000),

@@ -5,11 +5,22 @@ import { readFollowReport } from '../../core/commands/follow/standby.ts';
 import { LEVEL_6 } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { followRecordOf, isFenced } from '../../core/store/fence.ts';
+import { hasDiverged } from '../../core/switch-over/history.ts';
+import { marksIn } from '../../core/switch-over/marks.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
 
 const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: null };
+
+/** FOLLOW APPLY stores any text as a position, so this may not be a list of marks. */
+function isDiverged(position: string): boolean {
+  try {
+    return [...marksIn(position).values()].some(hasDiverged);
+  } catch {
+    return false;
+  }
+}
 
 /** Null: the cluster takes writes. */
 export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null {
@@ -19,13 +30,14 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
   const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= LEVEL_6;
   const records = fenced.map(({ store }) => followRecordOf(store));
   if (records.some(({ phase }) => phase === 'sealed'))
-    return { phase: 'sealed', takesReports, ...UNREPORTED };
+    return { phase: 'sealed', takesReports, hasDiverged: false, ...UNREPORTED };
   const hasCopy = records.every(({ position }) => position !== '');
   const phase = hasCopy ? 'following' : 'copying';
   const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
   const report = record && readFollowReport(record.value);
-  const { api } = records[0]!;
-  const head = { phase, ...(api !== 'all' && { api }) } as const;
+  // Every group stores the same API, and the same verdict on the source's history.
+  const { api, position } = records[0]!;
+  const head = { phase, ...(api !== 'all' && { api }), hasDiverged: isDiverged(position) } as const;
   if (report === null) return { ...head, takesReports, ...UNREPORTED };
   return {
     ...head,

@@ -22,10 +22,12 @@ export interface StandbyView {
   readonly isSourceUp: boolean;
   /** The standby has all of the source's writes that are older than this lag. Null if unknown. */
   readonly lagMs: number | null;
+  /** An importer has found that the source has gone back to an earlier state. */
+  readonly hasDiverged: boolean;
 }
 
 export interface StandbyTrouble {
-  readonly code: 'IMPORTER_SILENT' | 'SOURCE_SILENT' | 'STANDBY_LAGS';
+  readonly code: 'SOURCE_DIVERGED' | 'IMPORTER_SILENT' | 'SOURCE_SILENT' | 'STANDBY_LAGS';
   readonly detail: string;
 }
 
@@ -36,8 +38,12 @@ const sourceText = ({ source }: StandbyView): string => source ?? 'its source';
 
 /** The details have no changing figures, so that those of all nodes merge into one problem. */
 export function standbyTroubleOf(view: StandbyView): StandbyTrouble | null {
-  if (view.phase === 'sealed' || !view.takesReports) return null;
   const source = sourceText(view);
+  if (view.hasDiverged) {
+    const detail = `${source} has gone back to an earlier state, so this standby no longer follows it`;
+    return { code: 'SOURCE_DIVERGED', detail };
+  }
+  if (view.phase === 'sealed' || !view.takesReports) return null;
   if (!isImporterUp(view)) {
     const detail =
       view.reportAgeMs === null
@@ -55,7 +61,12 @@ export function standbyTroubleOf(view: StandbyView): StandbyTrouble | null {
 /** A node that is cut off has an older report than the others. */
 export function newestView(views: readonly (StandbyView | null | undefined)[]): StandbyView | null {
   const ageOf = ({ reportAgeMs }: StandbyView): number => reportAgeMs ?? Number.MAX_SAFE_INTEGER;
-  return views.flatMap((view) => view ?? []).sort((a, b) => ageOf(a) - ageOf(b))[0] ?? null;
+  const known = views.flatMap((view) => view ?? []).sort((a, b) => ageOf(a) - ageOf(b));
+  const [newest] = known;
+  if (newest === undefined) return null;
+  // No report follows a mismatch, so a node that has missed it has an equally old one.
+  const isAsNew = (view: StandbyView): boolean => ageOf(view) - ageOf(newest) < SILENCE_MS_MAX;
+  return known.find((view) => view.hasDiverged && isAsNew(view)) ?? newest;
 }
 
 export const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
@@ -63,6 +74,8 @@ export const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
 /** The text continues a sentence whose subject is the cluster. */
 export function standbyText(view: StandbyView): string {
   if (view.phase === 'sealed') return 'is sealed, because its clients move to another cluster';
+  if (view.hasDiverged)
+    return `has writes that ${sourceText(view)} has lost, and lacks its later ones`;
   if (view.phase === 'copying') return `has no whole copy of ${sourceText(view)} yet`;
   if (!view.takesReports) return 'follows its source, and can tell its lag from feature level 6 on';
   const lag = view.lagMs === null ? 'an unknown lag' : `a lag of ${secondsText(view.lagMs)}`;

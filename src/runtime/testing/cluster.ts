@@ -99,6 +99,8 @@ function configOf(id: NodeId, ports: ReadonlyMap<NodeId, number>): NodeConfig {
 export interface BootOptions {
   /** By default the kernel chooses each port, so `kv` cannot derive the HTTP port. */
   readonly hasUsualPorts?: true;
+  /** For a restart: the ports that each node had. */
+  readonly ports?: readonly Listeners['ports'][] | undefined;
   readonly clock?: Clock;
   /** One per node. */
   readonly traces?: readonly RaftTraceFile[];
@@ -128,6 +130,14 @@ export async function bootCluster(
   count: number,
   options: BootOptions = {},
 ): Promise<Member[]> {
+  if (options.ports !== undefined) {
+    const opening = options.ports.map((ports) => openListeners(HOST, { ...ports, peerPort: null }));
+    return bootOn(
+      walDirectory,
+      (await Promise.all(opening)).map((it) => good(it)),
+      options,
+    );
+  }
   const listeners = await (options.hasUsualPorts
     ? openOnUsualPorts(count)
     : Promise.all(Array.from({ length: count }, openAnywhere)));

@@ -28,7 +28,7 @@ const LINE_LENGTH_MAX = 128 * 1024 * 1024;
 const TYPES: readonly KeyType[] = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
-const LOST = /^\{"lost":"(removal|etcd-key|etcd-removal|library|user|index)",/;
+const LOST = /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index)",/;
 
 export async function* readJsonLines(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
   const parser = new LineParser(note);

@@ -78,6 +78,11 @@ export function catchUp(
   timeoutMs: number,
   waitFailure: string,
 ): Promise<Statuses> {
-  const means = { target: fence, tips: () => origin.tips(), timeoutMs };
+  const means = {
+    target: fence,
+    tips: () => origin.tips(),
+    testimony: origin.testimony,
+    timeoutMs,
+  };
   return drive({ kind: 'catch-up' }, means, { source: origin, target: fence, waitFailure });
 }

@@ -155,7 +155,13 @@ export class Fence {
    * has taken over.
    */
   async isFollowing(importer: string): Promise<boolean> {
-    const standing = standingOf(await this.statuses(), importer);
+    const statuses = await this.statuses();
+    // A cut-over and a promotion leave a record.
+    if (statuses.some(({ phase }) => phase === 'none')) {
+      const cause = `${this.name} has no record of this import, as after it was emptied or put back to an older copy.`;
+      throw new TransferFailure(EXIT.ERROR, `${cause} Start the importer again.`);
+    }
+    const standing = standingOf(statuses, importer);
     if (standing !== 'replaced') return standing === 'current';
     throw new TransferFailure(EXIT.ERROR, `another importer has taken over ${this.name}.`);
   }

@@ -39,6 +39,11 @@ export class Lane implements Gate {
     this.#marks = new Map(status.marks);
   }
 
+  /** The number of units that the group has confirmed. */
+  get storedUnits(): number {
+    return this.#storedUnits;
+  }
+
   markOf(source: string): Mark | undefined {
     return this.#marks.get(source);
   }
@@ -48,6 +53,11 @@ export class Lane implements Gate {
     assert(this.batcher.isIdle, 'internal', 'a batch in flight would bring forgotten marks back');
     this.#marks.clear();
     this.stored = new Map();
+  }
+
+  /** The latest marks, including those that are on their way. */
+  get marks(): Mark[] {
+    return [...this.#marks.values()];
   }
 
   endUnit(mark: Mark | null): void {

@@ -188,8 +188,7 @@ class Importer {
   /** Shows the lag. Without changes, nothing else would tell of a cut-over. */
   #watch(attempt: Attempt, sink: CommandSink, lag: Lag, signal: AbortSignal): Promise<void> {
     return every(WATCH_MS, signal, async () => {
-      const status = await this.#fence.status(0);
-      if (status.phase !== 'following' || status.attempt !== sink.attempt) throw new Overtaken();
+      if (!(await sink.isIntact())) throw new Overtaken();
       const askedAt = performance.now();
       const tips = await attempt.tips();
       if (signal.aborted) return;

@@ -96,6 +96,24 @@ export class CommandSink {
     return reply === null || reply.items.length > 0;
   }
 
+  /** Stores each mark again as `edit` returns it, at the same offset. Call it before any unit. */
+  async editMarks(edit: (mark: Mark) => Mark): Promise<void> {
+    for (const lane of this.#lanes) for (const mark of lane.marks) lane.endUnit(edit(mark));
+    await this.drain();
+  }
+
+  /**
+   * Whether every group still follows under this attempt, and has all that it has confirmed. A target
+   * that has gone back to an earlier state has fewer units, and its importer must begin again.
+   */
+  async isIntact(): Promise<boolean> {
+    const confirmed = this.#lanes.map(({ storedUnits }) => storedUnits);
+    return (await this.fence.statuses()).every(
+      ({ group, phase, attempt, count }) =>
+        phase === 'following' && attempt === this.attempt && count >= confirmed[group]!,
+    );
+  }
+
   /** Removes only the marks, so that no group counts as a whole copy. Call it before any unit. */
   async forgetMarks(): Promise<void> {
     for (const lane of this.#lanes) {

@@ -62,6 +62,10 @@ function textsOf(wording: Wording): Record<Reason, string> {
     contended: `another importer or command has changed how ${target} follows ${source} meanwhile. Repeat this command.`,
     'same-cluster': `${source} and ${target} are the same cluster. Name the other one with --to.`,
     'source-mixed': `the HTTP ports belong to another cluster than ${source}, so ${target} stays as it is. Name the right ones with --http.`,
+    'source-diverged':
+      `SOURCE_DIVERGED ${source} has gone back to an earlier state, so ${target} has writes that it has lost, and lacks its later ones. ` +
+      `To go on with the data of ${source}, back up ${target} if you need those writes, and run ${commandText('follow', wording, '--force')}. ` +
+      `To go on with the data of ${target}, run ${promote} and then ${goBackText(wording)}.`,
     'source-follows': `${source} follows another server, so it takes no writes. If it is the standby of ${target}, swap the two addresses.`,
     'source-closed': `${source} does not take writes, so ${target} cannot become its standby. Put the active cluster into the URL, or end its switch-over or promotion first.`,
     'source-writes': `${source} still takes writes. Stop them, so that ${target} can take over.`,
@@ -103,6 +107,7 @@ function refusalText(refusal: Refusal, wording: Wording): string {
 
 const EXITS: { readonly [Name in Refusal['reason']]?: ExitStatus } = {
   behind: EXIT.UNAVAILABLE,
+  'source-diverged': EXIT.CLUSTER_UNHEALTHY,
   'source-writes': EXIT.UNAVAILABLE,
   'source-denies': EXIT.NOT_AUTHORISED,
   'source-serves': EXIT.USAGE,

@@ -200,6 +200,33 @@ const standby: Part = (cluster, monitor, fixture) =>
     await monitor.expect(['ApexStandbyImporterDown'], () => importer.end('SIGKILL'));
   });
 
+const setBack: Part = async (cluster, monitor, fixture) => {
+  const source = await fixture.cluster({ size: 1 });
+  const copy = join(fixture.folder, 'copy');
+  const restartAround = async (change: () => void): Promise<void> => {
+    await source.end(1, 'SIGTERM');
+    change();
+    await source.bringBack(1);
+  };
+  await restartAround(() => cpSync(source.directory(1), copy, { recursive: true }));
+  await send(source, 1, 1, () => 'SET key lost');
+  fixture.start([
+    LAUNCHER,
+    'standby',
+    'follow',
+    `apex://${source.nodes()}`,
+    '--to',
+    cluster.nodes(),
+  ]);
+  await eventually(() => succeed([LAUNCHER, 'standby', 'status', cluster.nodes()]));
+  await monitor.expect(['ApexStandbyDiverged'], () =>
+    restartAround(() => {
+      source.wipe(1);
+      cpSync(copy, source.directory(1), { recursive: true });
+    }),
+  );
+};
+
 function alertTest(name: string, part: Part, options: ClusterOptions): void {
   const body = async (fixture: Fixture): Promise<void> => {
     const [cluster, monitor] = [await fixture.cluster(options), new Monitor(fixture)];
@@ -223,4 +250,5 @@ alertTest('groups: a full one and a lost one fire', groups, {
 });
 alertTest('backup: a gap, an old archive and a lost archiver fire', backup, { size: 1 });
 alertTest('standby: a lag, a lost source and a lost importer fire', standby, { size: 1 });
+alertTest('set-back: a source that has gone back fires', setBack, { size: 1 });
 coverageTest('coverage: every alert has fired', () => assert.deepEqual([...unfired], []));

@@ -7,6 +7,7 @@ import { Card } from '../parts/basics.tsx';
 const TROUBLES = {
   IMPORTER_SILENT: 'Importer silent',
   SOURCE_SILENT: 'Source silent',
+  SOURCE_DIVERGED: 'Source diverged',
   STANDBY_LAGS: 'Behind',
 };
 

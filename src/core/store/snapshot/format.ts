@@ -17,6 +17,7 @@
 import { align8, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../../../base/units.ts';
+import { decodeLineage, encodeLineage, type Lineage, lineageBytes } from '../../lineage.ts';
 import { configurationEnd, decodeConfiguration, encodeConfiguration } from '../../members.ts';
 import {
   COMMANDS_LEVEL,
@@ -25,6 +26,7 @@ import {
   encodeTail,
   FEATURE_LEVEL_MAX,
   LEVEL_5,
+  LEVEL_7,
   SESSIONS_LEVEL,
   SETTINGS_BYTES,
   withTail,
@@ -78,6 +80,8 @@ export interface SnapshotHead {
   readonly revision: number;
   readonly chainLow: number;
   readonly chainHigh: number;
+  /** A head has this field from feature level 7 on. */
+  readonly lineage: Lineage;
   readonly keys: number;
   /** The keys of each table before PAGES, and those of ETCD. PAGES has the rest of `keys`. */
   readonly databaseKeys: readonly number[];
@@ -142,7 +146,9 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   const configuration = encodeConfiguration(head.meta.configuration);
   const configurationOffset = configurationAt(head.settings, head.etcdRecords);
   const tail = encodeTail(head.settings);
-  const bytes = new Uint8Array(configurationOffset + configuration.length + tail.length);
+  const lineage = head.settings.featureLevel >= LEVEL_7 ? encodeLineage(head.lineage) : [];
+  const lineageOffset = configurationOffset + configuration.length;
+  const bytes = new Uint8Array(lineageOffset + lineage.length + tail.length);
   putU64(bytes, 0, head.meta.index);
   putU64(bytes, 8, head.meta.term);
   putU64(bytes, LOG_TIME_AT, head.logTime);
@@ -171,7 +177,8 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   }
   if (head.etcdRecords > 0) putU64(bytes, ETCD_KEYS_AT, head.etcdKeys);
   bytes.set(configuration, configurationOffset);
-  bytes.set(tail, configurationOffset + configuration.length);
+  bytes.set(lineage, lineageOffset);
+  bytes.set(tail, lineageOffset + lineage.length);
   return bytes;
 }
 
@@ -195,8 +202,12 @@ export function decodeHead(
   if (first === null) return null;
   const etcdRecords = first.featureLevel >= LEVEL_5 ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
   const configurationOffset = configurationAt(first, etcdRecords);
-  const tailAt = configurationEnd(bytes, at + configurationOffset, end);
-  const configuration = decodeConfiguration(bytes, at + configurationOffset, tailAt);
+  const lineageAt = configurationEnd(bytes, at + configurationOffset, end);
+  const configuration = decodeConfiguration(bytes, at + configurationOffset, lineageAt);
+  const hasLineage = first.featureLevel >= LEVEL_7;
+  const lineage = hasLineage ? decodeLineage(bytes, lineageAt, end) : [];
+  if (lineage === null) return null;
+  const tailAt = lineageAt + (hasLineage ? lineageBytes(lineage) : 0);
   const settings = withTail(first, bytes, tailAt, end);
   if (configuration === null || settings === null) return null;
   const timeAt = at + (configurationOffset > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
@@ -212,6 +223,7 @@ export function decodeHead(
     revision: getU64(bytes, at + 24),
     chainLow: getU32(bytes, at + 32),
     chainHigh: getU32(bytes, at + 36),
+    lineage,
     keys,
     databaseKeys: hasDatabases ? DATABASE_KEYS_AT.map((to) => getU64(bytes, at + to)) : [keys],
     clockOffset: hasDatabases ? getU64(bytes, at + CLOCK_OFFSET_AT) : 0,

@@ -124,6 +124,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.revision = head.revision;
   state.chainHigh = head.chainHigh;
   state.chainLow = head.chainLow;
+  state.lineage = head.lineage;
   state.sessions = reader.sessions;
   state.clockOffset = head.clockOffset;
   state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
@@ -155,6 +156,7 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     revision: state.revision,
     chainLow: state.chainLow,
     chainHigh: state.chainHigh,
+    lineage: state.lineage,
     keys: liveKeys(state),
     databaseKeys: Array.from(
       { length: TABLES },

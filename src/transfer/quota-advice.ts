@@ -105,7 +105,9 @@ export function adviseMaxmemory(keyBytes: number, known: KnownQuota): string | n
   const wanted = keyBytes + usedBytes;
   if (maxmemory === 0 || wanted <= maxmemory) return null;
   const cause = `${name} has a maxmemory of ${exactSizeText(maxmemory)}, which counts etcd's keys too`;
-  return `${cause}; raise it with \`kv config set maxmemory ${inMib(wanted)}MiB --nodes ${shellWord(name)}\``;
+  return withTarget(
+    `${cause}; raise it with \`kv config set maxmemory ${inMib(wanted)}MiB --nodes ${shellWord(name)}\``,
+  );
 }
 
 function forNewCluster(need: Need): QuotaAdvice {

@@ -297,7 +297,7 @@ export class Cluster {
     this.world.process(member.id).putBack(disk);
     this.sites.putBack(member.id, members);
     this.stores.set(member.id, member.store);
-    this.#online.putBack(member);
+    this.#online.putBack(member, ({ id, store }) => this.stores.get(id) === store);
   }
 
   admin(id: NodeId, request: AdminRequest): void {

@@ -143,10 +143,16 @@ export class OnlineCheck {
     return hasPromise;
   }
 
-  /** The store's disk was put back to an earlier copy, so its records begin again. */
-  putBack(member: Member): void {
+  /**
+   * The store's disk was put back to an earlier copy, so its records begin again. The copy may name
+   * voters whose stores are gone. They can elect nobody, so their logs no longer count.
+   */
+  putBack(member: Member, exists: (member: Member) => boolean): void {
     const name = nameOf(member);
     for (const { stores } of this.#recordsByGroup.values()) {
+      for (const record of stores.values()) {
+        if (record.raft !== null && !exists(record.raft.config.self)) record.raft = null;
+      }
       stores.set(name, { ...newStoreRecord(name), wasPutBack: true });
     }
   }

@@ -15,7 +15,7 @@ import { METHOD } from '../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../src/core/protocol/grpc/objects.ts';
 import { encodeCommands } from '../../src/core/protocol/resp/client.ts';
 import { WatchReader } from '../../src/core/protocol/resp/watch-pushes.ts';
-import { Link } from '../../src/transfer/etcd/link.ts';
+import { GrpcChannel } from '../../src/transfer/etcd/grpc-channel.ts';
 import { defineBenchmark, say } from '../driver/benchmark.ts';
 import { addressOf, connect, PATIENCE_MS, type Server, start } from '../driver/contestant.ts';
 import { counterOf, metricsOf, nodes } from '../driver/nodes.ts';
@@ -45,14 +45,14 @@ const ETCD: Api = {
   name: 'etcd',
   metric: 'apex_etcd_history_reads_total',
   async write(address, writes) {
-    const link = new Link(address, null);
+    const channel = new GrpcChannel(address, null);
     const value = latin1Bytes(VALUE);
     const calls = writes.map((keys) => {
       const success = keys.map((key) => ({ requestPut: { key: latin1Bytes(key), value } }));
-      return link.start(METHOD.Txn, encodeMessage('TxnRequest', { success }));
+      return channel.start(METHOD.Txn, encodeMessage('TxnRequest', { success }));
     });
     await Promise.all(calls.map((call) => call.wait(PATIENCE_MS).then(() => call.take())));
-    link.close();
+    channel.close();
   },
   async *resume(address, keys) {
     const socket = net.connect({ ...address, signal: AbortSignal.timeout(PATIENCE_MS) });

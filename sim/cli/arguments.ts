@@ -349,10 +349,13 @@ function asMutants(text: string): readonly Mutant[] {
   if (text === 'tier1') return first;
   // What was killed once must be killed for ever.
   const kills = readKills(KILLS_FILE);
-  const gate = first.filter(({ id }) => kills.has(id));
-  if (text === 'gate') return gate;
+  const killed = first.filter(({ id }) => kills.has(id));
+  if (text === 'gate') return killed;
   if (text !== 'short') throw new InvalidArgumentError('Expected short, gate, tier1 or all.');
   // The world of reads has the checkers of a cluster, but its own workload, which needs a test too.
-  const byCheckers = Map.groupBy(gate, ({ world, expected }) => `${world === 'reads'} ${expected}`);
+  const byCheckers = Map.groupBy(
+    killed,
+    ({ world, expected }) => `${world === 'reads'} ${expected}`,
+  );
   return [...byCheckers.values()].map((alike) => alike[0]!);
 }

@@ -132,15 +132,15 @@ describe('an invalid command line exits with 2', () => {
   });
 });
 
-test('the short list of mutants expects every set of checkers that the gate does, once, and again for reads', () => {
+test('the short list of mutants expects every set of checkers that the full list does, once, and again for reads', () => {
   const checkersOf = (list: string): string[] => {
     const { task } = parseRequest(['--mutants', list, '--seeds', '1..2']);
     const mutants = task.kind === 'mutants' ? task.mutants : [];
     return mutants.map(({ world, expected }) => `${world === 'reads' ? world : ''} ${expected}`);
   };
-  const gate = checkersOf('gate');
-  expect(checkersOf('short')).toEqual([...new Set(gate)]);
-  expect(checkersOf('short').length).toBeLessThan(gate.length);
+  const full = checkersOf('gate');
+  expect(checkersOf('short')).toEqual([...new Set(full)]);
+  expect(checkersOf('short').length).toBeLessThan(full.length);
 });
 
 describe('the entry point', () => {

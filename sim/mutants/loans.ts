@@ -117,7 +117,7 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
     find: ' || logins.users.revision !== direct.usersRevision',
     replace: '',
   }),
-  access('LOAN21', 'a node lends although it doubts its users', {
+  access('LOAN21', 'a node lends although its users may be stale', {
     file: STEP,
     find: ' && connections.logins.users.isKnown',
     replace: '',

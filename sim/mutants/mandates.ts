@@ -58,7 +58,7 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   }),
   mutant('MANDATE9', 'a round overtakes a forwarded write of unknown outcome', {
     file: MANDATE,
-    find: '<= direct.mandate.doubtRound',
+    find: '<= direct.mandate.uncertainForwardRound',
     replace: '< 0',
   }),
   mutant('MANDATE10', 'a round’s stamp is that of the last applied entry', {
@@ -122,7 +122,7 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   }),
   mutant(
     'MANDATE20',
-    'a follower’s reader goes on asking until the end of the turn that doubts its forwarded writes',
+    'a follower’s reader goes on asking until the end of the turn in which a forwarded write becomes uncertain',
     {
       file: MANDATE_STATE,
       find: 'if (!this.published.mayAsk) return;',
@@ -136,7 +136,7 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   }),
   mutant('MANDATE22', 'a forwarded write that times out does not stop a follower’s rounds', {
     file: 'src/node/forwarding/follower.ts',
-    find: '    node.direct.mandate.doubtForwards(node.feeds.round);\n    for',
+    find: '    node.direct.mandate.noteUncertainForward(node.feeds.round);\n    for',
     replace: '    for',
   }),
 ];

@@ -18,7 +18,7 @@ import { type Dialect, drawRead, HANG_UP, NATIVE, pipeline, REDIS } from './deto
 const BORROWER_EVENT = eventKind('borrower');
 const WRITE_PERMILLE = 300;
 /** After an UNCERTAIN write, an owner reads this often. Another write would hide a late effect. */
-const READS_IN_DOUBT = 25;
+const READS_AFTER_UNCERTAIN = 25;
 const DETOUR_PERMILLE = 600;
 /** The chance at each step that a client which may use any node moves to another. */
 const MOVE_PERMILLE = 15;
@@ -147,7 +147,7 @@ class Owner implements Conversation {
       else if (isServed) this.#possible = [this.#written];
       else if (text.startsWith('UNCERTAIN ')) {
         this.#possible.push(this.#written);
-        this.#readsDue = READS_IN_DOUBT;
+        this.#readsDue = READS_AFTER_UNCERTAIN;
       }
       this.#open = null;
     }

@@ -123,7 +123,7 @@ export function catchUp({ scenario, stream, leader, follower }: Stage): void {
 
 /**
  * The reader does not notice the smallest step. After the longest, a node must assume that it was
- * suspended, and a follower whose table lags doubts its users until it has caught up.
+ * suspended, and a follower whose table lags treats its users as stale until it has caught up.
  */
 export function stepClocks({ scenario, stream, victim, follower }: Stage): void {
   const { world } = scenario;

@@ -26,7 +26,7 @@ const POLL_US = 100_000;
 /** Longer than a node takes to time a request out. */
 const PATIENCE_MS = 8_000;
 /** A forwarded copy of a command with an unknown outcome may still be on its way for this long. */
-const IN_DOUBT_MS = 3_000;
+const UNCERTAIN_MS = 3_000;
 /** The chances in each poll. */
 const RESTART_PERMILLE = 200;
 const WIPE_PERMILLE = 60;
@@ -39,7 +39,7 @@ export class Operator {
   readonly #stream: Stream;
   #command: readonly (string | number)[] | null = null;
   #attempt: { readonly connection: ClientConnection; readonly sentMs: number } | null = null;
-  #doubtUntilMs = 0;
+  #uncertainUntilMs = 0;
   #moves = 0;
   /** Clients of nodes that knew of their removal when the client asked. */
   readonly #readers = new Map<NodeId, Client>();
@@ -50,7 +50,7 @@ export class Operator {
     this.#scenario = scenario;
     this.#stream = scenario.world.streams.stream('operator');
     scenario.cluster.isChangeAsked = () =>
-      this.#command !== null || scenario.world.elapsedMs() < this.#doubtUntilMs;
+      this.#command !== null || scenario.world.elapsedMs() < this.#uncertainUntilMs;
   }
 
   start(): void {
@@ -182,7 +182,7 @@ export class Operator {
     this.#attempt = null;
     attempt?.connection.close(true);
     if (text === null || text.startsWith('UNCERTAIN ')) {
-      this.#doubtUntilMs = world.elapsedMs() + IN_DOUBT_MS;
+      this.#uncertainUntilMs = world.elapsedMs() + UNCERTAIN_MS;
       return;
     }
     if (PASSING.test(text)) return;

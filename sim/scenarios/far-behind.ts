@@ -85,7 +85,7 @@ export class FarBehind {
 export function slowFiles(scenario: Scenario, id: number, ms: Record<string, number>): void {
   const disk = scenario.world.disk(nodeId(id));
   const { knobs } = disk.options;
-  knobs.lanes = 16;
+  knobs.queueDepth = 16;
   knobs.latency = { min: 100, spread: 0, max: 100 };
   knobs.syncLatency = knobs.latency;
   const submit = disk.submit.bind(disk);

@@ -97,7 +97,7 @@ test('writers at a follower wait while the leader has to shorten its log', () =>
   scenario.world.config.net.peers.uplinkBytesPerMs = 0;
   scenario.world.config.net.clients.segmentBytesMax = 16_384;
   const { knobs } = scenario.world.disk(leader.config.id).options;
-  knobs.lanes = 4;
+  knobs.queueDepth = 4;
   knobs.latency = { min: 5_000, spread: 0, max: 5_000 };
   const client = scenario.client(scenario.follower());
   for (let n = 1; n <= 40; n++) client.put(`k${n % 10}`, largeValue(n));

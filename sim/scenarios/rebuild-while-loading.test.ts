@@ -17,7 +17,7 @@ function loadSlowly(scenario: Scenario, late: number, leader: number): void {
   const { store } = scenario.state(late).groups[0]!;
   scenario.until(() => store.loading !== null);
   const { knobs } = scenario.world.disk(nodeId(late)).options;
-  knobs.lanes = 4;
+  knobs.queueDepth = 4;
   knobs.latency = { min: 30_000, spread: 0, max: 30_000 };
 }
 
@@ -54,7 +54,7 @@ test('the node abandons the current load and accepts the next snapshot', () => {
 function slowNames(scenario: Scenario, id: number): void {
   const disk = scenario.world.disk(nodeId(id));
   const { knobs } = disk.options;
-  knobs.lanes = 16;
+  knobs.queueDepth = 16;
   knobs.latency = { min: 100, spread: 0, max: 100 };
   knobs.syncLatency = { min: 100, spread: 0, max: 100 };
   const submit = disk.submit.bind(disk);

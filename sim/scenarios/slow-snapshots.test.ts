@@ -40,7 +40,7 @@ function filledScenario() {
 /** The log's flushes stay fast, because they sync. At 5 ms a snapshot outlasts a request timeout. */
 function slowSnapshots(scenario: Scenario, ids: readonly number[], ms = 5): void {
   const latency = { min: ms * 1_000, spread: 0, max: ms * 1_000 };
-  const knobs = { ...scenario.world.config.disk, lanes: 8, latency };
+  const knobs = { ...scenario.world.config.disk, queueDepth: 8, latency };
   // All disks share one set of knobs.
   for (const id of ids) Object.assign(scenario.world.disk(nodeId(id)).queue, { knobs });
 }

@@ -101,7 +101,7 @@ test('a wrong snapshot being renamed compacts the log, and the leader takes one 
   const before = scenario.snapshotIndex(id);
   // Syncs are fast, renames are slow, and neither waits for the other.
   const { knobs } = scenario.world.disk(nodeId(id)).options;
-  knobs.lanes = 4;
+  knobs.queueDepth = 4;
   knobs.latency = { min: 500_000, spread: 0, max: 500_000 };
   scenario.snapshot(id);
   scenario.until(() => isRenaming(group.files.own));

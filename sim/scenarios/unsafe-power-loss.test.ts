@@ -74,7 +74,7 @@ function beginNaming(scenario: Scenario, id: number): void {
   const { own } = scenario.state(id).groups[0]!.files;
   const { knobs } = scenario.world.disk(nodeId(id)).options;
   const { latency } = knobs;
-  knobs.lanes = 4;
+  knobs.queueDepth = 4;
   scenario.snapshot(id);
   scenario.until(() => own.tempFile?.stage === 'verify');
   knobs.latency = { min: 6_000_000, spread: 0, max: 6_000_000 };

@@ -60,7 +60,7 @@ export interface NetKnobs {
 
 export interface DiskKnobs {
   /** Operations served at a time; 1 keeps completions in order. */
-  lanes: number;
+  queueDepth: number;
   latency: Delay;
   /** The latency of syncs, and of writes that include a sync. */
   syncLatency: Delay;
@@ -232,10 +232,10 @@ function drawDisk(stream: Stream, when: Switch): DiskKnobs {
     reorder: stream.between(1, 5),
   };
   const isOvertaking = when('disk-overtaking', 1) > 0;
-  const lanes = stream.pick([2, 4, 16]);
+  const queueDepth = stream.pick([2, 4, 16]);
   const misdirected = stream.pick([20, 200]);
   return {
-    lanes: isOvertaking ? lanes : 1,
+    queueDepth: isOvertaking ? queueDepth : 1,
     latency: { min: 5, spread: stream.pick([20, 200, 2_000]), max: 100_000 },
     syncLatency: { min: 50, spread: stream.pick([100, 1_000, 10_000]), max: 400_000 },
     bytesPerUs: stream.pick([50, 500, 3_000]),
@@ -299,7 +299,7 @@ export function calmWorldConfig(): WorldConfig {
       linkDetection: delay,
     },
     disk: {
-      lanes: 1,
+      queueDepth: 1,
       latency: { min: 20, spread: 0, max: 20 },
       syncLatency: { min: 200, spread: 0, max: 200 },
       bytesPerUs: 1_000,

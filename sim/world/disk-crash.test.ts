@@ -180,7 +180,7 @@ describe('a disk that is put back to a copy', () => {
 
 describe('what a sync covers', () => {
   test('a write that was in flight when the sync was submitted is not covered by it', () => {
-    const fixture = new DiskFixture('1', { lanes: 4 });
+    const fixture = new DiskFixture('1', { queueDepth: 4 });
     fixture.prepare('a', 512);
     fixture.submit({ kind: 'write', file: 'a', offset: 0, parts: [filled(512, 1)], sync: false });
     fixture.run({ kind: 'sync', file: 'a' });
@@ -189,7 +189,7 @@ describe('what a sync covers', () => {
   });
 
   test('a sector rewritten during a sync keeps its older version for that sync', () => {
-    const fixture = new DiskFixture('1', { lanes: 4 });
+    const fixture = new DiskFixture('1', { queueDepth: 4 });
     fixture.prepare('a', 512);
     fixture.write('a', 0, filled(512, 1), false);
     const ticket = fixture.submit({ kind: 'sync', file: 'a' });

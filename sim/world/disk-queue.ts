@@ -1,8 +1,8 @@
 /**
  * Decides when a simulated disk's operations complete.
  *
- * The device serves up to `lanes` operations at a time. With one lane they complete in submission
- * order. With more they can be reordered, even on one file. A slow disk multiplies every latency. A
+ * The device serves up to `queueDepth` operations at a time. At depth 1 they complete in submission
+ * order. Above it they can be reordered, even on one file. A slow disk multiplies every latency. A
  * stalled disk completes nothing until the stall ends.
  */
 import type { DiskOperation } from '../../src/core/disk.ts';
@@ -12,7 +12,7 @@ import type { Stream } from './streams.ts';
 export class DiskQueue {
   private readonly knobs: DiskKnobs;
   private readonly stream: Stream;
-  private laneFreeUs: number[] = [];
+  private slotFreeUs: number[] = [];
   private slownessPermille = 1_000;
   private stalledUntilUs = 0;
 
@@ -21,22 +21,22 @@ export class DiskQueue {
     this.stream = stream;
   }
 
-  /** Takes a lane for an operation submitted now; returns when it will be done. */
+  /** Takes a slot for an operation submitted now; returns when it will be done. */
   reserve(operation: DiskOperation, nowUs: number): number {
-    const lanes = this.laneFreeUs;
-    while (lanes.length < this.knobs.lanes) lanes.push(0);
+    const slots = this.slotFreeUs;
+    while (slots.length < this.knobs.queueDepth) slots.push(0);
     let best = 0;
-    for (let at = 1; at < this.knobs.lanes; at++) {
-      if (lanes[at]! < lanes[best]!) best = at;
+    for (let at = 1; at < this.knobs.queueDepth; at++) {
+      if (slots[at]! < slots[best]!) best = at;
     }
-    const doneUs = Math.max(nowUs, lanes[best]!) + this.latencyUs(operation);
-    lanes[best] = doneUs;
+    const doneUs = Math.max(nowUs, slots[best]!) + this.latencyUs(operation);
+    slots[best] = doneUs;
     return doneUs;
   }
 
-  /** Frees all lanes after a restart. */
+  /** Frees all slots after a restart. */
   reset(): void {
-    this.laneFreeUs = [];
+    this.slotFreeUs = [];
   }
 
   slow(permille: number): void {

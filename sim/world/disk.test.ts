@@ -45,7 +45,7 @@ describe('what programs see', () => {
   });
 
   test('a file opened by an operation in flight survives its renaming', () => {
-    const fixture = new DiskFixture('1', { lanes: 8 });
+    const fixture = new DiskFixture('1', { queueDepth: 8 });
     fixture.run({ kind: 'create', file: 'a', bytes: 512 });
     fixture.knobs.latency = { min: 500, spread: 0, max: 500 };
     fixture.submit({ kind: 'write', file: 'a', offset: 0, parts: [filled(4, 9)], sync: false });
@@ -70,9 +70,9 @@ test('a file is settled when its content and its length are synced', () => {
 });
 
 describe('time', () => {
-  const overtakings = (lanes: number): number => {
+  const overtakings = (queueDepth: number): number => {
     const latency = { min: 5, spread: 500, max: 50_000 };
-    const fixture = new DiskFixture('3', { lanes, latency });
+    const fixture = new DiskFixture('3', { queueDepth, latency });
     fixture.run({ kind: 'create', file: 'a', bytes: 65_536 });
     for (let sector = 0; sector < 100; sector++) {
       const parts = [filled(512, sector)];
@@ -84,7 +84,7 @@ describe('time', () => {
     return tickets.filter((ticket, at) => at > 0 && ticket < tickets[at - 1]!).length;
   };
 
-  test('one lane completes in order; several overtake one another on one file', () => {
+  test('at queue depth 1 operations complete in order; above it they overtake one another on one file', () => {
     expect(overtakings(1)).toBe(0);
     expect(overtakings(8)).toBeGreaterThan(10);
   });
@@ -102,7 +102,7 @@ describe('time', () => {
   });
 
   test('an operation has no effect before it completes', () => {
-    const fixture = new DiskFixture('1', { lanes: 4 });
+    const fixture = new DiskFixture('1', { queueDepth: 4 });
     fixture.prepare('a', 512);
     fixture.submit({ kind: 'write', file: 'a', offset: 0, parts: [filled(4, 9)], sync: true });
     expect(fixture.disk.busy()).toBe(1);

@@ -42,9 +42,9 @@ const RARE_FRAMES = 100;
 const RARE_FACTOR = 10;
 
 export type Channel = 'frame' | 'gossip';
-type Lane = Channel | 'express';
+type PathKind = Channel | 'express';
 
-const laneOf = (channel: Channel, bytes: Uint8Array): Lane =>
+const pathKindOf = (channel: Channel, bytes: Uint8Array): PathKind =>
   channel === 'frame' && isExpressFrame(bytes) ? 'express' : channel;
 
 export interface Message {
@@ -112,7 +112,7 @@ export type MessageFate = 'sent' | 'delivered' | 'dropped' | 'held';
 export class PeerNetwork {
   private readonly options: PeerOptions;
   private readonly hosts = new Map<NodeId, Host>();
-  private readonly paths: Record<Lane, Map<number, Path>>;
+  private readonly paths: Record<PathKind, Map<number, Path>>;
   private readonly pool = new BytePool();
   private rules: Rule[] = [];
   /** Called with the outcome of every message. Used for traces and online checks. */
@@ -145,7 +145,7 @@ export class PeerNetwork {
     const { knobs, faults } = this.options;
     const isTooLong = channel === 'gossip' && content.length > knobs.datagramBytesMax;
     assert(!isTooLong, 'swim-bounds', 'a datagram exceeds the largest size');
-    const path = this.path(laneOf(channel, content), source, target);
+    const path = this.path(pathKindOf(channel, content), source, target);
     const { stream } = path;
     const isLost = stream.permille(path.knobs.lossPermille);
     const isRepeated = stream.permille(path.knobs.duplicatePermille);
@@ -239,7 +239,7 @@ export class PeerNetwork {
     this.rules = this.rules.filter((other) => other !== rule);
     for (const message of rule.held.splice(0)) {
       const path = this.path(
-        laneOf(message.channel, message.bytes),
+        pathKindOf(message.channel, message.bytes),
         message.source,
         message.target,
       );
@@ -267,14 +267,14 @@ export class PeerNetwork {
     return host;
   }
 
-  private path(lane: Lane, source: NodeId, target: NodeId): Path {
+  private path(kind: PathKind, source: NodeId, target: NodeId): Path {
     const key = source * 0x1_0000 + target;
-    const known = this.paths[lane].get(key);
+    const known = this.paths[kind].get(key);
     if (known !== undefined) return known;
     const { streams, knobs } = this.options;
     const path: Path = {
-      stream: streams.stream(`${lane}:${source}-${target}`),
-      knobs: lane === 'gossip' ? knobs.gossip : knobs.frames,
+      stream: streams.stream(`${kind}:${source}-${target}`),
+      knobs: kind === 'gossip' ? knobs.gossip : knobs.frames,
       isCut: false,
       isClogged: false,
       epoch: 0,
@@ -285,7 +285,7 @@ export class PeerNetwork {
       kept: new Map(),
       countByLength: new Map(),
     };
-    this.paths[lane].set(key, path);
+    this.paths[kind].set(key, path);
     return path;
   }
 
@@ -299,7 +299,7 @@ export class PeerNetwork {
   private transmit({ channel, source, bytes }: Message): number {
     const nowUs = this.options.scheduler.nowUs();
     const { uplinkBytesPerMs } = this.options.knobs;
-    if (uplinkBytesPerMs === 0 || laneOf(channel, bytes) !== 'frame') return nowUs;
+    if (uplinkBytesPerMs === 0 || pathKindOf(channel, bytes) !== 'frame') return nowUs;
     const host = this.host(source);
     const spanUs = Math.ceil((bytes.length * 1_000) / uplinkBytesPerMs);
     host.idleAtUs = Math.max(host.idleAtUs, nowUs) + spanUs;

@@ -89,7 +89,7 @@ describe('determinism', () => {
     const latencies = (lossPermille: number): number[] => {
       const config = configOf('9');
       config.net.peers.frames.lossPermille = lossPermille;
-      config.disk.lanes = 1;
+      config.disk.queueDepth = 1;
       const world = new World({
         seed: '9',
         config,
@@ -121,7 +121,7 @@ describe('random configurations', () => {
       ['duplicate', (config) => config.net.peers.gossip.duplicatePermille],
       ['half-open', (config) => config.net.clients.halfOpenPermille],
       ['sync errors', (config) => config.disk.syncErrorPpm],
-      ['overtaking', (config) => config.disk.lanes - 1],
+      ['overtaking', (config) => config.disk.queueDepth - 1],
       ['torn', (config) => config.disk.crash.garble],
       ['process crashes', (config) => config.process.processCrashPermille],
       ['drift', (config) => config.clock.driftPpmMax],

@@ -10,7 +10,7 @@ import { tlsFileFlags } from '../runtime/testing/certificates.ts';
 import { MAIN } from '../runtime/testing/main-file.ts';
 import * as bench from './bench.ts';
 import { TEXT_ONLY } from './client/arguments.ts';
-import { ClusterLink } from './client/connect.ts';
+import { ClusterConnector } from './client/connect.ts';
 import { Interpreter } from './client/interpreter.ts';
 import { Printer } from './client/printer.ts';
 import { runRepl } from './client/repl.ts';
@@ -168,15 +168,15 @@ describe('AUTH', () => {
   const drained = (stream: PassThrough): string => `${stream.read(stream.readableLength)}`;
 
   async function shellOf(stdout: PassThrough) {
-    const link = new ClusterLink([stage.address(1)], 60_000, await stage.access(null));
-    onTestFinished(() => link.client.close());
+    const connector = new ClusterConnector([stage.address(1)], 60_000, await stage.access(null));
+    onTestFinished(() => connector.client.close());
     const printer = new Printer({
       form: 'text',
       stdout,
       stderr: new PassThrough(),
       isOneShot: false,
     });
-    return { source: TEXT_ONLY, interpreter: new Interpreter(link), printer };
+    return { source: TEXT_ONLY, interpreter: new Interpreter(connector), printer };
   }
 
   test('logs in, also after a lost connection, and a failure keeps the user', async () => {

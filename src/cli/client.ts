@@ -11,7 +11,7 @@ import { AccessError, isDenial } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
 import { exitOnClosedStdout, type OutputForm } from '../terminal/output.ts';
-import { ClusterLink } from './client/connect.ts';
+import { ClusterConnector } from './client/connect.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
 import { Interpreter } from './client/interpreter.ts';
@@ -107,23 +107,24 @@ async function talk(
   const form: Form = output === 'table' ? 'text' : output;
   const access = await accessOf(flags);
   const routes = await routesOf(to, access);
-  const link = new ClusterLink(routes.addresses, flags.timeout, routes.access);
+  const connector = new ClusterConnector(routes.addresses, flags.timeout, routes.access);
   const printer = new Printer({ form, stdout, stderr, isOneShot });
   const note = (line: string) => printer.note(line);
   const shell: Shell = {
-    interpreter: new Interpreter(link, db),
+    interpreter: new Interpreter(connector, db),
     printer,
     source: valueSource({ input, hasFiles: files ?? null, note }),
   };
   try {
     if (input === 'command') return (await runOne(words, shell)) ?? printer.exit;
     if (input === 'script') return (await runScript(process.stdin, shell)) ?? printer.exit;
-    if (access.tls !== null || access.login !== null) await link.client.ping().catch(throwDenial);
+    if (access.tls !== null || access.login !== null)
+      await connector.client.ping().catch(throwDenial);
     const about = { historyFile: historyFile(), address: addressText(to[0]!) };
     await runRepl({ input: process.stdin, output: stdout, ...about }, shell);
     return EXIT.OK;
   } finally {
-    await link.client.close();
+    await connector.client.close();
   }
 }
 

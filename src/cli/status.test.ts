@@ -147,6 +147,14 @@ describe('printing', () => {
     expect(statusText([UP], 'raw', {})).toBe(expected);
   });
 
+  test('text calls the checks vote and space, and JSON keeps their aliases', () => {
+    const node = { ...UP, notes: ['seat: no vote', 'room: disk full'] };
+    for (const form of ['table', 'raw'] as const) {
+      expect(statusText([node], form, {})).toContain('vote: no vote; space: disk full');
+    }
+    expect(JSON.parse(statusText([node], 'json', {}))).toEqual([node]);
+  });
+
   test('json is one array, jsonl one line per node', () => {
     expect(JSON.parse(statusText([UP, DOWN], 'json', {}))).toEqual([UP, DOWN]);
     expect(statusText([UP, DOWN], 'jsonl', {}).trimEnd().split('\n').length).toBe(2);

@@ -18,6 +18,7 @@ import {
   httpGet,
   readinessIn,
   readMetric,
+  withoutAlias,
 } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { fillText } from '../runtime/health/fill-texts.ts';
@@ -246,5 +247,5 @@ export function statusText(
 function cellsOf(node: NodeStatus): string[] {
   const { address, state, role, term, commitIndex, appliedIndex, keys, bytes, notes } = node;
   const fields = [role, term, commitIndex, appliedIndex, keys, bytes].map((it) => `${it ?? '-'}`);
-  return [address, state, ...fields, notes.join('; ') || '-'];
+  return [address, state, ...fields, notes.map(withoutAlias).join('; ') || '-'];
 }

@@ -10,7 +10,7 @@ import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.
 import { ownNodeValue } from './configuration/own-node.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
-import { AdminLinks } from './user/cluster.ts';
+import { AdminConnections } from './user/cluster.ts';
 import {
   changedBy,
   firstRules,
@@ -141,7 +141,10 @@ const revoke: Plan = (name, flags, account) => {
   return { rules, done: 'revoked the rights of', remarks };
 };
 
-async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>): Promise<void> {
+async function withAdmin(
+  flags: Flags,
+  use: (admin: AdminConnections) => Promise<void>,
+): Promise<void> {
   const { local, nodes, timeout } = flags;
   const { APEX_USER, APEX_PASSWORD_FILE, ...environment } = process.env;
   const access =
@@ -151,34 +154,34 @@ async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>
           ...(await accessOf(flags, environment)),
           login: localLogin(local === true ? (ownNodeValue('wal-dir') ?? '.') : local),
         };
-  const links = await AdminLinks.open(nodes, access, timeout);
+  const admin = await AdminConnections.open(nodes, access, timeout);
   try {
-    await use(links);
+    await use(admin);
   } finally {
-    links.close();
+    admin.close();
   }
 }
 
 const list = (flags: Flags): Promise<void> =>
-  withLinks(flags, async (links) => {
+  withAdmin(flags, async (admin) => {
     const form = formOf(flags.output);
     exitOnClosedStdout();
-    process.stdout.write(accountsText(await readAccounts(links), form));
+    process.stdout.write(accountsText(await readAccounts(admin), form));
   });
 
 const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
-  withLinks(flags, async (links) => {
-    const accounts = await readAccounts(links);
+  withAdmin(flags, async (admin) => {
+    const accounts = await readAccounts(admin);
     if (accounts.has(name) === (plan === add)) refuse(name, accounts);
     const { rules, done, password, remarks = '' } = await plan(name, flags, accounts.get(name)!);
-    if (flags.force !== true && plan !== add) await guard(links, accounts, name, rules);
+    if (flags.force !== true && plan !== add) await guard(admin, accounts, name, rules);
     const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
-    const late = await links.change(['ACL', ...words]);
+    const late = await admin.change(['ACL', ...words]);
     if (flags.generate === true) process.stdout.write(`${password}\n`);
     const out = flags.generate === true ? process.stderr : process.stdout;
     out.write(`${done} user ${name}\n${withTarget(remarks)}`);
     // The local secret opens only one node.
-    const unasked = flags.local === undefined ? links.missing : [];
+    const unasked = flags.local === undefined ? admin.missing : [];
     for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
     for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
     if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
@@ -196,7 +199,7 @@ const isAdmin = (account: Account): boolean =>
   account.isEnabled && ['acl|list', 'acl|setuser'].every((name) => mayRun(rightsOf(account), name));
 
 /** Refuses a change that locks the admins out, or that only seems to close the cluster. */
-async function guard(links: AdminLinks, all: Accounts, name: string, rules: Change['rules']) {
+async function guard(admin: AdminConnections, all: Accounts, name: string, rules: Change['rules']) {
   const before = all.get(name)!;
   const after = changedBy(rules ?? ['off'], before);
   const hasOther = [...all].some(([other, account]) => other !== name && isAdmin(account));
@@ -205,7 +208,7 @@ async function guard(links: AdminLinks, all: Accounts, name: string, rules: Chan
     throw new AccessError('BAD_FLAG', `${name} is the only admin; ${advice}`);
   }
   const closes = name === DEFAULT_USER && before.isEnabled && !after.isEnabled;
-  const open = closes ? await links.unprotected() : [];
+  const open = closes ? await admin.unprotected() : [];
   if (open.length === 0) return;
   const cause = `anyone who reaches ${open.join(' or ')} could still speak as a peer`;
   throw new AccessError('BAD_FLAG', `${cause}; run all nodes with --tls require, or use --force`);

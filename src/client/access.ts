@@ -67,12 +67,12 @@ export interface Password {
   /** Why no other program would send this password. It is accepted only where it is already in use. */
   readonly fault: string | null;
   /** What the password contains, although its writer has probably not meant that. */
-  readonly doubt: string | null;
+  readonly warning: string | null;
 }
 
 /** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
 export function readPassword(login: Login): Password {
-  if ('password' in login) return { text: login.password, fault: null, doubt: null };
+  if ('password' in login) return { text: login.password, fault: null, warning: null };
   const file = login.passwordFile;
   const saved = read(file, 'BAD_FLAG');
   const text = saved.text.replace(/[\r\n]+$/, '');
@@ -80,15 +80,15 @@ export function readPassword(login: Login): Password {
   const isUndecoded = text.includes('\ufffd') || text.includes('\0');
   const cause =
     saved.fault ?? (isUndecoded ? `the file is neither UTF-8 nor UTF-16. ${SAVE_AS_UTF_8}` : null);
-  const doubt = PASSWORD_DOUBTS.find(([pattern]) => pattern.test(text))?.[1];
+  const warning = PASSWORD_WARNINGS.find(([pattern]) => pattern.test(text))?.[1];
   return {
     text,
     fault: cause && `the password in ${file} cannot be decoded: ${cause}`,
-    doubt: doubt ? `the password in ${file} ${doubt}, which are a part of it` : null,
+    warning: warning ? `the password in ${file} ${warning}, which are a part of it` : null,
   };
 }
 
-const PASSWORD_DOUBTS = [
+const PASSWORD_WARNINGS = [
   [/[\r\n]/, 'has line breaks'],
   [/\s$/, 'ends in spaces'],
   [/^\s/, 'begins with spaces'],

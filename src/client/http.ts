@@ -205,11 +205,14 @@ export interface Readiness {
   readonly notes: readonly string[];
 }
 
+/** A node reports two checks under an alias too. Released nodes have only the alias. */
+export const withoutAlias = (note: string): string =>
+  note.replace(/^seat:/, 'vote:').replace(/^room:/, 'space:');
+
 /** Parses `/readyz?verbose`: `[+]` passed, `[-]` failed, `[!]` is a warning. */
 export function readReadiness({ status, body }: HttpResponse): Readiness {
   const notes = body.split('\n').flatMap((line) => /^\[[-!]\] (.*)$/.exec(line)?.[1] ?? []);
-  // A node reports these two checks under an alias too. Released nodes have only the alias.
-  const plain = notes.map((note) => note.replace(/^seat:/, 'vote:').replace(/^room:/, 'space:'));
+  const plain = notes.map(withoutAlias);
   const isFirst = (_: string, at: number): boolean => plain.indexOf(plain[at]!) === at;
   return { isReady: status === 200, notes: notes.filter(isFirst) };
 }

@@ -11,7 +11,7 @@ import { HandshakeFailed, LoginDeferred, openResp } from './resp-login.ts';
 
 export type Commands = readonly (readonly Word[])[];
 
-export interface NodeLink extends Address {
+export interface ConnectedNode extends Address {
   readonly connection: RespConnection;
 }
 
@@ -65,20 +65,20 @@ export class RespCaller {
    * Connects to all given nodes at once, and succeeds if one admits the user. A node that has just
    * started admits nobody for a moment, so it tries until the timeout.
    */
-  async connectAll(): Promise<{ links: NodeLink[]; faults: NodeFault[] }> {
+  async connectAll(): Promise<{ connected: ConnectedNode[]; faults: NodeFault[] }> {
     const endpoints = await allEndpointsOf(this.#given);
-    const link = (node: Address): Promise<NodeLink | NodeFault> =>
+    const tryNode = (node: Address): Promise<ConnectedNode | NodeFault> =>
       this.#open(node, false).then(
         (connection) => ({ ...node, connection }),
         (error) => (error instanceof NodeFault ? error.at(node) : Promise.reject(error)),
       );
     const mayPass = ({ code, wasRefused }: Unserved) => wasRefused && code === 'UNAVAILABLE';
     return await inRounds({ retryForMs: this.#timeoutMs, mayPass }, async () => {
-      const results = await Promise.all(endpoints.map(link));
-      const links = results.filter((result) => 'connection' in result);
+      const results = await Promise.all(endpoints.map(tryNode));
+      const connected = results.filter((result) => 'connection' in result);
       const faults = results.filter((result) => result instanceof NodeFault);
-      if (links.length === 0) throw new Unserved(faults);
-      return { links, faults };
+      if (connected.length === 0) throw new Unserved(faults);
+      return { connected, faults };
     });
   }
 
@@ -120,9 +120,13 @@ export class RespCaller {
 }
 
 /** Like RespCaller's `call`, but over connections from `connectAll`. It opens no new one. */
-export const callOver = (links: readonly NodeLink[], commands: Commands, rules: CallRules) =>
+export const callOver = (
+  connected: readonly ConnectedNode[],
+  commands: Commands,
+  rules: CallRules,
+) =>
   failOver(
-    () => links,
+    () => connected,
     rules,
     ({ connection }) => exchange(connection, commands),
   );

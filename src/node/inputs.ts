@@ -130,7 +130,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'peer-link':
       if (event.up) peerConnected(node, event.peer);
       noteLink(node, event.peer, event.up);
-      node.pubsub.links.noteConnection(event.peer, event.up);
+      node.pubsub.countSender.noteConnection(event.peer, event.up);
       break;
     case 'peer-gone':
       peerGone(node, event.peer);

@@ -205,11 +205,11 @@ export class Node implements NodeDriver {
     const { logins } = state.connections;
     logins.load(config.firstUsers, 0);
     logins.users.isKnown = false;
-    logins.gate.refusals.witness = logins.witness(() => state.wall);
-    logins.gate.checkMembers = (login, words) => prepareMemberChange(state, login, words);
+    logins.accessControl.refusals.witness = logins.witness(() => state.wall);
+    logins.accessControl.checkMembers = (login, words) => prepareMemberChange(state, login, words);
     if (ports.access.audited !== null) {
       const addressOf = (id: number): string => logins.addressOf(id);
-      logins.gate.authors.host = { node: config.id, wall: () => state.wall, addressOf };
+      logins.accessControl.authors.host = { node: config.id, wall: () => state.wall, addressOf };
     }
     startIdentity(state);
   }

@@ -36,7 +36,7 @@ import { persistRecords } from './replication/persist.ts';
 import { sendReplies } from './requests/requester.ts';
 import { routeRequests } from './routing/route-requests.ts';
 import { expireRequests } from './routing/timeouts.ts';
-import { doubtUsers, followUsers } from './routing/users.ts';
+import { followUsers, invalidateStaleUsers } from './routing/users.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import { hasSeveralGroups, type NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
@@ -65,7 +65,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
   watchDiskSpace(node); // poll free disk space
   if (node.space.level !== 'ample') transferIfDiskShort(node);
-  doubtUsers(node); // admit nobody if the users may have changed unseen
+  invalidateStaleUsers(node); // admit nobody if the users may have changed unseen
 
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request

@@ -202,7 +202,7 @@ export class Daemon {
       log,
       clock: SYSTEM_CLOCK,
       deliver: (event) => this.#loop.accept(event),
-      gate: () => this.node.state.connections.logins.gate,
+      accessControl: () => this.node.state.connections.logins.accessControl,
       arePeersProtected: () => (options.exposure ?? null) === null || this.peersRequireTls(),
       membersWithKey: (digest) => this.net.peers.membersWithKey(digest),
     });

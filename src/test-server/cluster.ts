@@ -8,7 +8,7 @@ import type { Failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import { runControl } from './controls.ts';
 import { clearRealTimeout, realTimeout } from './host-clock.ts';
-import { Link, type LinkOptions } from './link.ts';
+import { Relay, type RelayOptions } from './relay.ts';
 import { Run, type RunOptions } from './run.ts';
 import type { Status } from './types.ts';
 
@@ -28,8 +28,8 @@ export class Cluster {
   run: Run;
   readonly addresses: Addresses;
   readonly #options: RunOptions;
-  /** The links that may have a request or output. */
-  readonly #awake = new Set<Link>();
+  /** The relays that may have a request or output. */
+  readonly #awake = new Set<Relay>();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -41,20 +41,20 @@ export class Cluster {
   }
 
   /** Serves a client's stream. `first`: the bytes that were already read from it. */
-  attach(options: LinkOptions, first: Uint8Array | null = null): void {
-    const link = new Link(options, (woken) => this.#awake.add(woken));
+  attach(options: RelayOptions, first: Uint8Array | null = null): void {
+    const relay = new Relay(options, (woken) => this.#awake.add(woken));
     const on = (event: () => void): void =>
       this.step(() => {
         event();
-        this.#awake.add(link);
+        this.#awake.add(relay);
       });
     options.stream
-      .on('data', (chunk: Buffer) => on(() => link.receive(chunk)))
-      .on('end', () => on(() => link.endInput()))
+      .on('data', (chunk: Buffer) => on(() => relay.receive(chunk)))
+      .on('end', () => on(() => relay.endInput()))
       .on('error', () => {})
       // A request that is held back is already on its way, so it still arrives.
-      .on('close', () => on(() => (link.isHeld ? link.endInput() : link.close())));
-    if (first !== null) on(() => link.receive(first));
+      .on('close', () => on(() => (relay.isHeld ? relay.endInput() : relay.close())));
+    if (first !== null) on(() => relay.receive(first));
   }
 
   control(words: readonly string[]): string | Failure {
@@ -66,7 +66,7 @@ export class Cluster {
   }
 
   reset(options: Partial<RunOptions>): void {
-    for (const link of this.run.links) link.close();
+    for (const relay of this.run.relays) relay.close();
     this.run = new Run({ ...this.#options, ...options }, this.addresses.shared);
   }
 
@@ -93,7 +93,7 @@ export class Cluster {
     if (this.#isClosed) return;
     this.run.advance(this.run.clock.take());
     event();
-    this.#serveLinks();
+    this.#serveRelays();
     clearRealTimeout(this.#timer);
     const waitMs = Math.max(1, Math.min(POLL_MS, this.run.idleMs()));
     this.#timer = realTimeout(() => this.step(() => {}), waitMs).unref();
@@ -104,31 +104,31 @@ export class Cluster {
     clearRealTimeout(this.#timer);
   }
 
-  #serveLinks(): void {
-    const served = new Set<Link>();
+  #serveRelays(): void {
+    const served = new Set<Relay>();
     do {
       // A set's iterator also visits what is added meanwhile.
-      for (const link of this.#awake) {
-        this.#awake.delete(link);
-        served.add(link);
-        this.#serveLink(link);
+      for (const relay of this.#awake) {
+        this.#awake.delete(relay);
+        served.add(relay);
+        this.#serveRelay(relay);
       }
       this.run.release();
       this.run.nodes.settle();
     } while (this.#awake.size > 0);
-    for (const link of served) {
-      link.flush();
-      if (link.isClosed) this.run.links.delete(link);
+    for (const relay of served) {
+      relay.flush();
+      if (relay.isClosed) this.run.relays.delete(relay);
       // Its node may finish the request without output.
-      else if (link.isBusy) this.#awake.add(link);
+      else if (relay.isBusy) this.#awake.add(relay);
     }
   }
 
-  #serveLink(link: Link): void {
-    for (let request = link.next(); request !== null; request = link.next()) {
+  #serveRelay(relay: Relay): void {
+    for (let request = relay.next(); request !== null; request = relay.next()) {
       const { control } = request;
-      if (control === null) this.run.serve(link, request);
-      else link.toClient(control.reply(runControl(this, control.words)));
+      if (control === null) this.run.serve(relay, request);
+      else relay.toClient(control.reply(runControl(this, control.words)));
     }
   }
 }

@@ -183,7 +183,7 @@ export const CONTROLS: Readonly<Record<string, Row>> = {
   },
   close: plain(({ run }) => {
     run.story.tell('all connections close');
-    for (const link of run.links) link.close();
+    for (const relay of run.relays) relay.close();
   }),
   'fill-disk': plain(({ run }) => {
     run.story.tell('the disks are full');

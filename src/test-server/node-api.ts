@@ -106,7 +106,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     history,
     httpPortOf,
     listeners: { host: '127.0.0.1', ports, http: server },
-    grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
+    grammar: { commands: COMMANDS, complete, open: (connector) => new Console(connector) },
     browsers: {
       urlPattern: null,
       anonymousFrom: cluster.addresses.isExposed ? 'anywhere' : 'loopback',
@@ -122,7 +122,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
       clock,
       derive: async (digest) => hashOf(digest),
       deliver: () => {},
-      gate: () => node.connections.logins.gate,
+      accessControl: () => node.connections.logins.accessControl,
       arePeersProtected: () => true,
       membersWithKey: () => [],
     }),

@@ -9,9 +9,9 @@ import type { Command, Request } from './dialects/dialect.ts';
 import { durationText } from './durations.ts';
 import { type Fault, type FaultKind, Faults } from './faults.ts';
 import { type ClockMode, HostClock, realMs } from './host-clock.ts';
-import type { Link } from './link.ts';
 import { Locks } from './locks.ts';
 import { Nodes } from './nodes.ts';
+import type { Relay } from './relay.ts';
 import { Story, wordText } from './story.ts';
 import { SLOW_SPAN_MS_MAX, travel } from './time-travel.ts';
 
@@ -31,7 +31,7 @@ export interface RunOptions {
 
 /** A request that a fault holds back, until the first of three moments. */
 interface Held {
-  readonly link: Link;
+  readonly relay: Relay;
   readonly request: Request;
   readonly untilMs: number;
   readonly untilCommands: number;
@@ -46,8 +46,8 @@ export class Run {
   readonly story: Story;
   readonly faults: Faults;
   clock: HostClock;
-  /** The links that have reached a node. */
-  readonly links = new Set<Link>();
+  /** The relays that have reached a node. */
+  readonly relays = new Set<Relay>();
   readonly #locks: Locks;
   #held: Held[] = [];
   #startMs: number | null = null;
@@ -106,21 +106,21 @@ export class Run {
       realMs() >= untilRealMs;
     const due = this.#held.filter(isDue);
     if (due.length > 0) this.#held = this.#held.filter((held) => !due.includes(held));
-    for (const { link, request } of due) {
-      link.unhold();
-      if (!link.isClosed) this.#deliver(link, request);
+    for (const { relay, request } of due) {
+      relay.unhold();
+      if (!relay.isClosed) this.#deliver(relay, request);
     }
   }
 
-  serve(link: Link, request: Request): void {
-    link.connect(this.nodes);
-    if (link.isClosed) return;
-    this.links.add(link);
+  serve(relay: Relay, request: Request): void {
+    relay.connect(this.nodes);
+    if (relay.isClosed) return;
+    this.relays.add(relay);
     const { command } = request;
-    if (command !== null) link.number ||= ++this.#clients;
-    const fault = command && this.faults.choose(command, () => this.#locks.isHolder(link));
-    if (fault === null) this.#deliver(link, request);
-    else this.#inject(fault, link, request, command!);
+    if (command !== null) relay.number ||= ++this.#clients;
+    const fault = command && this.faults.choose(command, () => this.#locks.isHolder(relay));
+    if (fault === null) this.#deliver(relay, request);
+    else this.#inject(fault, relay, request, command!);
   }
 
   /** Crashes the node, and waits until the others have got over that. */
@@ -135,62 +135,62 @@ export class Run {
     this.nodes.start(id);
   }
 
-  #inject(fault: Fault, link: Link, request: Request, command: Command): void {
+  #inject(fault: Fault, relay: Relay, request: Request, command: Command): void {
     const tell = (text: string) => this.story.tell(`${text}: ${command.text}`);
-    const client = `#${link.number}`;
+    const client = `#${relay.number}`;
     switch (fault.kind) {
       case 'lose-answer':
-        link.isLosingAnswer = true;
-        this.#deliver(link, request);
+        relay.isLosingAnswer = true;
+        this.#deliver(relay, request);
         this.story.tell(`the answer is lost, and connection ${client} closes`);
         break;
       case 'lose-request':
         tell(`connection ${client} closes before this request arrives`);
-        link.close();
+        relay.close();
         break;
       case 'refuse': {
         const { toClient, toNode } = command.refuse!();
         tell(`a request of ${client} is refused`);
-        link.toNodeSilently(toNode, this.nodes);
-        link.toClient(toClient);
+        relay.toNodeSilently(toNode, this.nodes);
+        relay.toClient(toClient);
         break;
       }
       case 'delay':
         tell(`a request of ${client} is delayed by ${durationText(fault.ms)}`);
-        this.#hold(link, request, { untilMs: this.nodes.nowMs + fault.ms });
+        this.#hold(relay, request, { untilMs: this.nodes.nowMs + fault.ms });
         break;
       case 'expire-lock':
-        this.#expireLock(link, request);
+        this.#expireLock(relay, request);
         break;
       case 'lose-leader':
-        this.#loseLeader(link, request, fault.isReplicated);
+        this.#loseLeader(relay, request, fault.isReplicated);
         break;
     }
   }
 
-  #hold(link: Link, request: Request, until: Partial<typeof FOR_EVER>): void {
-    link.isHeld = true;
-    this.#held.push({ ...FOR_EVER, ...until, link, request });
+  #hold(relay: Relay, request: Request, until: Partial<typeof FOR_EVER>): void {
+    relay.isHeld = true;
+    this.#held.push({ ...FOR_EVER, ...until, relay, request });
   }
 
   /** As if the holder were paused for longer than its lock lasts, while the others go on. */
-  #expireLock(link: Link, request: Request): void {
-    const name = wordText(this.#locks.expire(link));
-    this.story.tell(`#${link.number} stalls, and its lock expires early: ${name}`);
-    const hasOthers = [...this.links].some((it) => it !== link && it.isConnected && !it.isHeld);
+  #expireLock(relay: Relay, request: Request): void {
+    const name = wordText(this.#locks.expire(relay));
+    this.story.tell(`#${relay.number} stalls, and its lock expires early: ${name}`);
+    const hasOthers = [...this.relays].some((it) => it !== relay && it.isConnected && !it.isHeld);
     const untilCommands = this.#commands + STALL_COMMANDS;
-    if (!hasOthers) this.#deliver(link, request);
-    else this.#hold(link, request, { untilCommands, untilRealMs: realMs() + STALL_REAL_MS });
+    if (!hasOthers) this.#deliver(relay, request);
+    else this.#hold(relay, request, { untilCommands, untilRealMs: realMs() + STALL_REAL_MS });
   }
 
   /** The leader has a write in its log, but has not committed it. A read never reaches it. */
-  #loseLeader(link: Link, request: Request, isReplicated: boolean): void {
+  #loseLeader(relay: Relay, request: Request, isReplicated: boolean): void {
     const { nodes } = this;
     const logs = nodes.leading().map(({ raft }) => ({ raft, index: lastIndex(raft.log) }));
     const grown = () => logs.find(({ raft, index }) => lastIndex(raft.log) > index);
-    this.#send(link, request);
+    this.#send(relay, request);
     if (request.command!.isWrite) nodes.settle(() => grown() !== undefined);
-    const leader = grown()?.raft.leader ?? nodes.leader(link.home);
+    const leader = grown()?.raft.leader ?? nodes.leader(relay.home);
     if (leader !== null) {
       const { net } = nodes.world;
       const fate = isReplicated ? 'has sent it to the others' : 'cannot send it to the others';
@@ -201,30 +201,30 @@ export class Run {
       this.start(leader);
       nodes.recover();
     }
-    this.#await(link);
+    this.#await(relay);
   }
 
-  #deliver(link: Link, request: Request): void {
-    this.#send(link, request);
-    this.#await(link);
+  #deliver(relay: Relay, request: Request): void {
+    this.#send(relay, request);
+    this.#await(relay);
   }
 
-  #send(link: Link, { bytes, command }: Request): void {
-    link.onAnswer = null;
-    link.toNode(bytes);
+  #send(relay: Relay, { bytes, command }: Request): void {
+    relay.onAnswer = null;
+    relay.toNode(bytes);
     if (command === null) return;
     this.#commands++;
-    const line = this.story.tell(command.text, link.number);
-    const noteLock = command.lock && this.#locks.attempt(link, command.lock);
-    link.onAnswer = (answer) => {
+    const line = this.story.tell(command.text, relay.number);
+    const noteLock = command.lock && this.#locks.attempt(relay, command.lock);
+    relay.onAnswer = (answer) => {
       this.story.answer(line, answer);
       noteLock?.();
     };
   }
 
   /** A stopped clock moves as far as the node needs to answer, as for an election or a timeout. */
-  #await(link: Link): void {
-    this.nodes.run(this.clock.mode === 'stopped' ? PATIENCE_MS : 0, () => !link.isOwed);
+  #await(relay: Relay): void {
+    this.nodes.run(this.clock.mode === 'stopped' ? PATIENCE_MS : 0, () => !relay.isOwed);
   }
 
   #noteLeader(): void {

@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../core/commands/payload.ts';
-import { Batcher, type Gate } from './batcher.ts';
+import { Batcher, type BatchSender } from './batcher.ts';
 
 /** A batch has two units, and stays in flight until the test ends it. */
-function start(given: Partial<Gate> = {}) {
+function start(given: Partial<BatchSender> = {}) {
   const sent: (PromiseWithResolvers<unknown> & { units: string; payload: Uint8Array })[] = [];
   const batcher = new Batcher({
     limits: { commands: 2, words: 100, bytes: 1000 },

@@ -1,10 +1,10 @@
 /**
  * Gathers commands into batches, and sends each as one transaction. Importers, restores and uploads
- * of large keys all write through it, each with a gate of its own (ADR 0073).
+ * of large keys all write through it, each with a sender of its own (ADR 0073).
  *
  * 1. A *unit* is one or more commands that must stay in one transaction. Units are numbered from 0.
  * 2. A few full batches may be in flight. A batch that is not full waits for them, and grows meanwhile.
- * 3. A retry may overtake an earlier batch. So either the gate refuses a batch that comes too early,
+ * 3. A retry may overtake an earlier batch. So either the sender refuses a batch that comes too early,
  *    or the caller marks the units that must wait for the ones before them.
  * 4. A batch that exceeds a limit of the cluster is halved, down to one unit.
  * 5. Nothing is sent after a failure, and every later wait throws it.
@@ -34,8 +34,8 @@ export interface Units {
   readonly to: number;
 }
 
-/** How batches get into a group. */
-export interface Gate {
+/** Sends the batches to one group, and says what each request begins with. */
+export interface BatchSender {
   /** The commands that come first in each request. */
   head(units: Units): readonly Words[];
   /** Returns `early` if the group has changed nothing, because it lacks earlier units. */
@@ -67,7 +67,7 @@ class Batch {
 }
 
 export class Batcher {
-  readonly #gate: Gate;
+  readonly #sender: BatchSender;
   #batch = new Batch(0);
   #inFlight = 0;
   /** This promise settles when all batches so far are applied or have failed. */
@@ -75,14 +75,14 @@ export class Batcher {
   #failure: unknown = null;
   readonly #waiters: (() => void)[] = [];
 
-  constructor(gate: Gate) {
-    this.#gate = gate;
+  constructor(sender: BatchSender) {
+    this.#sender = sender;
   }
 
   /** Whether the open batch is full. If it is, wait for `room` before the next unit. */
   get isFull(): boolean {
     const { list, units, words } = this.#batch;
-    const most = this.#gate.limits ?? USUAL_LIMITS;
+    const most = this.#sender.limits ?? USUAL_LIMITS;
     const commands = Math.max(list.commands, units);
     return commands >= most.commands || words >= most.words || list.used >= most.bytes;
   }
@@ -139,7 +139,7 @@ export class Batcher {
   #dispatch(): void {
     const [batch, earlier] = [this.#batch, this.#latest];
     if (batch.units === 0 || this.#failure !== null) return;
-    const { batchesAtOnce = BATCHES_AT_ONCE } = this.#gate;
+    const { batchesAtOnce = BATCHES_AT_ONCE } = this.#sender;
     if (this.#inFlight >= (this.isFull && !batch.waits ? batchesAtOnce : 1)) return;
     const units = { from: batch.first, to: batch.first + batch.units };
     this.#batch = new Batch(units.to);
@@ -162,9 +162,9 @@ export class Batcher {
     const payload = this.#payloadOf(batch, units);
     try {
       if (to - from === 1 || payload.length <= PAIR_BYTES_MAX) {
-        if ((await this.#gate.send(payload, units)) !== 'early') return;
+        if ((await this.#sender.send(payload, units)) !== 'early') return;
         await earlier;
-        if (this.#failure !== null || (await this.#gate.send(payload, units)) !== 'early') return;
+        if (this.#failure !== null || (await this.#sender.send(payload, units)) !== 'early') return;
         throw new TransferFailure(EXIT.ERROR, 'a group has lost changes. Start again.');
       }
     } catch (error) {
@@ -177,12 +177,12 @@ export class Batcher {
   }
 
   #payloadOf({ list, bytesAt, commandsAt, first }: Batch, units: Units): Uint8Array {
-    const [gate, from, to] = [this.#gate, units.from - first, units.to - first];
+    const [sender, from, to] = [this.#sender, units.from - first, units.to - first];
     const payload = new CommandList();
-    for (const head of gate.head(units))
-      payload.add(argumentsOf(head), 0, gate.database ?? 0, false);
+    for (const head of sender.head(units))
+      payload.add(argumentsOf(head), 0, sender.database ?? 0, false);
     const commands = commandsAt[to]! - commandsAt[from]!;
-    if (gate.joinsWords) {
+    if (sender.joinsWords) {
       assert(
         payload.commands === 1 && commands === to - from,
         'internal',

@@ -38,7 +38,7 @@ export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ val
 const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
 
 /** What is left of a stream's entries, or of one group's pending entries. */
-interface Lane<Item> {
+interface Pager<Item> {
   /** The id to read from next, or null once all items are read. */
   from: bigint | null;
   items: Item[];
@@ -93,29 +93,35 @@ export class Pages {
   /** Entries that are added meanwhile are left out, so that the head's counters fit. */
   async *#stream(): AsyncGenerator<Part> {
     const { head: first, waiting } = await this.#head();
-    const laneOf = <Item>(read: Lane<Item>['read']): Lane<Item> => ({ from: 0n, items: [], read });
-    const entries = laneOf((from) => this.#entries(from, first.lastId));
-    const groups = waiting.map((name) => laneOf((from) => this.#pending(name, from, first.lastId)));
-    const lanes: Lane<{ readonly id: string }>[] = [entries, ...groups];
+    const pagerOf = <Item>(read: Pager<Item>['read']): Pager<Item> => ({
+      from: 0n,
+      items: [],
+      read,
+    });
+    const entries = pagerOf((from) => this.#entries(from, first.lastId));
+    const groups = waiting.map((name) =>
+      pagerOf((from) => this.#pending(name, from, first.lastId)),
+    );
+    const pagers: Pager<{ readonly id: string }>[] = [entries, ...groups];
     const last = idNumber(first.lastId);
     let head: StreamHead | null = first;
     for (let bound = -1n; bound < last; head = null) {
-      // Each lane is complete up to the bound.
+      // Each pager is complete up to the bound.
       bound = last;
-      for (const lane of lanes) {
-        if (lane.items.length === 0) await this.#refill(lane, last);
-        if (lane.from !== null && lane.from <= bound) bound = lane.from - 1n;
+      for (const pager of pagers) {
+        if (pager.items.length === 0) await this.#refill(pager, last);
+        if (pager.from !== null && pager.from <= bound) bound = pager.from - 1n;
       }
-      const pending = groups.flatMap((lane) => takeUpTo(lane, bound));
+      const pending = groups.flatMap((pager) => takeUpTo(pager, bound));
       yield { type: 'stream', head, entries: takeUpTo(entries, bound), pending };
     }
   }
 
-  async #refill(lane: Lane<{ readonly id: string }>, last: bigint): Promise<void> {
-    if (lane.from === null) return;
-    lane.items = await lane.read(idText(lane.from));
-    const end = lane.items.length < this.#count ? last : idNumber(lane.items.at(-1)!.id);
-    lane.from = end < last ? end + 1n : null;
+  async #refill(pager: Pager<{ readonly id: string }>, last: bigint): Promise<void> {
+    if (pager.from === null) return;
+    pager.items = await pager.read(idText(pager.from));
+    const end = pager.items.length < this.#count ? last : idNumber(pager.items.at(-1)!.id);
+    pager.from = end < last ? end + 1n : null;
   }
 
   /**
@@ -195,9 +201,9 @@ function idempotenceIn(info: RespReply): Pick<StreamHead, 'idempotence'> {
   return isDefaultWindow(settings) ? {} : { idempotence: { ...settings, messages: [] } };
 }
 
-function takeUpTo<Item extends { readonly id: string }>(lane: Lane<Item>, bound: bigint): Item[] {
-  const count = lane.items.findIndex(({ id }) => idNumber(id) > bound);
-  return lane.items.splice(0, count < 0 ? lane.items.length : count);
+function takeUpTo<Item extends { readonly id: string }>(pager: Pager<Item>, bound: bigint): Item[] {
+  const count = pager.items.findIndex(({ id }) => idNumber(id) > bound);
+  return pager.items.splice(0, count < 0 ? pager.items.length : count);
 }
 
 /** Finds a value by its name in a reply of alternating names and values. */

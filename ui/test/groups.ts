@@ -29,8 +29,10 @@ export function groupTests(site: Site): void {
       await see(page, '4 groups share the keys');
       await page.locator('.tile', { hasText: `Keys${KEYS}` }).waitFor();
       await page.getByRole('link', { name: 'See where the groups live' }).click();
-      const row = page.locator('.seats tbody tr').nth(second!.id - 1);
-      await until(async () => (await textOf(row.locator('.seat').nth(lost - 1))) === 'Leader');
+      const row = page.locator('.group-roles tbody tr').nth(second!.id - 1);
+      await until(
+        async () => (await textOf(row.locator('.group-role').nth(lost - 1))) === 'Leader',
+      );
       await until(async () => {
         await write();
         return /^[1-9]/.test(await textOf(row.locator('td').nth(5)));
@@ -40,7 +42,7 @@ export function groupTests(site: Site): void {
       await client.close();
       await cluster.end(lost, 'SIGKILL');
       await see(page, 'Some keys are not served');
-      await until(async () => (await textOf(row.locator('.seat').nth(lost - 1))) === 'Down');
+      await until(async () => (await textOf(row.locator('.group-role').nth(lost - 1))) === 'Down');
       await checkView(page, 'ring-groups');
       await page.getByRole('link', { name: 'Overview' }).click();
       await see(page, 'Partly unavailable');

@@ -12,7 +12,8 @@
  * 5. linearizable: no frame leaves with a vote or an acknowledgement in a later term than its sender's
  *    mandate, or with a later commit index. A leader's mandate has an index of its own term, and
  *    lasts at most 500 ms.
- * 6. program-order: a follower that doubts a forwarded write lends nothing while its reader may ask.
+ * 6. program-order: a follower with an uncertain forwarded write lends nothing while its reader may
+ *    ask.
  *
  * It also runs loans.ts and read-grounds.ts.
  */
@@ -230,7 +231,7 @@ class ReaderCheck implements ReaderObserver {
     const mandate = this.#process.reader?.rounds.mandate;
     if (!mandate?.mayAsk || mandate.quorum?.isLeader !== false) return;
     const answered = this.#group.routing.stream?.held.asker.answer.round ?? 0;
-    if (answered > this.#stateOf().direct.mandate.doubtRound) return;
+    if (answered > this.#stateOf().direct.mandate.uncertainForwardRound) return;
     violate('program-order', `${this.#name} lets a round overtake a write of unknown outcome`);
   }
 

@@ -76,7 +76,7 @@ export function checkNodeMayLend(node: NodeState): void {
   const objection = objectionOf(node);
   if (objection !== null) violate('client-oracle', lends(node, `although ${objection}`));
   if (!node.connections.logins.users.isKnown) {
-    violate('access', lends(node, 'although it doubts its users'));
+    violate('access', lends(node, 'although its users may be stale'));
   }
 }
 
@@ -87,7 +87,7 @@ function objectionOf({ groups, connections, stopping, roster }: NodeState): stri
   if (groupCount > 1) return 'its keys are in other groups';
   if (featureLevel < COMMANDS_LEVEL) return 'its level lacks some of the reader’s commands';
   if (isRestoring(group.store)) return 'it is being restored';
-  if (group.rebuild !== null || isTied(group)) return 'it doubts its state';
+  if (group.rebuild !== null || isTied(group)) return 'its state may have diverged';
   if (roster.standing !== 'member') return `it is ${roster.standing}`;
   if (isClosing(stopping)) return 'it is stopping';
   if (pause.mode === 'ALL') return 'its clients are paused';

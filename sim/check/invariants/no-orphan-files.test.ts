@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkNoOrphanFiles } from './no-orphan-files.ts';
 
-const LANE = { tempFile: null, isBusy: false, mayHaveFile: false };
+const WRITER = { tempFile: null, isBusy: false, mayHaveFile: false };
 
 /** A node with one WAL segment and one group with one snapshot. */
 function newNode(pending: readonly object[] = []): NodeState {
@@ -11,8 +11,8 @@ function newNode(pending: readonly object[] = []): NodeState {
     phase: 'open',
     files: [{ name: 'snapshot-0-0000000000000007.snapshot' }],
     removals: [],
-    own: { ...LANE, file: 'snapshot-0.tmp' },
-    incoming: { ...LANE, file: 'snapshot-0-incoming.tmp' },
+    own: { ...WRITER, file: 'snapshot-0.tmp' },
+    incoming: { ...WRITER, file: 'snapshot-0-incoming.tmp' },
   };
   const wal = {
     phase: 'ready',

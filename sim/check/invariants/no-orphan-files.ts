@@ -43,8 +43,8 @@ function isOfGroup(state: SnapshotsState, name: string): boolean {
   // The machine has not received the directory listing yet.
   if (phase !== 'open') return true;
   if (removals.includes(name) || files.some((file) => file.name === name)) return true;
-  return [own, incoming].some((lane) => {
-    if (lane.file === name) return lane.isBusy || lane.mayHaveFile;
-    return isRenaming(lane) && snapshotFile(config.group, lane.tempFile!.index) === name;
+  return [own, incoming].some((writer) => {
+    if (writer.file === name) return writer.isBusy || writer.mayHaveFile;
+    return isRenaming(writer) && snapshotFile(config.group, writer.tempFile!.index) === name;
   });
 }

@@ -72,7 +72,7 @@ describe('started snapshots', () => {
     const { files, turn } = setup();
     const arrived = { index: 5, isComplete: true };
     files.incoming.tempFile = arrived;
-    files.pending.set(1, { kind: 'lane', tempFile: arrived });
+    files.pending.set(1, { kind: 'writer', tempFile: arrived });
     turn();
     files.incoming.tempFile = { index: 8, isComplete: false };
     expect(turn).toThrow('node 1 has all of snapshot 5, and begins with another');
@@ -84,7 +84,7 @@ describe('started snapshots', () => {
     turn();
     const late = { index: 3, isComplete: true };
     files.incoming.tempFile = late;
-    files.pending.set(1, { kind: 'lane', tempFile: late });
+    files.pending.set(1, { kind: 'writer', tempFile: late });
     turn();
     files.incoming.tempFile = { index: 8, isComplete: false };
     turn();

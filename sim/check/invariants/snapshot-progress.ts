@@ -101,7 +101,7 @@ function checkEnded(node: number, { files, raft }: Group, before: TempFile): voi
   const { index } = before;
   if (index <= raft.commitIndex) return;
   for (const pending of files.pending.values()) {
-    if (pending.kind !== 'lane' || pending.tempFile !== before) continue;
+    if (pending.kind !== 'writer' || pending.tempFile !== before) continue;
     violate('liveness', `node ${node} has all of snapshot ${index}, and begins with another`);
   }
 }

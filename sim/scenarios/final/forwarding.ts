@@ -77,7 +77,7 @@ export function sendBurst(
     );
     if (wasBusy && TIMEOUT_CODES.includes(burst.refusal ?? '')) return;
     const isSentElsewhere = burst.refusal !== null && burst.isOnlySentElsewhere;
-    if (isSentElsewhere && hasDoubtedUsers(scenario, node, installedBefore)) {
+    if (isSentElsewhere && mayHaveStaleUsers(scenario, node, installedBefore)) {
       const { users } = scenario.state(node).connections.logins;
       scenario.until(() => users.isKnown, {}, `node ${node} does not learn its users again`);
       return;
@@ -87,7 +87,7 @@ export function sendBurst(
 }
 
 /** Whether a node with users has freed their group's state for a snapshot, which may change them. */
-function hasDoubtedUsers(scenario: Scenario, node: NodeId, installedBefore?: number): boolean {
+function mayHaveStaleUsers(scenario: Scenario, node: NodeId, installedBefore?: number): boolean {
   const group = scenario.replica(node);
   const state = scenario.state(node);
   if (group === null || !state.userWatch.exist || mayKeepState(state, group)) return false;

@@ -11,8 +11,8 @@ import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
+import type { GrpcStatus } from '../../transfer/etcd/grpc-channel.ts';
 import { fieldsOf, type Interval, PRESENT, pagesOf } from '../../transfer/etcd/keys.ts';
-import type { GrpcStatus } from '../../transfer/etcd/link.ts';
 import { BackupError, expecting } from '../failure.ts';
 
 const MOD_REVISION = ENUMERATIONS.CompareTarget.indexOf('MOD');

@@ -7,7 +7,7 @@ import { stageOfAll } from '../../runtime/testing/stage.ts';
 import * as clientCommand from '../client.ts';
 import { newProgram, runProgram } from '../program.ts';
 import { TEXT_ONLY } from './arguments.ts';
-import { ClusterLink } from './connect.ts';
+import { ClusterConnector } from './connect.ts';
 import { Console } from './console.ts';
 import { Interpreter } from './interpreter.ts';
 import { Printer } from './printer.ts';
@@ -16,16 +16,20 @@ import { runScript } from './script.ts';
 
 const stage = stageOfAll(1);
 const port = (): number => stage.members[0]!.listeners.ports.port;
-let link: ClusterLink;
+let connector: ClusterConnector;
 
 beforeEach(async () => {
-  link = new ClusterLink([{ host: '127.0.0.1', port: port() }], 60_000);
-  await link.client.callAll([['FLUSHALL'], ['HSET', 'h', 'f', 'v'], ['ZADD', 'z', '1.5', 'm']]);
+  connector = new ClusterConnector([{ host: '127.0.0.1', port: port() }], 60_000);
+  await connector.client.callAll([
+    ['FLUSHALL'],
+    ['HSET', 'h', 'f', 'v'],
+    ['ZADD', 'z', '1.5', 'm'],
+  ]);
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
-  await link.client.close();
+  await connector.client.close();
 });
 
 function open() {
@@ -33,7 +37,7 @@ function open() {
   const stdout = new PassThrough().on('data', (chunk) => said.push(`${chunk}`));
   const stderr = new PassThrough().resume();
   const printer = new Printer({ form: 'text', stdout, stderr, isOneShot: false });
-  const shell = { interpreter: new Interpreter(link), printer, source: TEXT_ONLY };
+  const shell = { interpreter: new Interpreter(connector), printer, source: TEXT_ONLY };
   return { shell, lines: () => said.join('').split('\n').slice(0, -1) };
 }
 
@@ -45,7 +49,8 @@ async function piped(...lines: string[]): Promise<string[]> {
 
 const untilBlocked = (count: number): Promise<void> =>
   vi.waitFor(
-    async () => expect(await link.client.call(['INFO'])).toContain(`blocked_clients:${count}\r`),
+    async () =>
+      expect(await connector.client.call(['INFO'])).toContain(`blocked_clients:${count}\r`),
     { timeout: 60_000, interval: 10 },
   );
 
@@ -72,7 +77,7 @@ test.each([
 });
 
 test('a terminal shows maps, scores and entries', async () => {
-  const shown = async (line: string) => (await new Console(link).run(line)).text;
+  const shown = async (line: string) => (await new Console(connector).run(line)).text;
   await piped('XADD s 1-1 a "\\xff"');
   expect(await shown('HGETALL h')).toBe('1# f => v');
   expect(await shown('ZRANGE z 0 -1 WITHSCORES')).toBe('1) 1) m\n   2) 1.5');
@@ -86,7 +91,7 @@ test.each([
 ])('%s waits in its database, before the next line runs', async (line, push, reply) => {
   const said = piped('SELECT 2', line, 'PING');
   await untilBlocked(1);
-  await link.client.call(push, { db: 2 });
+  await connector.client.call(push, { db: 2 });
   expect(await said).toEqual(['OK', ...reply, 'PONG']);
 });
 

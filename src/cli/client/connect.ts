@@ -2,7 +2,7 @@
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { type Access, ANONYMOUS, clientOptionsOf, type Login } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { RespCaller } from '../../client/resp-caller.ts';
 import type { RespConnection } from '../../client/resp-connection.ts';
 
@@ -18,7 +18,7 @@ export type {
   Word,
 } from '../../../clients/js/apex_kv.mjs';
 
-/** `timeoutMs` bounds silence, not a call: a large value on a slow link may take any time. */
+/** `timeoutMs` bounds silence, not a call: a large value on a slow network may take any time. */
 const NO_DEADLINE_MS = 2 ** 31 - 1;
 
 /**
@@ -43,7 +43,7 @@ export function openClient(
   });
 }
 
-export class ClusterLink implements Link {
+export class ClusterConnector implements Connector {
   client: ApexClient;
   readonly #addresses: readonly Address[];
   readonly #timeoutMs: number;

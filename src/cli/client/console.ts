@@ -1,7 +1,7 @@
 /** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
 
 import { EXIT } from '../../base/exit.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import type { ConsoleOutput } from '../../runtime/api/types.ts';
 import { toByteString } from '../../terminal/quoting.ts';
 import { parseLine } from './grammar.ts';
@@ -24,8 +24,8 @@ export interface ConsoleStream {
 export class Console {
   readonly #interpreter: Interpreter;
 
-  constructor(link: Link) {
-    this.#interpreter = new Interpreter(link);
+  constructor(connector: Connector) {
+    this.#interpreter = new Interpreter(connector);
   }
 
   /** Wait for one line before you run the next. */

@@ -12,7 +12,7 @@
 
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import type { Login } from '../../client/access.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
@@ -41,12 +41,12 @@ const NOT_RUN = {
 };
 
 export class Interpreter {
-  readonly #link: Link;
+  readonly #connector: Connector;
   #transaction = new Transaction();
   #database: number;
 
-  constructor(link: Link, database = 0) {
-    this.#link = link;
+  constructor(connector: Connector, database = 0) {
+    this.#connector = connector;
     this.#database = database;
   }
 
@@ -73,7 +73,7 @@ export class Interpreter {
     if (action.kind === 'help') return helpOn(action.topic);
     const transaction = this.#transaction;
     if (action.kind === 'subscribe' && listener !== null && !transaction.isOpen) {
-      return await subscribe(this.#link, action, listener);
+      return await subscribe(this.#connector, action, listener);
     }
     if (action.kind === 'call' && action.waits && listener !== null && !transaction.isOpen) {
       return await this.#wait(action, listener);
@@ -117,10 +117,10 @@ export class Interpreter {
       case 'auth':
         return await this.#logIn(action.login);
       case 'ping':
-        await this.#link.client.ping();
+        await this.#connector.client.ping();
         return { kind: 'word', word: 'PONG' };
       case 'metrics':
-        return { kind: 'metrics', metrics: await this.#link.client.metrics() };
+        return { kind: 'metrics', metrics: await this.#connector.client.metrics() };
       default:
         return mistake('MALFORMED', `${name} without MULTI`);
     }
@@ -139,10 +139,10 @@ export class Interpreter {
   }
 
   async #logIn(login: Login): Promise<Reply> {
-    if (this.#link.logIn === undefined) {
+    if (this.#connector.logIn === undefined) {
       return mistake('MALFORMED', 'the console runs as the user of the page; use its Log in');
     }
-    await this.#link.logIn(login);
+    await this.#connector.logIn(login);
     return OK;
   }
 
@@ -164,7 +164,7 @@ export class Interpreter {
     const result =
       steps.length + conditions.length === 0
         ? NOTHING_RAN
-        : await runGuarded(this.#link.client, guarded, { db: this.#database });
+        : await runGuarded(this.#connector.client, guarded, { db: this.#database });
     if (typeof result === 'string') {
       return transaction.canBeWords ? await this.#execWords(transaction) : NOT_RUN[result];
     }
@@ -182,13 +182,13 @@ export class Interpreter {
       const test =
         checks.length === 0
           ? NOTHING_RAN
-          : await this.#link.client.transaction(checks, reads, { db });
+          : await this.#connector.client.transaction(checks, reads, { db });
       if (!test.succeeded) return transaction.failureOf(test);
       const conditions = test.results.map(({ revision }, at) => ({
         key: reads[at]!.key,
         revision,
       }));
-      const raws = await this.#link.client.callAll(commands, { db, conditions, raw: true });
+      const raws = await this.#connector.client.callAll(commands, { db, conditions, raw: true });
       if (raws !== null) return await transaction.replyOfCalls(raws, (call) => this.#call(call));
     }
     return refused('OVERLOADED', 'the keys of CHECK kept changing; no command ran');
@@ -205,7 +205,7 @@ export class Interpreter {
 
   #call({ words, reply, isStale }: Call): Promise<Reply> {
     const options = { db: this.#database, stale: isStale, raw: true } as const;
-    return this.#link.client.call(words, options).then(reply, refusalOfError);
+    return this.#connector.client.call(words, options).then(reply, refusalOfError);
   }
 
   /** Only a command that finds nothing needs a connection. It may name keys of several groups. */
@@ -214,20 +214,20 @@ export class Interpreter {
     const first = await this.#call(action);
     const isEmpty = first.kind === 'result' && first.status === 'NOT_FOUND';
     if (!isEmpty && !(first.kind === 'refused' && first.code === 'CROSSSLOT')) return first;
-    return await wait(this.#link, { words: action.words as Uint8Array[], database }, listener);
+    return await wait(this.#connector, { words: action.words as Uint8Array[], database }, listener);
   }
 
   async #steps(action: Steps): Promise<Reply> {
-    if (maySpread(action)) return await runSpread(this.#link.client, action, this.#database);
+    if (maySpread(action)) return await runSpread(this.#connector.client, action, this.#database);
     const { steps, reply, request, call, isStale } = action;
     const options = { db: this.#database, stale: isStale };
     if (request === null) {
       const guarded = { conditions: [], steps, keys: guardedKeysOf([action]) };
-      const result = await runGuarded(this.#link.client, guarded, options);
+      const result = await runGuarded(this.#connector.client, guarded, options);
       if (typeof result !== 'string') return reply(result.results);
       return result === 'busy' && call !== null ? await this.#call(call) : NOT_RUN[result];
     }
-    const result = await this.#link.client.send(request, options);
+    const result = await this.#connector.client.send(request, options);
     if (result.status !== 'CONDITION_FAILED') return replyOf(result);
     // Only CAS has a condition here, and it returns the current value.
     const { value, revision } = result;
@@ -238,7 +238,7 @@ export class Interpreter {
 
   async #watch(keys: readonly Uint8Array[]): Promise<Reply> {
     const reads = keys.map((key) => ({ op: 'length', key }) as const);
-    const { results } = await this.#link.client.transaction([], reads, { db: this.#database });
+    const { results } = await this.#connector.client.transaction([], reads, { db: this.#database });
     const checks = results.map(
       ({ revision }, at): KeyCondition => ({ key: keys[at]!, is: 'revision', revision }),
     );
@@ -258,7 +258,7 @@ export class Interpreter {
   }
 
   async #page({ pattern, type, isStale }: Listing, cursor: bigint) {
-    const { client } = this.#link;
+    const { client } = this.#connector;
     const options = { db: this.#database, stale: isStale };
     if (type === null)
       return client.scanPage(cursor, { ...options, pattern, count: KEYS_PER_PAGE });

@@ -9,7 +9,7 @@ import { splitCommands } from '../../client/command-text.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { MAIN } from '../../runtime/testing/main-file.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
-import { ClusterLink } from './connect.ts';
+import { ClusterConnector } from './connect.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
 import { runAndPrint } from './listen.ts';
@@ -22,8 +22,8 @@ const stage = stageOfAll(1);
 const port = (): number => stage.members[0]!.listeners.ports.port;
 
 function open(form: Form = 'text', input: 'prompt' | 'script' = 'script', isTTY = false) {
-  const link = new ClusterLink([{ host: '127.0.0.1', port: port() }], 60_000);
-  onTestFinished(() => link.client.close());
+  const connector = new ClusterConnector([{ host: '127.0.0.1', port: port() }], 60_000);
+  onTestFinished(() => connector.client.close());
   const said = { out: '', err: '' };
   const [stdout, stderr] = (['out', 'err'] as const).map((name) =>
     new PassThrough().on('data', (chunk: Buffer) => {
@@ -35,8 +35,8 @@ function open(form: Form = 'text', input: 'prompt' | 'script' = 'script', isTTY 
   const source = valueSource({ input, hasFiles: null, note: () => {} });
   return {
     said,
-    client: link.client,
-    shell: { interpreter: new Interpreter(link), printer, source },
+    client: connector.client,
+    shell: { interpreter: new Interpreter(connector), printer, source },
   };
 }
 

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
 import { isBasicCommand } from './commands/table.ts';
-import { type Client, ClusterLink } from './connect.ts';
+import { type Client, ClusterConnector } from './connect.ts';
 import { Console } from './console.ts';
 import { COMMANDS } from './help.ts';
 import { historyFile, loadHistory, saveHistory } from './history.ts';
@@ -24,22 +24,22 @@ afterEach(async () => {
 });
 
 const stage = stageOfAll(1);
-let link: ClusterLink;
+let connector: ClusterConnector;
 let client: Client;
 
 beforeEach(async () => {
-  link = new ClusterLink(
+  connector = new ClusterConnector(
     [{ host: '127.0.0.1', port: stage.members[0]!.listeners.ports.port }],
     60_000,
   );
-  client = link.client;
+  client = connector.client;
   toClose.push(() => client.close());
   await client.call(['FLUSHALL']);
 });
 
 function shellOf(stdout: PassThrough, form: Form = 'text'): Shell {
   const printer = new Printer({ form, stdout, stderr: new PassThrough(), isOneShot: false });
-  return { source: TEXT_ONLY, interpreter: new Interpreter(link), printer };
+  return { source: TEXT_ONLY, interpreter: new Interpreter(connector), printer };
 }
 
 async function runAs(form: Form, chunks: readonly (string | Uint8Array)[]) {
@@ -340,7 +340,7 @@ describe('a row of the table', () => {
     expect(map).toEqual({ command: 'CONFIG GET', status: 'VALUE', values: { databases: '16' } });
     expect([array.values[0].slice(0, 2), array.values[1]]).toEqual([['get', 2], null]);
     expect(text.value).toBe('# Cluster\r\ncluster_enabled:0\r\n');
-    const console = new Console(link);
+    const console = new Console(connector);
     const shown = async (line: string) => (await console.run(line)).text;
     expect(await shown('CONFIG GET databases save')).toBe('1# databases => 16\n2# save => ""');
     expect(await shown('COMMAND INFO get')).toMatch(/^1\) {2}1\) get\n {4}2\) 2\n {4}3\) 1\) /);
@@ -351,7 +351,7 @@ describe('a row of the table', () => {
 
 describe('the console', () => {
   test('holds a transaction between lines, and reads no file', async () => {
-    const console = new Console(link);
+    const console = new Console(connector);
     const text = `@${import.meta.filename}`;
     expect(await console.run('MULTI')).toMatchObject({ text: 'OK', prompt: 'apex(tx)> ' });
     for (const line of [`PUT k ${text}`, 'GET k', 'INCR k']) await console.run(line);
@@ -363,7 +363,7 @@ describe('the console', () => {
   test('cuts a long answer, and says so', async () => {
     await fill(5000);
     await client.put('large', 'x'.repeat(2 ** 20));
-    const console = new Console(link);
+    const console = new Console(connector);
     expect((await console.run('KEYS none')).text).toBe('(empty)');
     for (const line of ['KEYS *', 'GET large']) {
       const { text } = await console.run(line);

@@ -1,14 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startNode } from '../../embedded/node.ts';
-import { ClusterLink } from './connect.ts';
+import { ClusterConnector } from './connect.ts';
 import { Console } from './console.ts';
 
 test('with several groups the prompt reads, counts and deletes keys of all, but sets none', async () => {
   const node = await startNode({ groups: 4 });
   onTestFinished(() => node.stop());
-  const link = new ClusterLink([{ host: '127.0.0.1', port: node.port }], 60_000);
-  onTestFinished(() => link.client.close());
-  const console = new Console(link);
+  const connector = new ClusterConnector([{ host: '127.0.0.1', port: node.port }], 60_000);
+  onTestFinished(() => connector.client.close());
+  const console = new Console(connector);
   const answerTo = async (line: string) => (await console.run(line)).text;
   const keys = Array.from({ length: 20 }, (_, at) => `key${at}`);
   const all = keys.join(' ');

@@ -2,16 +2,16 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { closeCluster } from '../../runtime/testing/cluster.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
-import { ClusterLink } from './connect.ts';
+import { ClusterConnector } from './connect.ts';
 import { Console } from './console.ts';
 
 const stage = stageOfAll(3);
 
 test('keys, values and expiry can be read with STALE without a quorum', async () => {
   const { port } = stage.members[0]!.listeners.ports;
-  const link = new ClusterLink([{ host: '127.0.0.1', port }], 60_000);
-  onTestFinished(() => link.client.close());
-  const console = new Console(link);
+  const connector = new ClusterConnector([{ host: '127.0.0.1', port }], 60_000);
+  onTestFinished(() => connector.client.close());
+  const console = new Console(connector);
   const answerTo = async (line: string) => (await console.run(line)).text;
   expect(await answerTo('SET STALE v PXAT 4000000000123')).toBe('OK');
   expect(await answerTo('KEYS STALE')).toBe('STALE');

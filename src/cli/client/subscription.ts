@@ -4,7 +4,7 @@
  * It never reconnects, because that would hide the messages that were missed meanwhile.
  */
 import { CommandError } from '../../client/access.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
@@ -29,13 +29,13 @@ export interface Listener {
 
 /** Null: the listener has ended it. */
 export async function subscribe(
-  link: Link,
+  connector: Connector,
   action: Subscribe,
   listener: Listener,
 ): Promise<Refused | null> {
   let connection: RespConnection;
   try {
-    connection = await link.openResp();
+    connection = await connector.openResp();
   } catch (error) {
     if (error instanceof CommandError) return refused(error.code, error.detail);
     if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);

@@ -1,6 +1,6 @@
 /** BLPOP and the other blocking commands wait on a connection of their own: a native call cannot. */
 import { CommandError } from '../../client/access.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { RawReply } from './connect.ts';
@@ -16,10 +16,14 @@ export interface Waiting {
 }
 
 /** Null: the listener has stopped it. */
-export async function wait(link: Link, what: Waiting, listener: Listener): Promise<Reply | null> {
+export async function wait(
+  connector: Connector,
+  what: Waiting,
+  listener: Listener,
+): Promise<Reply | null> {
   let connection: RespConnection | null = null;
   try {
-    connection = await link.openResp();
+    connection = await connector.openResp();
     // The command must not follow a SELECT that failed.
     const replies = await connection.pipeline([
       ['HELLO', '3'],

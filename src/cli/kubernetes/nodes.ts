@@ -12,7 +12,7 @@ import { shellWord } from '../../terminal/quoting.ts';
 import { storedBytes } from '../config.ts';
 import { problemOf } from '../healthcheck.ts';
 import { isFailure, MEMBERS_PATH, MemberApi } from '../member/cluster.ts';
-import { AdminLinks } from '../user/cluster.ts';
+import { AdminConnections } from '../user/cluster.ts';
 import { firstRules } from '../user/grants.ts';
 import { readAccounts } from '../user/listing.ts';
 import { addressOf, idsOf, type Plan, type PlannedUser } from './plan.ts';
@@ -78,12 +78,12 @@ export class Nodes {
 
   /** A user who exists is never changed: programs outside the release may log in under that name. */
   async ensureUser({ name, secret, mayBackUp }: PlannedUser, password: string): Promise<void> {
-    const links = await AdminLinks.open(this.#addresses, this.#access, TIMEOUT_MS);
+    const admin = await AdminConnections.open(this.#addresses, this.#access, TIMEOUT_MS);
     try {
-      if (!(await readAccounts(links)).has(name)) {
+      if (!(await readAccounts(admin)).has(name)) {
         const rights = firstRules(mayBackUp ? { backup: true } : {});
         const rule = `>${Buffer.from(password).toString('latin1')}`;
-        await links.change(['ACL', 'SETUSER', name, 'on', rule, ...rights]);
+        await admin.change(['ACL', 'SETUSER', name, 'on', rule, ...rights]);
         note(`added the user ${name}`);
       } else if (!(await this.#admits(name, password))) {
         const cause = `the user ${name} cannot log in with the password in the secret ${secret}`;
@@ -93,14 +93,14 @@ export class Nodes {
         );
       }
     } finally {
-      links.close();
+      admin.close();
     }
   }
 
   async #admits(user: string, password: string): Promise<boolean> {
     const access = { ...this.#access, login: { user, password } };
     try {
-      (await AdminLinks.open(this.#addresses, access, TIMEOUT_MS)).close();
+      (await AdminConnections.open(this.#addresses, access, TIMEOUT_MS)).close();
       return true;
     } catch (error) {
       if (isDenial(asFailure(error).code)) return false;

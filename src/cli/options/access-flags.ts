@@ -108,8 +108,8 @@ export async function accessOf(
 }
 
 /** For a command's first reading of a password. A file with a fault may have made the user's password. */
-export function notePassword({ fault, doubt }: Password): void {
-  if (fault !== null || doubt !== null) process.stderr.write(`note: ${fault ?? doubt}\n`);
+export function notePassword({ fault, warning }: Password): void {
+  if (fault !== null || warning !== null) process.stderr.write(`note: ${fault ?? warning}\n`);
 }
 
 function tlsOf(given: (name: Name) => string | null): TlsFiles | null {

@@ -20,9 +20,9 @@ export class PasswordFindings {
   problem: Failure | null = null;
   readonly warnings: string[] = [];
 
-  add(origin: string, { fault, doubt }: Password): void {
+  add(origin: string, { fault, warning }: Password): void {
     if (fault !== null) this.problem ??= { code: 'BAD_FLAG', detail: `${origin}: ${fault}` };
-    if (fault !== null || doubt !== null) this.warnings.push(`${origin}: ${fault ?? doubt}`);
+    if (fault !== null || warning !== null) this.warnings.push(`${origin}: ${fault ?? warning}`);
   }
 }
 

@@ -67,7 +67,7 @@ export class ClosedStage extends Stage {
         this.logs.push(log);
         return {
           log,
-          grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
+          grammar: { commands: COMMANDS, complete, open: (connector) => new Console(connector) },
         };
       },
     });

@@ -16,7 +16,7 @@ import {
 } from '../../terminal/output.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from '../options/access-flags.ts';
 import { outputOption, timeoutOption } from '../options/arguments.ts';
-import { AdminLinks, type Subject } from '../user/cluster.ts';
+import { AdminConnections, type Subject } from '../user/cluster.ts';
 
 const TIMEOUT_MS = 10_000;
 const NO_LABEL = '-';
@@ -59,15 +59,15 @@ async function revoke(target: string, flags: Flags): Promise<void> {
     const advice = 'log in with another one or with a password';
     throw new AccessError('BAD_FLAG', `this command uses that certificate itself; ${advice}`);
   }
-  await withRevoked(flags, access, async (revoked, links) => {
+  await withRevoked(flags, access, async (revoked, admin) => {
     if (revoked.some((it) => it.digest === digest)) {
       process.stdout.write(`the key ${digest} is revoked already\n`);
       return;
     }
     const words = ['REVOKE', digest, label, ...(flags.force ? ['FORCE'] : [])];
     const holder = label === NO_LABEL ? '' : ` of ${label}`;
-    await change(links, words, `revoked the key ${digest}${holder}`);
-    for (const node of await links.unprotected()) {
+    await change(admin, words, `revoked the key ${digest}${holder}`);
+    for (const node of await admin.unprotected()) {
       process.stderr.write(`note: peers of ${node} need no certificate; use --tls require\n`);
     }
   });
@@ -75,11 +75,11 @@ async function revoke(target: string, flags: Flags): Promise<void> {
 
 async function unrevoke(target: string, flags: Flags): Promise<void> {
   const { digest } = await revocationOf(target);
-  await withRevoked(flags, await accessOf(flags), async (revoked, links) => {
+  await withRevoked(flags, await accessOf(flags), async (revoked, admin) => {
     if (revoked.every((it) => it.digest !== digest)) {
       throw new AccessError('BAD_FLAG', `the key ${digest} is not revoked; see kv tls revoked`);
     }
-    await change(links, ['UNREVOKE', digest], `the key ${digest} is no longer revoked`);
+    await change(admin, ['UNREVOKE', digest], `the key ${digest} is no longer revoked`);
   });
 }
 
@@ -94,25 +94,29 @@ async function list(flags: Flags): Promise<void> {
 async function withRevoked(
   { nodes, timeout }: Flags,
   access: Access,
-  use: (revoked: Revocation[], links: AdminLinks) => Promise<void>,
+  use: (revoked: Revocation[], admin: AdminConnections) => Promise<void>,
 ): Promise<void> {
-  const links = await AdminLinks.open(nodes, access, timeout, REVOCATIONS);
+  const admin = await AdminConnections.open(nodes, access, timeout, REVOCATIONS);
   try {
-    const reply = await links.call(['CERTIFICATE', 'REVOKED'], { isRepeatable: true });
+    const reply = await admin.call(['CERTIFICATE', 'REVOKED'], { isRepeatable: true });
     const pairs = reply.items.map(({ items }) => items.map((item) => textOf(item)));
     await use(
       pairs.map(([digest, label]) => ({ digest: digest!, label: label! })),
-      links,
+      admin,
     );
   } finally {
-    links.close();
+    admin.close();
   }
 }
 
-async function change(links: AdminLinks, words: readonly string[], done: string): Promise<void> {
-  const late = await links.change(['CERTIFICATE', ...words]);
+async function change(
+  admin: AdminConnections,
+  words: readonly string[],
+  done: string,
+): Promise<void> {
+  const late = await admin.change(['CERTIFICATE', ...words]);
   process.stdout.write(`${done}\n`);
-  for (const node of links.missing) process.stderr.write(`note: could not ask ${node}\n`);
+  for (const node of admin.missing) process.stderr.write(`note: could not ask ${node}\n`);
   for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
   if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
 }

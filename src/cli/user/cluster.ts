@@ -4,7 +4,7 @@ import { isErrorCode } from '../../base/errors.ts';
 import { type Access, AccessError, asFailure } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { readRefusal } from '../../client/refusals.ts';
-import { callOver, type NodeLink, RespCaller } from '../../client/resp-caller.ts';
+import { type ConnectedNode, callOver, RespCaller } from '../../client/resp-caller.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 
@@ -24,33 +24,33 @@ export interface Subject {
 
 const USERS: Subject = { name: 'users', field: 'apex_users_revision', listing: 'kv user list' };
 
-export class AdminLinks {
+export class AdminConnections {
   /** The nodes that could not be asked, each with the reason. */
   readonly missing: string[];
-  readonly #links: readonly NodeLink[];
+  readonly #connected: readonly ConnectedNode[];
   readonly #timeoutMs: number;
   readonly #subject: Subject;
 
   private constructor(
-    links: readonly NodeLink[],
+    connected: readonly ConnectedNode[],
     missing: string[],
     timeoutMs: number,
     subject: Subject,
   ) {
     this.#subject = subject;
-    this.#links = links;
+    this.#connected = connected;
     this.missing = missing;
     this.#timeoutMs = timeoutMs;
   }
 
   static async open(nodes: readonly Address[], access: Access, timeoutMs: number, subject = USERS) {
-    const { links, faults } = await new RespCaller(nodes, access, timeoutMs).connectAll();
+    const { connected, faults } = await new RespCaller(nodes, access, timeoutMs).connectAll();
     const missing = faults.map(({ detail }) => detail);
-    return new AdminLinks(links, missing, timeoutMs, subject);
+    return new AdminConnections(connected, missing, timeoutMs, subject);
   }
 
   close(): void {
-    for (const { connection } of this.#links) connection.close();
+    for (const { connection } of this.#connected) connection.close();
   }
 
   /** Throws AccessError. A string has one character for each byte. */
@@ -59,7 +59,7 @@ export class AdminLinks {
     { isRepeatable }: { isRepeatable: boolean },
   ): Promise<RespReply> {
     const rules = { isRepeatable, retryForMs: this.#timeoutMs };
-    const [reply] = await callOver(this.#links, [words], rules).catch((error) => {
+    const [reply] = await callOver(this.#connected, [words], rules).catch((error) => {
       const { code, detail } = asFailure(error);
       throw new AccessError(
         code,
@@ -72,12 +72,12 @@ export class AdminLinks {
 
   /** Makes the change. Returns the nodes that have not applied it in time. */
   async change(words: readonly string[]): Promise<string[]> {
-    const revisions = await Promise.all(this.#links.map((each) => this.#revisionAt(each)));
+    const revisions = await Promise.all(this.#connected.map((each) => this.#revisionAt(each)));
     const before = Math.max(0, ...revisions.filter(Number.isFinite));
     await this.call(words, { isRepeatable: false });
     const giveUpAt = performance.now() + this.#timeoutMs;
     const late = await Promise.all(
-      this.#links.map(async (each) => {
+      this.#connected.map(async (each) => {
         while (!((await this.#revisionAt(each)) > before)) {
           if (performance.now() > giveUpAt || each.connection.lostBecause !== null) return true;
           await sleep(POLL_MS);
@@ -85,24 +85,24 @@ export class AdminLinks {
         return false;
       }),
     );
-    return this.#links.filter((_, at) => late[at]).map(addressText);
+    return this.#connected.filter((_, at) => late[at]).map(addressText);
   }
 
   /** The nodes at which a stranger could speak as a peer. */
   async unprotected(): Promise<string[]> {
-    const infos = await Promise.all(this.#links.map(infoOf));
+    const infos = await Promise.all(this.#connected.map(infoOf));
     const isOpen = (at: number): boolean => infos[at]?.get('apex_peers_protected') === '0';
-    return this.#links.filter((_, at) => isOpen(at)).map(addressText);
+    return this.#connected.filter((_, at) => isOpen(at)).map(addressText);
   }
 
   /** A node that has logged this connection out has applied the change. NaN: no answer. */
-  async #revisionAt(link: NodeLink): Promise<number> {
-    const info = await infoOf(link);
+  async #revisionAt(node: ConnectedNode): Promise<number> {
+    const info = await infoOf(node);
     return info === null ? Number.POSITIVE_INFINITY : Number(info.get(this.#subject.field));
   }
 }
 
-async function infoOf({ connection }: NodeLink): Promise<Info> {
+async function infoOf({ connection }: ConnectedNode): Promise<Info> {
   const reply = await connection.call('INFO', 'server').catch(() => null);
   if (reply !== null && accessErrorOf(reply) !== null) return null;
   const lines = (reply === null ? '' : textOf(reply)!).split('\r\n');

@@ -14,12 +14,12 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { actsAsAdmin, mayRun } from '../../core/protocol/resp/table.ts';
 import { column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { escapeControls, shellWord } from '../../terminal/quoting.ts';
-import type { AdminLinks } from './cluster.ts';
+import type { AdminConnections } from './cluster.ts';
 
 export type Accounts = ReadonlyMap<string, Account>;
 
-export async function readAccounts(links: AdminLinks): Promise<Accounts> {
-  const { items } = await links.call(['ACL', 'LIST'], { isRepeatable: true });
+export async function readAccounts(admin: AdminConnections): Promise<Accounts> {
+  const { items } = await admin.call(['ACL', 'LIST'], { isRepeatable: true });
   return new Map(
     items.map((item) => {
       const [, name, ...rules] = textOf(item)!.split(' ');

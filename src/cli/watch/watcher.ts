@@ -68,7 +68,9 @@ export class Watcher {
     const rules = { isRepeatable: true, retryForMs: this.#timeoutMs, rankOf, mayPass, signal };
     try {
       for (;;) {
-        await this.#caller.withConnection(rules, (link, node) => this.#follow(link, node));
+        await this.#caller.withConnection(rules, (connection, node) =>
+          this.#follow(connection, node),
+        );
         await sleep(RETRY_PAUSE_MS, null, { signal });
       }
     } catch (error) {

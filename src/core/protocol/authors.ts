@@ -69,6 +69,6 @@ export const signed = (author: Uint8Array) => ({
 export function signLast({ requests, call }: ProtocolOut, login: Login): void {
   const isCommand = requests.operation[requests.count - 1] !== 0;
   if (!isCommand || call.server.offeredLevel() < LEVEL_5) return;
-  const author = call.gate.authors.unique(login);
+  const author = call.accessControl.authors.unique(login);
   if (author.length > 0) requests.signLast(author);
 }

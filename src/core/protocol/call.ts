@@ -61,19 +61,19 @@ function pushList({ connection }: Login, out: ProtocolOut): void {
 }
 
 function checkList(login: Login, { frame, call }: ProtocolOut): Refusal | null {
-  const { listReader: list, gate } = call;
+  const { listReader: list, accessControl } = call;
   list.begin(frame.source, frame.valueAt, frame.valueAt + frame.valueBytes);
   for (let left = list.conditions; left > 0; left--) {
     list.nextCondition();
     const { database, bytes, keyAt, keyBytes } = list;
     if (!login.rights.allowsKey(ACCESS.READ, database, bytes, keyAt, keyBytes)) {
       const name = shownName(bytes, keyAt, keyBytes);
-      return gate.judge(login, { denial: 'key', command: 'watch', name }, 'watch');
+      return accessControl.judge(login, { denial: 'key', command: 'watch', name }, 'watch');
     }
   }
   for (let left = list.commands; left > 0; left--) {
     const command = list.next();
-    const refusal = gate.check(login, command, list.args, list.database);
+    const refusal = accessControl.check(login, command, list.args, list.database);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -109,7 +109,7 @@ function pushChange(login: Login, out: ProtocolOut): void {
   }
   reader.begin(frame.source, frame.valueAt, frame.valueAt + frame.valueBytes);
   const command = reader.next();
-  const words = call.gate.prepareChange(login, command, reader.args);
+  const words = call.accessControl.prepareChange(login, command, reader.args);
   if (words === 'wait') waitWithFrame(login, out);
   else if (words instanceof Arguments) {
     list.clear();
@@ -130,7 +130,7 @@ function answerLocally(login: Login, { call }: ProtocolOut): Reply | ErrorCode {
     return error(`ERR '${command.name}' needs a connection of a Redis client`);
   }
   if (commands + conditions > 1) return notAlone(command.name);
-  const refusal = call.gate.check(login, command, args, database);
+  const refusal = call.accessControl.check(login, command, args, database);
   if (refusal !== null) return refusal.code;
   const state = newRespState(login, 0);
   state.database = database;

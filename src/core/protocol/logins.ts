@@ -88,8 +88,11 @@ export interface Vocabulary {
   has(name: string): boolean;
 }
 
-/** All connections of a node share one. The node takes its jobs and events in every turn. */
-export class Gate {
+/**
+ * Checks logins and rights against the users. All connections of a node share one, and the node
+ * takes its jobs and events in every turn.
+ */
+export class AccessControl {
   readonly users = new Users();
   readonly authors = new Authors();
   readonly refusals = new RefusalLog();

@@ -28,7 +28,7 @@ export function pushChecked(login: Login, { frame, requests, call }: ProtocolOut
   const isAllowed = frame.command === REQUEST.PING || (denied === null && login.user !== null);
   if (isAllowed) requests.push(login.connection, frame);
   else {
-    const { code } = call.gate.judge(login, denied, name.toLowerCase())!;
+    const { code } = call.accessControl.judge(login, denied, name.toLowerCase())!;
     requests.pushError(login.connection, frame, code);
   }
 }
@@ -54,19 +54,23 @@ export function pushAuth(login: Login, out: ProtocolOut): void {
   const { frame, requests, call } = out;
   const { source, keyAt, keyBytes, valueAt, valueBytes } = frame;
   const name = source.subarray(keyAt, keyAt + keyBytes);
-  const verdict = call.gate.logIn(login, name, source.subarray(valueAt, valueAt + valueBytes));
+  const verdict = call.accessControl.logIn(
+    login,
+    name,
+    source.subarray(valueAt, valueAt + valueBytes),
+  );
   if (verdict === 'wait') waitWithFrame(login, out);
   else if (verdict === null) {
     frame.valueBytes = 0;
     requests.push(login.connection, frame);
   } else {
     login.proof = 'ended';
-    call.gate.users.resolve(login);
+    call.accessControl.users.resolve(login);
     requests.pushError(login.connection, frame, verdict);
   }
 }
 
 export function waitWithFrame(login: Login, { frame, call }: ProtocolOut): void {
   const end = frame.at + FRAME_HEADER_BYTES + frame.payloadBytes;
-  call.gate.beginWait(login, new Uint8Array(frame.source.subarray(frame.at, end)));
+  call.accessControl.beginWait(login, new Uint8Array(frame.source.subarray(frame.at, end)));
 }

@@ -34,7 +34,7 @@ import type { CallEvent } from './grpc/call.ts';
 import { Deadlines } from './http/deadlines.ts';
 import { MESSAGE_BYTES_MAX } from './http/limits.ts';
 import type { HttpState } from './http/state.ts';
-import { Gate } from './logins.ts';
+import { AccessControl } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
 import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
@@ -310,8 +310,11 @@ export class ProtocolOut {
 
   constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
     const activity = new Activity(clients);
-    const gate = new Gate({ level: () => server.offeredLevel(), has: isCommandName });
-    this.call = new Call({ server, activity, gate, ignoredSettings: new Map() });
+    const accessControl = new AccessControl({
+      level: () => server.offeredLevel(),
+      has: isCommandName,
+    });
+    this.call = new Call({ server, activity, accessControl, ignoredSettings: new Map() });
   }
 
   /** Call it after each request, and after other input that was consumed. */

@@ -2,12 +2,12 @@
 import { assert } from '../../base/assert.ts';
 import { isBeingRead } from './files.ts';
 import type { SnapshotsState } from './state.ts';
-import type { Lane, TempFile, Transfer } from './work.ts';
+import type { FileWriter, TempFile, Transfer } from './work.ts';
 
 export function checkSnapshots(state: SnapshotsState): void {
   checkFiles(state);
-  checkLane(state, state.own);
-  checkLane(state, state.incoming);
+  checkWriter(state, state.own);
+  checkWriter(state, state.incoming);
   checkPending(state);
   const busy = state.transfers.filter(({ file }) => file !== null);
   assert(busy.length <= state.config.sendsMax, 'queue-bound', 'too many receivers at once');
@@ -44,8 +44,8 @@ function checkFiles(state: SnapshotsState): void {
   assert(!isKept || state.phase !== 'open', 'memory-bound', 'a released snapshot was kept');
 }
 
-function checkLane(state: SnapshotsState, lane: Lane): void {
-  const { tempFile } = lane;
+function checkWriter(state: SnapshotsState, writer: FileWriter): void {
+  const { tempFile } = writer;
   if (tempFile === null) return;
   let queued = tempFile.writingBytes;
   let largest = tempFile.writingBytes;
@@ -64,11 +64,11 @@ function isPastSync({ stage }: TempFile): boolean {
 }
 
 function checkPending(state: SnapshotsState): void {
-  const count = { lane: 0, load: 0, send: 0, list: 0, removal: 0 };
+  const count = { writer: 0, load: 0, send: 0, list: 0, removal: 0 };
   for (const pending of state.pending.values()) count[pending.kind]++;
   if (state.phase === 'failed') return;
-  const busyLanes = Number(state.own.isBusy) + Number(state.incoming.isBusy);
-  assert(count.lane === busyLanes, 'effect-order', 'a lane has two operations in flight');
+  const busyWriters = Number(state.own.isBusy) + Number(state.incoming.isBusy);
+  assert(count.writer === busyWriters, 'effect-order', 'a writer has two operations in flight');
   assert(count.removal === state.removals.length, 'effect-order', 'miscounted removals');
 }
 

@@ -46,7 +46,7 @@ function writeMarks(node: TestNode, marks: Marks, prng: Prng): void {
   }
 }
 
-/** Keeps both lanes busy. Returns false once both are done. */
+/** Keeps both writers busy. Returns false once both are done. */
 function feed(node: TestNode, index: number, run: { fed: number; sent: number }): boolean {
   const content = contentOf(index, CONTENT_BYTES);
   if (run.fed === 0) node.step({ kind: 'save-begin', meta: metaAt(index) });

@@ -108,7 +108,7 @@ export function dropFile(state: SnapshotsState, out: SnapshotsOut, file: Snapsho
 }
 
 const isBeingRenamed = ({ own, incoming }: SnapshotsState, index: LogIndex): boolean =>
-  [own, incoming].some((lane) => isRenaming(lane) && lane.tempFile!.index === index);
+  [own, incoming].some((writer) => isRenaming(writer) && writer.tempFile!.index === index);
 
 export function release(state: SnapshotsState, index: LogIndex): void {
   const file = findFile(state, index);

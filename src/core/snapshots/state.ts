@@ -1,10 +1,10 @@
 /**
  * The state of one group's snapshot files and transfers.
  *
- *   save ────► own lane ──────┐  clear create write… seal sync verify rename sync-directory
- *   receive ─► incoming lane ─┴─────────────────────────────► files ─► load, sends
+ *   save ────► own writer ──────┐  clear create write… seal sync verify rename sync-directory
+ *   receive ─► incoming writer ─┴───────────────────────────► files ─► load, sends
  *
- * A lane writes one temporary file at a time. The two lanes run concurrently. A file gets its final
+ * Each writer has one temporary file at a time, and the two run concurrently. A file gets its final
  * name, and joins `files`, only once it is complete, synced and verified.
  */
 import { assert } from '../../base/assert.ts';
@@ -15,21 +15,21 @@ import { CHUNK_BYTES_LIMIT } from './message.ts';
 import { incomingTemporary, ownTemporary } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import type {
+  FileWriter,
   IncomingSnapshot,
-  Lane,
-  LaneKind,
   Load,
   Pending,
   Save,
   SnapshotFile,
   Transfer,
+  WriterKind,
 } from './work.ts';
 
 export interface SnapshotsConfig {
   readonly group: GroupId;
   /** The size limit of one write. A single part may exceed it. */
   readonly writeBytesMax: number;
-  /** Bytes that may wait for the disk in each lane. */
+  /** Bytes that may wait for the disk in each writer. */
   readonly bufferBytesMax: number;
   /** A temporary file is synced at least this often, so that every sync is short. */
   readonly unsyncedBytesMax: number;
@@ -100,8 +100,8 @@ export interface SnapshotsState {
   readonly pins: LogIndex[];
   /** Files whose removal is in flight. */
   readonly removals: string[];
-  readonly own: Lane;
-  readonly incoming: Lane;
+  readonly own: FileWriter;
+  readonly incoming: FileWriter;
   save: Save | null;
   load: Load | null;
   receiving: IncomingSnapshot | null;
@@ -113,11 +113,11 @@ export interface SnapshotsState {
 }
 
 /** Whether the rename has started. The file can then no longer be abandoned. */
-export function isRenaming({ tempFile, isBusy }: Lane): boolean {
+export function isRenaming({ tempFile, isBusy }: FileWriter): boolean {
   return tempFile?.stage === 'sync-directory' || (tempFile?.stage === 'rename' && isBusy);
 }
 
-function newLane(kind: LaneKind, file: string): Lane {
+function newWriter(kind: WriterKind, file: string): FileWriter {
   return { kind, file, tempFile: null, isBusy: false, mayHaveFile: false };
 }
 
@@ -134,8 +134,8 @@ export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
     releasedIndex: 0 as LogIndex,
     pins: [],
     removals: [],
-    own: newLane('own', ownTemporary(config.group)),
-    incoming: newLane('incoming', incomingTemporary(config.group)),
+    own: newWriter('own', ownTemporary(config.group)),
+    incoming: newWriter('incoming', incomingTemporary(config.group)),
     save: null,
     load: null,
     receiving: null,

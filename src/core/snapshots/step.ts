@@ -40,8 +40,8 @@ import {
   watchTransfers,
 } from './send.ts';
 import { findFile, initSnapshots, type SnapshotsConfig, type SnapshotsState } from './state.ts';
-import { advanceLane, onLaneCompletion } from './temp-file.ts';
-import type { Lane, TempFile } from './work.ts';
+import { advanceWriter, onWriterCompletion } from './temp-file.ts';
+import type { FileWriter, TempFile } from './work.ts';
 
 export const snapshots: Core<SnapshotsConfig, SnapshotsState, SnapshotsEvent, SnapshotsOut> = {
   init: initSnapshots,
@@ -75,8 +75,8 @@ function mayIgnore({ phase }: SnapshotsState, { kind }: SnapshotsEvent): boolean
 function advance(state: SnapshotsState, now: Millis, out: SnapshotsOut): void {
   advanceTransfers(state, out, now);
   removeReleased(state, out);
-  advanceLane(state, out, state.own);
-  advanceLane(state, out, state.incoming);
+  advanceWriter(state, out, state.own);
+  advanceWriter(state, out, state.incoming);
 }
 
 function dispatch(
@@ -167,8 +167,8 @@ function completed(
     case 'removal':
       removed(state, out, completion, pending.file);
       break;
-    case 'lane':
-      dispatchLaneResult(state, out, pending, completion);
+    case 'writer':
+      dispatchWriterResult(state, out, pending, completion);
       break;
     case 'load':
       loadRead(state, out, pending.load, completion);
@@ -181,14 +181,14 @@ function completed(
   }
 }
 
-function dispatchLaneResult(
+function dispatchWriterResult(
   state: SnapshotsState,
   out: SnapshotsOut,
-  { lane, tempFile }: { readonly lane: Lane; readonly tempFile: TempFile | null },
+  { writer, tempFile }: { readonly writer: FileWriter; readonly tempFile: TempFile | null },
   completion: DiskCompletion,
 ): void {
-  const result = onLaneCompletion(state, lane, tempFile, completion);
+  const result = onWriterCompletion(state, writer, tempFile, completion);
   if (result.kind === 'none') return;
-  if (lane.kind === 'own') onSaveResult(state, out, result);
+  if (writer.kind === 'own') onSaveResult(state, out, result);
   else onIncomingResult(state, out, result);
 }

@@ -26,7 +26,7 @@ import { snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import { newScan, nextRead, takeRead } from './scan.ts';
 import { fail, isRenaming, type SnapshotsConfig, type SnapshotsState, submit } from './state.ts';
-import type { Lane, TempFile } from './work.ts';
+import type { FileWriter, TempFile } from './work.ts';
 
 /** The result of a disk completion, for save.ts or receive.ts. */
 export type TempFileResult =
@@ -38,9 +38,9 @@ export type TempFileResult =
 const VERIFY_READS = 256;
 const NO_RESULT: TempFileResult = { kind: 'none' };
 
-/** Starts a file in the lane. Any previous one must have been abandoned. */
+/** Starts a file in the writer. Any previous one must have been abandoned. */
 export function beginTempFile(
-  lane: Lane,
+  writer: FileWriter,
   begin: {
     readonly index: LogIndex;
     /** Where the first queued byte goes. */
@@ -48,8 +48,8 @@ export function beginTempFile(
     readonly expected: FileIdentity | null;
   },
 ): void {
-  assert(lane.tempFile === null, 'internal', 'two files in one lane');
-  lane.tempFile = {
+  assert(writer.tempFile === null, 'internal', 'two files in one writer');
+  writer.tempFile = {
     index: begin.index,
     stage: 'clear',
     queue: [],
@@ -73,45 +73,45 @@ export function queueBytes(tempFile: TempFile, bytes: Uint8Array): void {
 }
 
 /** Returns false if the rename has already started. */
-export function abandonTempFile(lane: Lane): boolean {
-  if (isRenaming(lane)) return false;
-  lane.tempFile = null;
+export function abandonTempFile(writer: FileWriter): boolean {
+  if (isRenaming(writer)) return false;
+  writer.tempFile = null;
   return true;
 }
 
 /** Submits the next operation, unless one is in flight. */
-export function advanceLane(state: SnapshotsState, out: SnapshotsOut, lane: Lane): void {
-  if (lane.isBusy) return;
-  const { tempFile } = lane;
-  const operation = tempFile === null ? clear(lane) : nextOperation(state, lane, tempFile);
+export function advanceWriter(state: SnapshotsState, out: SnapshotsOut, writer: FileWriter): void {
+  if (writer.isBusy) return;
+  const { tempFile } = writer;
+  const operation = tempFile === null ? clear(writer) : nextOperation(state, writer, tempFile);
   if (operation === null) return;
-  lane.isBusy = true;
-  submit(state, out, operation, { kind: 'lane', lane, tempFile });
+  writer.isBusy = true;
+  submit(state, out, operation, { kind: 'writer', writer, tempFile });
 }
 
-function clear(lane: Lane): DiskOperation | null {
-  if (!lane.mayHaveFile) return null;
-  lane.mayHaveFile = false;
-  return { kind: 'remove', file: lane.file };
+function clear(writer: FileWriter): DiskOperation | null {
+  if (!writer.mayHaveFile) return null;
+  writer.mayHaveFile = false;
+  return { kind: 'remove', file: writer.file };
 }
 
 function nextOperation(
   state: SnapshotsState,
-  lane: Lane,
+  writer: FileWriter,
   tempFile: TempFile,
 ): DiskOperation | null {
-  const { file } = lane;
+  const { file } = writer;
   switch (tempFile.stage) {
     case 'clear':
-      if (lane.mayHaveFile) return clear(lane);
+      if (writer.mayHaveFile) return clear(writer);
       tempFile.stage = 'create';
-      lane.mayHaveFile = true;
+      writer.mayHaveFile = true;
       return { kind: 'create', file, bytes: 0 };
     case 'create':
       assert(false, 'internal', 'a stage passed without its completion');
       return null;
     case 'write':
-      return nextWrite(state, lane, tempFile);
+      return nextWrite(state, writer, tempFile);
     case 'seal':
       return { kind: 'write', file, offset: 0, parts: [tempFile.header!.bytes], sync: false };
     case 'sync':
@@ -119,7 +119,7 @@ function nextOperation(
     case 'verify':
       return nextRead(tempFile.scan!, verifyBytes(state.config, tempFile));
     case 'rename':
-      return rename(state, lane, tempFile);
+      return rename(state, writer, tempFile);
     case 'sync-directory':
       return { kind: 'sync-directory' };
     default:
@@ -127,17 +127,21 @@ function nextOperation(
   }
 }
 
-function nextWrite(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskOperation | null {
+function nextWrite(
+  state: SnapshotsState,
+  writer: FileWriter,
+  tempFile: TempFile,
+): DiskOperation | null {
   if (tempFile.queue.length === 0) {
     if (!tempFile.isComplete) return null;
     tempFile.stage = tempFile.header === null ? 'sync' : 'seal';
-    return nextOperation(state, lane, tempFile);
+    return nextOperation(state, writer, tempFile);
   }
-  if (lane.kind === 'own' && !hasPiece(state.config, tempFile)) return null;
+  if (writer.kind === 'own' && !hasPiece(state.config, tempFile)) return null;
   const parts = takeParts(tempFile, state.config.writeBytesMax);
   const sync = tempFile.unsyncedBytes + tempFile.writingBytes >= state.config.unsyncedBytesMax;
   tempFile.unsyncedBytes = sync ? 0 : tempFile.unsyncedBytes + tempFile.writingBytes;
-  return { kind: 'write', file: lane.file, offset: tempFile.writtenBytes, parts, sync };
+  return { kind: 'write', file: writer.file, offset: tempFile.writtenBytes, parts, sync };
 }
 
 /** A local snapshot arrives in small slices. Collecting them saves a write and a turn for each. */
@@ -163,36 +167,40 @@ function takeParts(tempFile: TempFile, bytesMax: number): Uint8Array[] {
   return tempFile.queue.splice(0, count);
 }
 
-function rename(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskOperation | null {
+function rename(
+  state: SnapshotsState,
+  writer: FileWriter,
+  tempFile: TempFile,
+): DiskOperation | null {
   assert(tempFile.isSynced, 'durable-quorum', 'snapshot renamed before its sync');
   const target = snapshotFile(state.config.group, tempFile.index);
   // The disk completes in any order, so a pending removal could delete the new file.
   if (state.removals.includes(target)) return null;
   // Two concurrent renames to one name would leave its content unknown.
-  const other = lane === state.own ? state.incoming : state.own;
+  const other = writer === state.own ? state.incoming : state.own;
   if (other.tempFile?.index === tempFile.index && isRenaming(other)) return null;
-  return { kind: 'rename', source: lane.file, target };
+  return { kind: 'rename', source: writer.file, target };
 }
 
-/** Handles the completion of the lane's disk operation. */
-export function onLaneCompletion(
+/** Handles the completion of the writer's disk operation. */
+export function onWriterCompletion(
   state: SnapshotsState,
-  lane: Lane,
+  writer: FileWriter,
   tempFile: TempFile | null,
   completion: DiskCompletion,
 ): TempFileResult {
-  lane.isBusy = false;
+  writer.isBusy = false;
   const stage = tempFile?.stage ?? 'clear';
   if (isFatal(stage, completion)) {
-    fail(state, `${completion.code} in ${stage} of ${lane.file}`);
+    fail(state, `${completion.code} in ${stage} of ${writer.file}`);
     return NO_RESULT;
   }
-  if (tempFile === null || lane.tempFile !== tempFile) return NO_RESULT;
+  if (tempFile === null || writer.tempFile !== tempFile) return NO_RESULT;
   if (completion.code === 'ENOSPC') {
-    lane.tempFile = null;
-    return { kind: 'abandoned', failure: failure('DISK_FULL', `no space for ${lane.file}`) };
+    writer.tempFile = null;
+    return { kind: 'abandoned', failure: failure('DISK_FULL', `no space for ${writer.file}`) };
   }
-  return nextStage(state, lane, tempFile, completion);
+  return nextStage(state, writer, tempFile, completion);
 }
 
 function isFatal(stage: TempFile['stage'], { code }: DiskCompletion): boolean {
@@ -204,7 +212,7 @@ function isFatal(stage: TempFile['stage'], { code }: DiskCompletion): boolean {
 
 function nextStage(
   state: SnapshotsState,
-  lane: Lane,
+  writer: FileWriter,
   tempFile: TempFile,
   completion: DiskCompletion,
 ): TempFileResult {
@@ -223,29 +231,33 @@ function nextStage(
       tempFile.stage = 'sync';
       return NO_RESULT;
     case 'sync':
-      beginVerify(state, lane, tempFile);
+      beginVerify(state, writer, tempFile);
       return NO_RESULT;
     case 'verify':
-      return verified(lane, tempFile, completion);
+      return verified(writer, tempFile, completion);
     case 'rename':
-      lane.mayHaveFile = false;
+      writer.mayHaveFile = false;
       tempFile.stage = 'sync-directory';
       return NO_RESULT;
     case 'sync-directory':
-      return finishTempFile(state, lane, tempFile);
+      return finishTempFile(state, writer, tempFile);
     default:
       return unreachable(tempFile.stage);
   }
 }
 
-function beginVerify(state: SnapshotsState, lane: Lane, tempFile: TempFile): void {
+function beginVerify(state: SnapshotsState, writer: FileWriter, tempFile: TempFile): void {
   const { group } = state.config;
   tempFile.isSynced = true;
   tempFile.stage = 'verify';
-  tempFile.scan = newScan(lane.file, { group, index: tempFile.index, isFresh: true });
+  tempFile.scan = newScan(writer.file, { group, index: tempFile.index, isFresh: true });
 }
 
-function verified(lane: Lane, tempFile: TempFile, completion: DiskCompletion): TempFileResult {
+function verified(
+  writer: FileWriter,
+  tempFile: TempFile,
+  completion: DiskCompletion,
+): TempFileResult {
   const scan = tempFile.scan!;
   const step = takeRead(scan, completion);
   if (step.kind === 'content' && !step.isLast) return NO_RESULT;
@@ -254,18 +266,22 @@ function verified(lane: Lane, tempFile: TempFile, completion: DiskCompletion): T
     tempFile.stage = 'rename';
     return NO_RESULT;
   }
-  lane.tempFile = null;
+  writer.tempFile = null;
   const reason =
     step.kind === 'failed'
       ? step.failure
-      : failure('SNAPSHOT_DAMAGED', `${lane.file} is not the expected snapshot`);
+      : failure('SNAPSHOT_DAMAGED', `${writer.file} is not the expected snapshot`);
   return { kind: 'abandoned', failure: reason };
 }
 
-function finishTempFile(state: SnapshotsState, lane: Lane, tempFile: TempFile): TempFileResult {
+function finishTempFile(
+  state: SnapshotsState,
+  writer: FileWriter,
+  tempFile: TempFile,
+): TempFileResult {
   const { header } = tempFile.scan!;
   assert(header !== null, 'durable-quorum', 'a snapshot was not read back');
-  lane.tempFile = null;
-  keepFile(state, header, lane.kind === 'own' ? 'whole' : 'received');
+  writer.tempFile = null;
+  keepFile(state, header, writer.kind === 'own' ? 'whole' : 'received');
   return { kind: 'durable', header };
 }

@@ -22,7 +22,7 @@ export interface SnapshotFile {
   readonly isReplacement: boolean;
 }
 
-export type LaneKind = 'own' | 'incoming';
+export type WriterKind = 'own' | 'incoming';
 
 /** The next step for a temporary file. Each stage waits for the previous one. */
 export type Stage =
@@ -58,8 +58,9 @@ export interface TempFile {
   scan: Scan | null;
 }
 
-export interface Lane {
-  readonly kind: LaneKind;
+/** Writes one temporary file at a time: the node's own snapshot, or one that a peer sends. */
+export interface FileWriter {
+  readonly kind: WriterKind;
   readonly file: string;
   tempFile: TempFile | null;
   /** One operation at a time. */
@@ -129,6 +130,6 @@ export interface IncomingSnapshot {
 export type Pending =
   | { readonly kind: 'list'; readonly mark: LogIndex }
   | { readonly kind: 'removal'; readonly file: string }
-  | { readonly kind: 'lane'; readonly lane: Lane; readonly tempFile: TempFile | null }
+  | { readonly kind: 'writer'; readonly writer: FileWriter; readonly tempFile: TempFile | null }
   | { readonly kind: 'load'; readonly load: Load }
   | { readonly kind: 'send'; readonly transfer: Transfer; readonly round: number };

@@ -55,8 +55,12 @@ class Bench {
     return this.hear(HASH_TYPE.ANSWER, from, chain);
   }
 
-  doubt(chain: ChainAt, leader: number | null): HashesOut {
-    return this.step({ kind: 'doubt', chain, leader: leader === null ? null : member(leader) });
+  requestCheck(chain: ChainAt, leader: number | null): HashesOut {
+    return this.step({
+      kind: 'early-check',
+      chain,
+      leader: leader === null ? null : member(leader),
+    });
   }
 
   /** The confirmed index and the disputed index. */
@@ -257,10 +261,10 @@ describe('a replica', () => {
     expect(bench.standing()).toEqual([7, 0]);
   });
 
-  test('that doubts its state sends its chain to the leader without a request', () => {
+  test('that wants an early check sends its chain to the leader without a request', () => {
     const bench = new Bench();
-    expect(sentMessages(bench.doubt(at(7, 5), 2))).toEqual(['2 to 2: 5 at 7']);
-    expect(bench.doubt(at(7, 5), null).messages).toEqual([]);
+    expect(sentMessages(bench.requestCheck(at(7, 5), 2))).toEqual(['2 to 2: 5 at 7']);
+    expect(bench.requestCheck(at(7, 5), null).messages).toEqual([]);
   });
 
   test('treats an installed state as confirmed, and ignores verdicts on the old one', () => {

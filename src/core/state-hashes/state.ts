@@ -40,7 +40,7 @@ export type HashesEvent =
   /** The entry that `awaited` names was applied. */
   | { readonly kind: 'applied'; readonly chain: ChainAt }
   /** Requests an early check of our state. `leader` is null if it is this node or unknown. */
-  | { readonly kind: 'doubt'; readonly chain: ChainAt; readonly leader: Member | null }
+  | { readonly kind: 'early-check'; readonly chain: ChainAt; readonly leader: Member | null }
   /** Our state was replaced by one that a majority had. */
   | { readonly kind: 'installed'; readonly chain: ChainAt }
   | {

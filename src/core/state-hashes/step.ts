@@ -60,7 +60,7 @@ function step(state: HashesState, event: HashesEvent, now: Millis, out: HashesOu
     case 'applied':
       answerAwaited(state, event.chain, out);
       break;
-    case 'doubt':
+    case 'early-check':
       if (event.leader === null) state.askAt = now;
       else answer(state, event.leader, event.chain, out);
       break;

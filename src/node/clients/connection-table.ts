@@ -107,7 +107,11 @@ export class Connections {
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
-    const counter = new ReplyCounter(this.#activity, options.local, this.logins.gate.refusals);
+    const counter = new ReplyCounter(
+      this.#activity,
+      options.local,
+      this.logins.accessControl.refusals,
+    );
     this.stages = counter.stages;
     this.#net = options.net;
     this.#access = options.access;

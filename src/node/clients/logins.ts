@@ -4,7 +4,7 @@ import type { PasswordAnswer } from '../../core/access/events.ts';
 import type { Witness } from '../../core/access/refusal-log.ts';
 import { LOCAL_ADMIN, type Users } from '../../core/access/users.ts';
 import type { Behalf } from '../../core/protocol/authors.ts';
-import type { Gate } from '../../core/protocol/logins.ts';
+import type { AccessControl } from '../../core/protocol/logins.ts';
 import { describe } from '../../core/protocol/resp/commands/clients.ts';
 import type { AccessPort } from '../../ports/access.ts';
 import type { ConnectionId } from '../../ports/net.ts';
@@ -26,7 +26,7 @@ export const NO_ACCESS: AccessPort = {
 };
 
 export class Logins {
-  readonly gate: Gate;
+  readonly accessControl: AccessControl;
   readonly users: Users;
   readonly #connections: Connections;
   readonly #port: AccessPort;
@@ -34,8 +34,8 @@ export class Logins {
   constructor(connections: Connections, port: AccessPort) {
     this.#connections = connections;
     this.#port = port;
-    this.gate = connections.out.call.gate;
-    this.users = this.gate.users;
+    this.accessControl = connections.out.call.accessControl;
+    this.users = this.accessControl.users;
   }
 
   /** What ACL LOG needs to know of the clients. */
@@ -98,14 +98,15 @@ export class Logins {
     const { user, rights } = login;
     this.users.resolve(login);
     if (login.rights === rights) return;
-    if (user !== null && login.user === null) this.gate.report(login, 'revoked', '', user.name);
+    if (user !== null && login.user === null)
+      this.accessControl.report(login, 'revoked', '', user.name);
     if (!this.#connections.mayStayOpen(connection))
       this.#connections.close(connection.id, 'rights');
   }
 
   /** Call it after parsing, while the connections are still there. */
   flush(): void {
-    const { jobs, events } = this.gate;
+    const { jobs, events } = this.accessControl;
     if (jobs.length + events.length === 0) return;
     for (const job of jobs) this.#port.checkPasswords(job, this.addressOf(job.connection));
     for (const event of events) this.#port.report(event, this.addressOf(event.connection));

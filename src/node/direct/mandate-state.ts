@@ -22,7 +22,7 @@ export class MandateState {
   raft: RaftState | null = null;
   configuration: Configuration | null = null;
   /** A follower's reader may ask only once the leader has answered a later round of the barrier. */
-  doubtRound = 0;
+  uncertainForwardRound = 0;
   /** When the reader's counts are taken next. */
   countAt = 0;
   /** The number of this node's reads that readers have confirmed. */
@@ -63,8 +63,8 @@ export class MandateState {
    * Stops the reader from asking the leader until a barrier round after `round` is answered,
    * because a forwarded write may commit after its client got a reply.
    */
-  doubtForwards(round: number): void {
-    this.doubtRound = round;
+  noteUncertainForward(round: number): void {
+    this.uncertainForwardRound = round;
     if (!this.published.mayAsk) return;
     this.published.mayAsk = false;
     this.#port!.setMandate(this.published);

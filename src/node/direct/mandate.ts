@@ -96,7 +96,7 @@ function mayFollowerAsk({ direct }: NodeState, group: Group): boolean {
   const { stream } = group.routing;
   if (stream === null || stream !== direct.source) return false;
   // A question must not overtake a forwarded write whose outcome is unknown (rule 4).
-  if (stream.held.asker.answer.round <= direct.mandate.doubtRound) return false;
+  if (stream.held.asker.answer.round <= direct.mandate.uncertainForwardRound) return false;
   if ((stream.outstanding[0]?.waitingClients ?? 'all') !== 'all') return false;
   if (!usesLeases(group)) return true;
   // Where the leader's reader would need a round, its core answers sooner from the lease.

@@ -117,7 +117,7 @@ function revoke({ direct, feeds, connections: { loans } }: NodeState): void {
   direct.permit.end = 0;
   direct.permit.ticket = 0;
   direct.permit.appliedIndex = 0;
-  direct.mandate.doubtForwards(feeds.round);
+  direct.mandate.noteUncertainForward(feeds.round);
   direct.ticketStamp = 0;
   direct.waits = [];
 }

@@ -56,10 +56,10 @@ export class Logins {
 
   /** Returns the call's user or an error, or null while the key that signed its token is being fetched. */
   userOf(node: EtcdNode, call: Call): User | EtcdError | null {
-    const { users, gate } = node.connections.logins;
+    const { users, accessControl } = node.connections.logins;
     if (call.token === '' || !usesTokens(users)) {
       const user = users.forEtcd(call.login.user);
-      if (user === null) gate.report(call.login, 'login-missing', call.method.name);
+      if (user === null) accessControl.report(call.login, 'login-missing', call.method.name);
       return user ?? ETCD_ERROR.USER_EMPTY;
     }
     const token = this.#tokens.get(call.token) ?? this.#open(node, call);
@@ -67,7 +67,7 @@ export class Logins {
     const user =
       token === null || node.wall >= token.endsAt ? null : users.forEtcd(users.ofLogin(token));
     if (user !== null && (user.isOpen || user.passwords.includes(token!.hash))) return user;
-    gate.report(call.login, 'login-missing', call.method.name);
+    accessControl.report(call.login, 'login-missing', call.method.name);
     return ETCD_ERROR.INVALID_AUTH_TOKEN;
   }
 
@@ -108,7 +108,7 @@ export class Logins {
   }
 
   #logIn(node: EtcdNode, call: Call, name: string, secret: Secret): void {
-    const { users, gate } = node.connections.logins;
+    const { users, accessControl } = node.connections.logins;
     const found = users.find(name);
     const user = found?.isEnabled === true ? users.forEtcd(found) : null;
     const checked = (verdict: PasswordAnswer): void => {
@@ -121,7 +121,7 @@ export class Logins {
         ];
         answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts });
       } else {
-        gate.failLogin(call.login, found?.name ?? null);
+        accessControl.failLogin(call.login, found?.name ?? null);
         answer(node, call, ETCD_ERROR.AUTH_FAILED);
       }
     };
@@ -163,7 +163,11 @@ function newToken(node: NodeState, { name, created }: User, hash: string): strin
 /** Logs that the caller lacks a right. An anonymous client logs in when it gets USER_EMPTY. */
 export function deny({ connections }: NodeState, { call, user }: Caller): EtcdError {
   const command = `etcd|${call.method.name.toLowerCase()}`;
-  connections.logins.gate.forbid(call.login, { denial: 'listing', command, name: null }, user.name);
+  connections.logins.accessControl.forbid(
+    call.login,
+    { denial: 'listing', command, name: null },
+    user.name,
+  );
   const isAnonymous = call.token === '' && call.login.proof === 'none';
   return isAnonymous ? ETCD_ERROR.USER_EMPTY : ETCD_ERROR.PERMISSION_DENIED;
 }

@@ -261,7 +261,7 @@ function receiveReply(node: NodeState, route: Route, view: PeerFrameView, from: 
       hasRefusals = true;
       retryReads(node, route, batch, refusedForSize(view, reply.count));
     }
-    if (row.kind === ROW_KIND.UNKNOWN) node.direct.mandate.doubtForwards(node.feeds.round);
+    if (row.kind === ROW_KIND.UNKNOWN) node.direct.mandate.noteUncertainForward(node.feeds.round);
     deliverRow(node, requests, n, { row, bytes: view.bytes });
   }
 }
@@ -289,7 +289,7 @@ export function expireForwards(node: NodeState, before: number): void {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     recallReads(node, route);
-    node.direct.mandate.doubtForwards(node.feeds.round);
+    node.direct.mandate.noteUncertainForward(node.feeds.round);
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.
     route.routing.stream = null;

@@ -61,7 +61,7 @@ export function prepareMemberChange(
   const isProven = proof === 'certificate' || (proof === 'password' && user?.isOpen === false);
   const address = node.connections.find(connection)?.address ?? '';
   if (!isProven && address !== HTTP_ADDRESS && !isLoopbackAddress(address)) {
-    node.connections.logins.gate.forbid(login, {
+    node.connections.logins.accessControl.forbid(login, {
       denial: 'command',
       command: 'member',
       name: null,
@@ -147,7 +147,10 @@ export function admitCertified(node: NodeState, join: Join): void {
   const change = { kind: 'add', members: [{ id, address, role }] } as const;
   const plan = planChange(record, change, { voters: [config.id], reachable: [config.id] });
   if (roster.isBuried(join) || isBarred(node, id) || 'code' in plan) return;
-  const author = node.connections.logins.gate.authors.of(`node/${id}`, clientAddressOf(address));
+  const author = node.connections.logins.accessControl.authors.of(
+    `node/${id}`,
+    clientAddressOf(address),
+  );
   if (!proposeChange(node, group, change, author)) return;
   const what = wordsOf(change).join(' ');
   const event = { kind: 'change-requested', connection: 0, user: `node/${id}`, what } as const;

@@ -27,7 +27,7 @@ import type { Subscriber } from './subscribers.ts';
 
 const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
 
-/** The changes of one turn share a barrier, and later a round of the links. */
+/** The changes of one turn share a barrier, and later a round of counts to the peers. */
 interface Reading {
   readonly barrier: Barrier;
   readonly subscribers: readonly Subscriber[];
@@ -135,14 +135,18 @@ export class Changes {
 
   /** Lets the confirmations go that have passed rule 3. */
   afterFanOut(node: PubSubNode): void {
-    const { links, outgoing } = node.pubsub;
+    const { countSender, outgoing } = node.pubsub;
     const telling = this.#telling;
     if (this.#made.length > 0) {
-      telling.push({ round: links.newRound(), since: node.now, subscribers: this.#made.splice(0) });
+      telling.push({
+        round: countSender.newRound(),
+        since: node.now,
+        subscribers: this.#made.splice(0),
+      });
     }
     const overdueAt = node.now - node.config.requestTimeoutMs;
     for (let batch = telling[0]; batch !== undefined; batch = telling[0]) {
-      if (!links.isSynced(batch.round) && batch.since > overdueAt) break;
+      if (!countSender.isSynced(batch.round) && batch.since > overdueAt) break;
       for (const subscriber of telling.shift()!.subscribers) outgoing.release(subscriber);
     }
     for (const [subscriber, slot] of this.#inExec) {

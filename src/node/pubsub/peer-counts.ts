@@ -22,7 +22,7 @@ interface InFlight {
   readonly since: number;
 }
 
-export class Link {
+export class PeerCounts {
   readonly member: Member;
   /** The newest round whose counts the peer has. */
   syncedRound = 0;

@@ -1,5 +1,5 @@
 /**
- * The counts that peers have sent (link.ts). They never enter the replicated state.
+ * The counts that peers have sent (peer-counts.ts). They never enter the replicated state.
  *
  * A follower learns of a commit with the next append, up to a heartbeat later. So a leader tells
  * these peers at once, after a message.

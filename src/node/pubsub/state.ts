@@ -15,9 +15,9 @@ import type { NodeConfig } from '../config.ts';
 import type { FeedNode, MessageReaders } from '../feeds/state.ts';
 import type { NodeState } from '../state.ts';
 import { Changes } from './changes.ts';
+import { CountSender } from './count-sender.ts';
 import { FanOut } from './fan-out.ts';
 import { mayGetNotifications } from './keyspace.ts';
-import { Links } from './links.ts';
 import { Outgoing } from './outgoing.ts';
 import { Remotes } from './remotes.ts';
 import { type CloseReason, Subscribers } from './subscribers.ts';
@@ -34,7 +34,7 @@ export interface PubSubState extends MessageReaders {
   readonly keyspace: ReadonlySet<Topic>;
   readonly fanOut: FanOut;
   readonly outgoing: Outgoing;
-  readonly links: Links;
+  readonly countSender: CountSender;
   readonly remotes: Remotes;
   closeAll(reason: CloseReason): void;
 }
@@ -44,13 +44,13 @@ export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig)
   const keyspace = new Set<Topic>();
   const subscribers: Subscribers = new Subscribers(subscriptionBytesMax, {
     changed: (topic) => {
-      links.noteChange(topic);
+      countSender.noteChange(topic);
       if (topic.count === 0) keyspace.delete(topic);
       else if (mayGetNotifications(topic)) keyspace.add(topic);
     },
     left: (subscriber) => outgoing.drop(subscriber),
   });
-  const links = new Links(subscribers.topics);
+  const countSender = new CountSender(subscribers.topics);
   const fanOut = new FanOut(subscribers, outgoing, messageBytesMax);
   const published: Published[] = [];
   return {
@@ -61,7 +61,7 @@ export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig)
     keyspace,
     fanOut,
     outgoing,
-    links,
+    countSender,
     remotes: new Remotes(),
     // The queued messages go too, so that a subscription which is queued among them starts later.
     closeAll(reason) {

@@ -1,8 +1,8 @@
 /**
  * Pub/sub's part of a turn (ADR 0031).
  *
- *   stores → fan-out.ts → outgoing.ts → connections      changes.ts: SUBSCRIBE and UNSUBSCRIBE
- *   subscribers.ts → links.ts → a peer's remotes.ts      server.ts: what commands ask
+ *   stores → fan-out.ts → outgoing.ts → connections             changes.ts: SUBSCRIBE and UNSUBSCRIBE
+ *   subscribers.ts → count-sender.ts → a peer's remotes.ts      server.ts: what commands ask
  */
 
 import { clearList } from '../../base/lists.ts';
@@ -20,11 +20,11 @@ import { PUBSUB_TYPE, readCounts, readHead } from './codec.ts';
 import type { PubSubState } from './state.ts';
 import type { CloseReason, Subscriber } from './subscribers.ts';
 
-const isIdle = ({ subscribers, changes, fanOut, links }: PubSubState): boolean =>
+const isIdle = ({ subscribers, changes, fanOut, countSender }: PubSubState): boolean =>
   !changes.isWaiting &&
   subscribers.byConnection.size + subscribers.leaving.size === 0 &&
   fanOut.isEmpty &&
-  links.deadline === Number.POSITIVE_INFINITY;
+  countSender.deadline === Number.POSITIVE_INFINITY;
 
 const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase === 'stopped';
 
@@ -36,7 +36,7 @@ export function servePubSub(node: NodeState): void {
     if (pubsub.published.length > 0) clearList(pubsub.published);
     return;
   }
-  const { subscribers, changes, fanOut, outgoing, links } = pubsub;
+  const { subscribers, changes, fanOut, outgoing, countSender } = pubsub;
   const { turnWorkMax, heartbeatMs } = node.config;
   if (subscribers.byConnection.size > 0) {
     for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
@@ -52,14 +52,14 @@ export function servePubSub(node: NodeState): void {
   const isListening = subscribers.byConnection.size > 0;
   pubsub.isListening = isListening;
   const idleMs = isListening ? node.givenConfig.electionTimeoutMs : null;
-  if (hasPubSub(node)) links.send(node, changes.isWaiting ? heartbeatMs : idleMs);
-  else links.deadline = Number.POSITIVE_INFINITY;
+  if (hasPubSub(node)) countSender.send(node, changes.isWaiting ? heartbeatMs : idleMs);
+  else countSender.deadline = Number.POSITIVE_INFINITY;
 }
 
 function disconnect({ connections }: NodeState, { listener, closedFor }: Subscriber): void {
   const login = connections.find(listener.connection)?.protocol.login;
   if (closedFor === 'rights' && login !== undefined) {
-    connections.logins.gate.report(login, 'forbidden', 'subscribe');
+    connections.logins.accessControl.report(login, 'forbidden', 'subscribe');
     connections.logins.flush();
   }
   const cause = closedFor === 'slow' ? 'slow-reader' : 'missed-messages';
@@ -89,20 +89,20 @@ function faultOfNode(node: NodeState): CloseReason | null {
 export function pubSubDeadline(node: NodeState): number {
   const { pubsub, now, config } = node;
   if (isIdle(pubsub) || hasEnded(node)) return Number.POSITIVE_INFINITY;
-  const { subscribers, changes, fanOut, outgoing, links } = pubsub;
+  const { subscribers, changes, fanOut, outgoing, countSender } = pubsub;
   const hasWork = fanOut.hasWork || outgoing.hasReady || changes.hasArrivals;
   if (hasWork || subscribers.leaving.size > 0) return now;
-  return Math.min(links.deadline, now + config.heartbeatMs);
+  return Math.min(countSender.deadline, now + config.heartbeatMs);
 }
 
 export function receivePubSub(node: NodeState, view: PeerFrameView, from: Member): void {
-  const { links, remotes } = node.pubsub;
+  const { countSender, remotes } = node.pubsub;
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const head = readHead(body);
   const counts = head !== null && view.type === PUBSUB_TYPE.COUNTS ? readCounts(body) : null;
   const isReceipt = view.type === PUBSUB_TYPE.RECEIPT;
   const isAnswer = isReceipt || view.type === PUBSUB_TYPE.RESTART;
   if (counts !== null) remotes.receive(node, from, head!, counts);
-  else if (head !== null && isAnswer) links.receive(from, head, isReceipt);
+  else if (head !== null && isAnswer) countSender.receive(from, head, isReceipt);
   else node.counters.badFrames++;
 }

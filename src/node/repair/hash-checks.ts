@@ -59,7 +59,7 @@ function broadcastCommit(node: NodeState, group: Group): void {
 export function requestHashCheck(node: NodeState, group: Group): ChainAt {
   const chain = chainAt(group.store);
   const leader = group.raft.leaderMember;
-  stepHashes(node, group, { kind: 'doubt', chain, leader });
+  stepHashes(node, group, { kind: 'early-check', chain, leader });
   return chain;
 }
 

@@ -44,10 +44,10 @@ export function applySettings(node: NodeState): void {
     node.cache.guessWork = guessWorkOf(settings, node.config.limits);
     node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
   }
-  const { gate } = node.connections.logins;
-  if (gate.isSentinelOpen !== (settings?.named.sentinelWithoutLogin === 'on')) {
-    gate.isSentinelOpen = !gate.isSentinelOpen;
-    node.pubsub.subscribers.admitStrangers(gate.isSentinelOpen);
+  const { accessControl } = node.connections.logins;
+  if (accessControl.isSentinelOpen !== (settings?.named.sentinelWithoutLogin === 'on')) {
+    accessControl.isSentinelOpen = !accessControl.isSentinelOpen;
+    node.pubsub.subscribers.admitStrangers(accessControl.isSentinelOpen);
   }
   applyTimeouts(node, zero);
   if (node.ring === null) learnRing(node);

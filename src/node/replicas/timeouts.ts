@@ -15,7 +15,7 @@ import type { NodeState } from '../state.ts';
 
 /** The limits that must outlast an election fit election timeouts up to this one. */
 const FITTING_MS_MAX = 1000;
-/** After this long a lag, a node doubts that it knows the users. */
+/** After this long a lag, a node treats its copy of the users as stale. */
 export const USERS_LAG_MS = 5000;
 
 /** A limit that must outlast an election, for this election timeout. */

@@ -97,8 +97,11 @@ const hasRecord = ({ userWatch, connections }: NodeState): boolean =>
 const refusesAll = (watch: UserWatch): boolean =>
   watch.hasPendingChange || watch.lacksCatalog || watch.closingSince !== null;
 
-/** Before routing: this turn's frames may have shown that the node is behind. */
-export function doubtUsers(node: NodeState): void {
+/**
+ * Marks the users as unknown if the node may have missed a change of them. It runs before routing,
+ * because this turn's frames may have shown that the node is behind.
+ */
+export function invalidateStaleUsers(node: NodeState): void {
   const { logins } = node.connections;
   logins.flush();
   if (!isGuarded(node.userWatch) || !logins.users.isKnown || knowsUsers(node)) return;
@@ -106,7 +109,7 @@ export function doubtUsers(node: NodeState): void {
   if (!mayHoldRequests(node)) refuseParked(node);
 }
 
-/** Whether a node that doubts its users has had a record of them, and only needs to catch up. */
+/** Whether a node whose users may be stale has had a record of them, and only needs to catch up. */
 export const mayHoldRequests = (node: NodeState): boolean =>
   !refusesAll(node.userWatch) && hasRecord(node);
 
@@ -124,8 +127,8 @@ export function followUsers(node: NodeState): void {
   }
   const awaitsSeed = config.firstUsers !== '' && logins.users.revision === 0;
   const level = group?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
-  logins.gate.isSeeding = awaitsSeed && level >= COMMANDS_LEVEL;
-  if (logins.gate.isSeeding && group !== null) proposeFirstUsers(node, group);
+  logins.accessControl.isSeeding = awaitsSeed && level >= COMMANDS_LEVEL;
+  if (logins.accessControl.isSeeding && group !== null) proposeFirstUsers(node, group);
   watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
   logins.users.isKnown ||= watch.hasJustLearnt;
 }

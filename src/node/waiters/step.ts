@@ -100,10 +100,15 @@ function advance(node: NodeState, waiter: Waiter): void {
 /** The reply that ends the wait without an element, or null. */
 function endOf(node: NodeState, waiter: Waiter): Reply | null {
   const { login } = waiter.connection.protocol;
-  const { gate } = node.connections.logins;
-  if (login.rights !== waiter.rights && gate.users.isKnown) {
+  const { accessControl } = node.connections.logins;
+  if (login.rights !== waiter.rights && accessControl.users.isKnown) {
     waiter.rights = login.rights;
-    const refusal = gate.check(login, waiter.wait.command, waiter.wait.args, waiter.database);
+    const refusal = accessControl.check(
+      login,
+      waiter.wait.command,
+      waiter.wait.args,
+      waiter.database,
+    );
     if (refusal !== null) return error(refusal.text ?? failureText(refusal.code));
   }
   if (waiter.unblocked !== null) return waiter.unblocked === 'error' ? UNBLOCKED : TIMED_OUT;

@@ -7,8 +7,8 @@
  * 1. A pass reads each change once, and finds its watchers by name. It only notes places, so a client
  *    that does not read neither holds it up nor makes it begin again.
  * 2. A pass never turns back. A watcher that comes meanwhile waits for the next one, so none starves.
- * 3. Watchers that are about equally far behind share a *lane*. Each lane has its own passes, and the
- *    lanes take turns. So a watcher that has missed little does not wait for the whole history.
+ * 3. Watchers that are about equally far behind share a *tier*. Each tier has its own passes, and the
+ *    tiers take turns. So a watcher that has missed little does not wait for the whole history.
  * 4. A watcher is released when its trail is full, or the pass has left the history at either end.
  *    It is served at once. In a queue it would fall behind again, and might never become current.
  */
@@ -17,8 +17,8 @@ import { type Budget, WORK } from '../../core/budget.ts';
 import { type Key, type Named, NameIndex } from './name-index.ts';
 import { type Place, placesMaxOf, Trail } from './trail.ts';
 
-/** The distances in one lane differ by at most this factor. */
-const LANE_FACTOR = 16;
+/** The distances in one tier differ by at most this factor. */
+const TIER_FACTOR = 16;
 const READ_WORK = 32 * WORK.STEP;
 
 /** A history, as one turn of the search sees it. */
@@ -39,13 +39,13 @@ interface Query<Watcher> extends Named {
   readonly watcher: Watcher;
   readonly from: number;
   readonly number: number;
-  readonly lane: Lane<Watcher>;
+  readonly tier: Tier<Watcher>;
   readonly trail: Trail;
 }
 
-class Lane<Watcher> {
+class Tier<Watcher> {
   readonly rank: number;
-  /** The number of its watchers. A lane without watchers is dropped. */
+  /** The number of its watchers. A tier without watchers is dropped. */
   size = 0;
   readonly waiting = new Set<Query<Watcher>>();
   /** It also has the queries of removed watchers, until the pass reaches them. */
@@ -70,7 +70,7 @@ export class Search<Watcher> {
   reads = 0;
   readonly #queries = new Map<Watcher, Query<Watcher>>();
   /** In the order of their turns. */
-  #lanes: Lane<Watcher>[] = [];
+  #tiers: Tier<Watcher>[] = [];
   readonly #seed: number;
   #nextNumber = 0;
 
@@ -89,36 +89,36 @@ export class Search<Watcher> {
   /** The watcher needs its changes from the position `from` on. `end` is that of the history. */
   add(watcher: Watcher, { name, isPrefix }: Named, { from, end }: { from: number; end: number }) {
     let rank = 0;
-    for (let reach = LANE_FACTOR; reach < end - from; reach *= LANE_FACTOR) rank++;
-    const lane = this.#lanes.find((each) => each.rank === rank) ?? new Lane(rank, this.#seed);
-    if (lane.size++ === 0) this.#lanes.push(lane);
+    for (let reach = TIER_FACTOR; reach < end - from; reach *= TIER_FACTOR) rank++;
+    const tier = this.#tiers.find((each) => each.rank === rank) ?? new Tier(rank, this.#seed);
+    if (tier.size++ === 0) this.#tiers.push(tier);
     const number = this.#nextNumber++;
-    const query = { watcher, name, isPrefix, from, number, lane, trail: new Trail() };
+    const query = { watcher, name, isPrefix, from, number, tier, trail: new Trail() };
     this.#queries.set(watcher, query);
-    lane.waiting.add(query);
+    tier.waiting.add(query);
   }
 
   remove(watcher: Watcher): void {
     const query = this.#queries.get(watcher);
     if (query === undefined) return;
-    const { lane } = query;
+    const { tier } = query;
     this.#queries.delete(watcher);
-    lane.waiting.delete(query);
-    lane.full.delete(query);
-    if (lane.joined.delete(query)) lane.index.remove(query);
-    if (--lane.size === 0) this.#lanes = this.#lanes.filter((each) => each !== lane);
+    tier.waiting.delete(query);
+    tier.full.delete(query);
+    if (tier.joined.delete(query)) tier.index.remove(query);
+    if (--tier.size === 0) this.#tiers = this.#tiers.filter((each) => each !== tier);
   }
 
   step(history: Searched<Watcher>, budget: Budget): void {
-    while (this.#lanes.length > 0 && !budget.isSpent) {
-      const lane = this.#lanes.shift()!;
-      this.#lanes.push(lane);
-      while (lane.size > 0 && !budget.isSpent) this.#advance(lane, history, budget);
+    while (this.#tiers.length > 0 && !budget.isSpent) {
+      const tier = this.#tiers.shift()!;
+      this.#tiers.push(tier);
+      while (tier.size > 0 && !budget.isSpent) this.#advance(tier, history, budget);
     }
   }
 
-  #advance(lane: Lane<Watcher>, history: Searched<Watcher>, budget: Budget): void {
-    const { waiting, ahead, joined, full, place } = lane;
+  #advance(tier: Tier<Watcher>, history: Searched<Watcher>, budget: Budget): void {
+    const { waiting, ahead, joined, full, place } = tier;
     if (joined.size + ahead.size === 0) {
       for (const query of waiting) ahead.push(query);
       budget.spent += waiting.size * WORK.CELL;
@@ -129,21 +129,21 @@ export class Search<Watcher> {
     if (next <= place.position) budget.spent += this.#join(ahead.pop()!);
     else if (full.size > 0) this.#release(full, history, budget);
     else if (place.position >= history.start && place.position < history.end) {
-      this.#read(lane, history, Math.min(next, history.end), budget);
+      this.#read(tier, history, Math.min(next, history.end), budget);
     } else this.#release(joined, history, budget);
   }
 
   /** Returns the work. */
   #join(query: Query<Watcher>): number {
     if (this.#queries.get(query.watcher) !== query) return WORK.KEY;
-    query.lane.joined.add(query);
-    query.lane.index.add(query);
+    query.tier.joined.add(query);
+    query.tier.index.add(query);
     return WORK.KEY + query.name.length;
   }
 
   /** Rule 1. It stops before the position `end`. */
-  #read(lane: Lane<Watcher>, history: Searched<Watcher>, end: number, budget: Budget): void {
-    const { joined, index, place, full } = lane;
+  #read(tier: Tier<Watcher>, history: Searched<Watcher>, end: number, budget: Budget): void {
+    const { joined, index, place, full } = tier;
     const placesMax = placesMaxOf(history.watcherCount);
     let { position, offset } = place;
     const visit = (query: Query<Watcher>): void => {
@@ -167,10 +167,10 @@ export class Search<Watcher> {
 
   /** Rule 4. */
   #release(queries: Set<Query<Watcher>>, history: Searched<Watcher>, budget: Budget): void {
-    for (const { watcher, name, trail, lane } of queries) {
+    for (const { watcher, name, trail, tier } of queries) {
       if (budget.isSpent) return;
       budget.spent += WORK.KEY + name.length;
-      Object.assign(trail.end, lane.place);
+      Object.assign(trail.end, tier.place);
       this.remove(watcher);
       history.release(watcher, trail);
     }

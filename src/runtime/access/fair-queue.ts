@@ -4,7 +4,7 @@
  * 1. Addresses take turns, and so do the users of one address.
  * 2. Equal tasks run once. The one that most callers wait for goes first, then the newest. So a
  *    flood of different guesses does not hold back the password that a program really has.
- * 3. A full queue drops a task of the longest line, so a flood cannot keep a newcomer out.
+ * 3. A full queue drops a task of the busiest user, so a flood cannot keep a newcomer out.
  */
 
 const TASKS_MAX = 8192;
@@ -23,11 +23,12 @@ interface Waiting<Result> {
   readonly callers: ((result: Result | null) => void)[];
 }
 
-type Lane<Result> = Map<string, Waiting<Result>>;
+/** The waiting tasks of one user at one address, by their ids. */
+type UserQueue<Result> = Map<string, Waiting<Result>>;
 
-function countOf<Result>(users: ReadonlyMap<string, Lane<Result>>): number {
+function countOf<Result>(users: ReadonlyMap<string, UserQueue<Result>>): number {
   let count = 0;
-  for (const lane of users.values()) count += lane.size;
+  for (const queue of users.values()) count += queue.size;
   return count;
 }
 
@@ -43,7 +44,7 @@ function largest<Value>(map: ReadonlyMap<string, Value>, sizeOf: (value: Value) 
 
 export class FairQueue<Result> {
   /** By host, user and id. The first host and the first user are next. */
-  readonly #hosts = new Map<string, Map<string, Lane<Result>>>();
+  readonly #hosts = new Map<string, Map<string, UserQueue<Result>>>();
   readonly #byId = new Map<string, Waiting<Result>>();
   #isRunning = false;
 
@@ -66,7 +67,7 @@ export class FairQueue<Result> {
   }
 
   #enqueue(task: Task<Result>): Waiting<Result> {
-    const users = this.#hosts.get(task.host) ?? new Map<string, Lane<Result>>();
+    const users = this.#hosts.get(task.host) ?? new Map<string, UserQueue<Result>>();
     if (countOf(users) >= ADDRESS_TASKS_MAX) this.#dropOne(task.host);
     else if (this.#byId.size >= TASKS_MAX) this.#dropOne(largest(this.#hosts, countOf));
     const waiting = { task, callers: [] };
@@ -80,12 +81,12 @@ export class FairQueue<Result> {
   #dropOne(host: string): void {
     const users = this.#hosts.get(host)!;
     const user = largest(users, ({ size }) => size);
-    const lane = users.get(user)!;
-    const id = largest(lane, ({ callers }) => -callers.length);
-    for (const caller of lane.get(id)!.callers) caller(null);
-    lane.delete(id);
+    const queue = users.get(user)!;
+    const id = largest(queue, ({ callers }) => -callers.length);
+    for (const caller of queue.get(id)!.callers) caller(null);
+    queue.delete(id);
     this.#byId.delete(id);
-    if (lane.size === 0) users.delete(user);
+    if (queue.size === 0) users.delete(user);
     if (users.size === 0) this.#hosts.delete(host);
   }
 
@@ -101,14 +102,14 @@ export class FairQueue<Result> {
 
   #take(): Waiting<Result> | null {
     for (const [host, users] of this.#hosts) {
-      const [user, lane] = users.entries().next().value!;
+      const [user, queue] = users.entries().next().value!;
       let best: Waiting<Result> | null = null;
-      for (const waiting of lane.values()) {
+      for (const waiting of queue.values()) {
         if (best === null || waiting.callers.length >= best.callers.length) best = waiting;
       }
-      lane.delete(best!.task.id);
+      queue.delete(best!.task.id);
       users.delete(user);
-      if (lane.size > 0) users.set(user, lane);
+      if (queue.size > 0) users.set(user, queue);
       this.#hosts.delete(host);
       if (users.size > 0) this.#hosts.set(host, users);
       return best;

@@ -1,7 +1,7 @@
 /** The daemon's access port, and logins over HTTP with the same passwords. */
 import type { PasswordJob } from '../../core/access/events.ts';
 import { LOCAL_ADMIN, type User } from '../../core/access/users.ts';
-import { type Gate, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
+import { type AccessControl, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import type { AccessPort, PasswordEvent } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -18,7 +18,7 @@ export interface AccessOptions {
   readonly log: DaemonLog;
   readonly clock: Clock;
   readonly deliver: (event: PasswordEvent) => void;
-  readonly gate: () => Gate;
+  readonly accessControl: () => AccessControl;
   readonly arePeersProtected: () => boolean;
   readonly membersWithKey: AccessPort['membersWithKey'];
 }
@@ -54,7 +54,7 @@ export class AccessHost extends Audit implements AccessPort {
 
   /** Counts and logs a refusal that did not pass through the node. */
   refused(kind: 'login-failed' | 'forbidden', user: string, what: string, address: string): void {
-    const { counts, refusals } = this.#options.gate();
+    const { counts, refusals } = this.#options.accessControl();
     counts[kind]++;
     this.report({ kind, user, what }, address);
     const client = `addr=${address} lib-name=http`;
@@ -64,7 +64,7 @@ export class AccessHost extends Audit implements AccessPort {
 
   /** A login outside the node's protocols. It is slowed and logged in the same way. */
   async logIn(name: string, password: Buffer, address: string): Promise<User | LoginFailure> {
-    const { users } = this.#options.gate();
+    const { users } = this.#options.accessControl();
     const user = users.find(name);
     if (!users.isKnown && name !== LOCAL_ADMIN) return 'UNAVAILABLE';
     if (user?.isEnabled === true && user.isOpen) return user;

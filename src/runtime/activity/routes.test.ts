@@ -15,33 +15,36 @@ async function activity(): Promise<NodeActivity> {
 }
 
 function connect(): RespConnection {
-  const link = new RespConnection({ host: '127.0.0.1', port: ports().port }, { timeoutMs: 60_000 });
-  onTestFinished(() => link.close());
-  return link;
+  const connection = new RespConnection(
+    { host: '127.0.0.1', port: ports().port },
+    { timeoutMs: 60_000 },
+  );
+  onTestFinished(() => connection.close());
+  return connection;
 }
 
 test('a client has the id that CLIENT KILL takes, and long names and commands are cut', async () => {
-  const link = connect();
+  const connection = connect();
   const long = '%'.repeat(5000);
-  await link.call('CLIENT', 'SETNAME', long);
-  await link.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-  await link.call('AUTH', 'ada', 'sesame');
-  await link.call('MSET', ...Array<string>(40).fill(long));
+  await connection.call('CLIENT', 'SETNAME', long);
+  await connection.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+  await connection.call('AUTH', 'ada', 'sesame');
+  await connection.call('MSET', ...Array<string>(40).fill(long));
   const { clients, slow } = await activity();
   expect(slow[0]).toMatchObject({ isCut: true, words: ['MSET', expect.any(String)] });
   expect(JSON.stringify([clients[0], slow[0]]).length).toBeLessThan(2000);
   expect(JSON.stringify(slow)).not.toContain('sesame');
-  expect(textOf(await link.call('CLIENT', 'INFO'))).toMatch(`id=${clients[0]!.id} `);
+  expect(textOf(await connection.call('CLIENT', 'INFO'))).toMatch(`id=${clients[0]!.id} `);
 });
 
 test("the slow log has the writes of the dashboard's pages, but not their reads", async () => {
-  const link = connect();
+  const connection = connect();
   const api = async (path: string, init: RequestInit = {}): Promise<void> => {
     const url = `http://127.0.0.1:${ports().httpPort}/api/v1/${path}`;
     const response = await fetch(url, { headers: { 'x-apex-kv': '1' }, ...init });
     expect(response.ok, `${path}: ${await response.text()}`).toBe(true);
   };
-  await link.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+  await connection.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
   await api('kv/page', { method: 'PUT', body: 'value' });
   const before = (await activity()).slow;
   expect(before[0]!.address).toBe(HTTP_ADDRESS);
@@ -52,12 +55,12 @@ test("the slow log has the writes of the dashboard's pages, but not their reads"
 });
 
 test('a key with a tenth of the reads is the hottest', async () => {
-  const link = connect();
+  const connection = connect();
   const keys = Array.from({ length: 900 }, (_, at) => `cold:${at}`);
-  await link.call('MSET', ...['hot one', ...keys].flatMap((key) => [key, '']));
+  await connection.call('MSET', ...['hot one', ...keys].flatMap((key) => [key, '']));
   const reads = keys.flatMap((key, at) => (at % 9 === 0 ? [key, 'hot one'] : [key]));
   await until(async () => {
-    await link.pipeline(reads.map((key) => ['GET', key]));
+    await connection.pipeline(reads.map((key) => ['GET', key]));
     return (await activity()).hotKeys.some(({ reads }) => reads > 0);
   });
   expect((await activity()).hotKeys[0]).toMatchObject({ db: 0, key: 'hot%20one' });

@@ -47,7 +47,7 @@ export interface Rule {
   readonly isShared?: boolean;
 }
 
-export class Gate {
+export class Authorizer {
   readonly #callers: Callers;
   readonly #members: Members;
   readonly #anonymousFrom: AnonymousFrom;

@@ -15,18 +15,18 @@ import { settingRoute } from '../http/setting-route.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
 import { UsageRoutes } from '../usage/routes.ts';
-import { CHANGE_HEADER, Gate, type Rule } from './access.ts';
+import { Authorizer, CHANGE_HEADER, type Rule } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
 import { copying } from './collections/copies.ts';
 import { describeKeys, elements } from './collections/routes.ts';
+import { LocalConnectors, type OpenLocal } from './connectors.ts';
 import { Consoles, type Grammar } from './consoles.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { Events, STREAMS_MAX } from './events.ts';
 import { clusterHistory, type History } from './history.ts';
 import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys.ts';
-import { Links, type OpenLocal } from './links.ts';
 import { loginRoutes } from './login-routes.ts';
 import { Logins } from './logins.ts';
 import { clusterLogs, logPage } from './logs.ts';
@@ -95,11 +95,11 @@ const LOGS = { methods: READING, needs: 'logs', isShared: true } as const;
 const DATA = { methods: READING, needs: 'keys', isShared: false } as const;
 
 export class Api {
-  readonly gate: Gate;
+  readonly authorizer: Authorizer;
   readonly groups: GroupRoutes;
   readonly #sources: ApiSources;
   readonly #members: Members;
-  readonly #links: Links;
+  readonly #connectors: LocalConnectors;
   readonly #logins: Logins;
   readonly #consoles: Consoles | undefined;
   readonly #events: Events;
@@ -119,14 +119,14 @@ export class Api {
     });
     const logins = new Logins(node.connections.logins.users, members);
     const callers = new Callers(sources, logins);
-    this.gate = new Gate(callers, members, browsers?.anonymousFrom ?? 'loopback');
+    this.authorizer = new Authorizer(callers, members, browsers?.anonymousFrom ?? 'loopback');
     this.#sources = sources;
     this.#members = members;
     this.#logins = logins;
-    this.#links = new Links(sources.openLocal, sources.node.config);
-    this.#consoles = grammar && new Consoles(grammar, this.#links);
+    this.#connectors = new LocalConnectors(sources.openLocal, sources.node.config);
+    this.#consoles = grammar && new Consoles(grammar, this.#connectors);
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
-    this.groups = new GroupRoutes(node, members, this.#links);
+    this.groups = new GroupRoutes(node, members, this.#connectors);
     const featureLevel = (): number => settingsOf(node)?.featureLevel ?? 0;
     const keys = new Keys(featureLevel);
     const trail = new TrailWriter(sources);
@@ -134,18 +134,18 @@ export class Api {
       ...this.#pageRoutes(),
       ...this.#clusterRoutes(),
       ...loginRoutes({ log: sources.log, callers, logins, members }),
-      ...new MemberRoutes(sources, members, this.#links).routes(),
+      ...new MemberRoutes(sources, members, this.#connectors).routes(),
       ...this.groups.routes(),
-      settingRoute(this.#links),
+      settingRoute(this.#connectors),
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
       ...userRoutes(node, members),
-      ...keyRoutes(keys, this.#links),
-      ...etcdRoutes(keys, this.#links),
-      ...auditRoutes({ node, clock: sources.clock, keys, links: this.#links, trail }),
-      ...new UsageRoutes(node, members).routes(keys, this.#links),
+      ...keyRoutes(keys, this.#connectors),
+      ...etcdRoutes(keys, this.#connectors),
+      ...auditRoutes({ node, clock: sources.clock, keys, connectors: this.#connectors, trail }),
+      ...new UsageRoutes(node, members).routes(keys, this.#connectors),
       ...activityRoutes(node, members),
-      watchRoute(this.#watches, this.#links),
+      watchRoute(this.#watches, this.#connectors),
       consoleRoute(this.#consoles),
     ];
   }
@@ -170,7 +170,7 @@ export class Api {
     this.#watches.close();
     this.#logins.close();
     this.#members.close();
-    this.#links.close();
+    this.#connectors.close();
   }
 
   async #answer(route: Route, exchange: Exchange): Promise<Answer | null> {
@@ -180,7 +180,7 @@ export class Api {
     if (!route.methods.includes(request.method ?? '')) {
       return withHeaders(text(405, `only ${allow}\n`), { allow });
     }
-    const verdict = await this.gate.admit(request, route);
+    const verdict = await this.authorizer.admit(request, route);
     if (verdict !== null && 'status' in verdict) return verdict;
     // The caller may have left during the check of its password. No route would notice that.
     return exchange.response.destroyed ? null : route.answer(exchange, verdict);
@@ -256,11 +256,11 @@ const preflight = (methods: string): Answer =>
     'access-control-max-age': '600',
   });
 
-function keyRoutes(keys: Keys, links: Links): Route[] {
+function keyRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
   const opened = (exchange: Exchange, caller: Caller | null): KeyExchange => ({
     ...exchange,
-    link: links.of(caller!),
+    connector: connectors.of(caller!),
     isAllowed: caller!.isValid,
   });
   const by =
@@ -283,23 +283,23 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
   ];
 }
 
-function etcdRoutes(keys: Keys, links: Links): Route[] {
+function etcdRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
   const by =
     (work: typeof etcdKeys): Route['answer'] =>
     (exchange, caller) =>
-      keys.guarded(() => work(exchange, () => links.stream(caller!)));
+      keys.guarded(() => work(exchange, () => connectors.stream(caller!)));
   return [
     { ...DATA, path: '/api/v1/etcd/keys', answer: by(etcdKeys) },
     { ...DATA, path: '/api/v1/etcd/history', answer: by(etcdHistory) },
   ];
 }
 
-const watchRoute = (watches: Watches, links: Links): Route => ({
+const watchRoute = (watches: Watches, connectors: LocalConnectors): Route => ({
   ...DATA,
   path: '/api/v1/watch',
   methods: ['GET'],
   answer: (exchange, caller) =>
-    watches.open(exchange, () => links.stream(caller!), caller!.isValid),
+    watches.open(exchange, () => connectors.stream(caller!), caller!.isValid),
 });
 
 const NO_CONSOLE: ErrorBody = {

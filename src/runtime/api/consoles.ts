@@ -8,12 +8,12 @@
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { splitCommands } from '../../client/command-text.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { type Answer, json, LOGIN_ENDED, refusal } from './answer.ts';
 import type { Exchange } from './api.ts';
 import type { Caller } from './callers.ts';
+import type { LocalConnectors } from './connectors.ts';
 import { ConsoleStream } from './console-stream.ts';
-import type { Links } from './links.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { CommandHelp, ConsoleHelp, ConsoleOutput, ConsoleReply } from './types.ts';
 
@@ -34,19 +34,19 @@ interface Interpreter {
 export interface Grammar {
   readonly commands: readonly CommandHelp[];
   readonly complete: (line: string) => readonly [readonly string[], string];
-  readonly open: (link: Link) => Interpreter;
+  readonly open: (connector: Connector) => Interpreter;
 }
 
 export class Consoles {
   readonly #grammar: Grammar;
-  readonly #links: Links;
+  readonly #connectors: LocalConnectors;
   /** By caller and session, least recently used first. A session is taken out while it runs a line. */
   readonly #sessions = new Map<string, Interpreter>();
   readonly #running = new Set<ConsoleStream>();
 
-  constructor(grammar: Grammar, links: Links) {
+  constructor(grammar: Grammar, connectors: LocalConnectors) {
     this.#grammar = grammar;
-    this.#links = links;
+    this.#connectors = connectors;
   }
 
   help({ query }: Exchange): Answer {
@@ -78,7 +78,9 @@ export class Consoles {
     const session = given ?? randomUUID();
     const key = `${caller.id}\n${session}`;
     const interpreter =
-      given === null ? this.#grammar.open(this.#links.of(caller, true)) : this.#sessions.get(key);
+      given === null
+        ? this.#grammar.open(this.#connectors.of(caller, true))
+        : this.#sessions.get(key);
     if (interpreter === undefined) return json(409, LOST);
     this.#sessions.delete(key);
     const stream = new ConsoleStream(response, caller, session, () => this.#keep(key, interpreter));

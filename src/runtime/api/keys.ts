@@ -16,7 +16,7 @@ import {
 import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import type { Rights } from '../../core/access/rights.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
@@ -47,7 +47,7 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 ]);
 
 export interface KeyExchange extends Exchange {
-  readonly link: Link;
+  readonly connector: Connector;
   /** Whether the caller's login still holds. An upload may take long. */
   readonly isAllowed: () => boolean;
 }
@@ -62,11 +62,13 @@ export class Keys {
     this.#featureLevel = featureLevel;
   }
 
-  count({ link }: KeyExchange): Promise<Answer> {
+  count({ connector }: KeyExchange): Promise<Answer> {
     return this.guarded(async () => {
       const length = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
       // The counts are not of one moment.
-      const keys = await Promise.all(Array.from({ length }, (_, db) => link.client.count({ db })));
+      const keys = await Promise.all(
+        Array.from({ length }, (_, db) => connector.client.count({ db })),
+      );
       return json(200, { keys } satisfies DatabaseCounts);
     });
   }
@@ -94,15 +96,18 @@ export class Keys {
 }
 
 export async function oneKey(exchange: KeyExchange, db: number, rights: Rights): Promise<Answer> {
-  const { request, rest, search, link } = exchange;
+  const { request, rest, search, connector } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
   if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
   const isReading = request.method === 'GET' || request.method === 'HEAD';
-  return await (isReading ? read(db, key, link, rights) : change(db, key, exchange));
+  return await (isReading ? read(db, key, connector, rights) : change(db, key, exchange));
 }
 
-export async function listKeys({ query, search, link }: KeyExchange, db: number): Promise<Answer> {
+export async function listKeys(
+  { query, search, connector }: KeyExchange,
+  db: number,
+): Promise<Answer> {
   const cursor = query.get('cursor') ?? '0';
   if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
   const prefix = bytesParameter(search, 'prefix') ?? '';
@@ -114,16 +119,21 @@ export async function listKeys({ query, search, link }: KeyExchange, db: number)
   }
   const filter = { prefix, pattern, count, db };
   const page = await (type === null
-    ? link.client.scanPage(BigInt(cursor), filter)
-    : scanType(link, cursor, { ...filter, type }));
+    ? connector.client.scanPage(BigInt(cursor), filter)
+    : scanType(connector, cursor, { ...filter, type }));
   const next = page.cursor === 0n ? null : `${page.cursor}`;
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }
 
-async function read(db: number, key: Uint8Array, link: Link, rights: Rights): Promise<Answer> {
+async function read(
+  db: number,
+  key: Uint8Array,
+  connector: Connector,
+  rights: Rights,
+): Promise<Answer> {
   const reads: Command[] = [{ op: 'get', key }];
   if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
-  const { results } = await link.client.transaction([], reads, { db });
+  const { results } = await connector.client.transaction([], reads, { db });
   const [entry, ttl] = results;
   if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
   if (!entry?.value) return MISSING;
@@ -139,7 +149,7 @@ async function read(db: number, key: Uint8Array, link: Link, rights: Rights): Pr
 async function change(
   db: number,
   key: Uint8Array,
-  { request, transfer, query, link, isAllowed }: KeyExchange,
+  { request, transfer, query, connector, isAllowed }: KeyExchange,
 ): Promise<Answer> {
   const value = await transfer.readBody(VALUE_LIMIT);
   if ('status' in value) return value;
@@ -151,9 +161,13 @@ async function change(
   const command: Command =
     request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
   const conditions = condition === null ? [] : [{ key, ...condition }];
-  const { succeeded, revision, results } = await link.client.transaction(conditions, [command], {
-    db,
-  });
+  const { succeeded, revision, results } = await connector.client.transaction(
+    conditions,
+    [command],
+    {
+      db,
+    },
+  );
   if (!succeeded) {
     const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
     return refusal(412, 'CONDITION_FAILED', `the key ${found}`);

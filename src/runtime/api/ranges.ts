@@ -18,11 +18,14 @@ import type { Branches, IndexView, RangeView } from './range-types.ts';
 
 const NONE = new Uint8Array(0);
 
-export async function range({ query, search, link }: KeyExchange, db: number): Promise<Answer> {
+export async function range(
+  { query, search, connector }: KeyExchange,
+  db: number,
+): Promise<Answer> {
   const limit = query.get('limit') ?? '100';
   if (!/^\d{1,9}$/.test(limit)) return refusal(400, 'MALFORMED', 'limit is a number');
   const isOn = (name: string): boolean => !['false', '0', null].includes(query.get(name));
-  const { rows, hasMore, count, revisions } = await readRange(link.client, {
+  const { rows, hasMore, count, revisions } = await readRange(connector.client, {
     db,
     prefix: bytesParameter(search, 'prefix') ?? NONE,
     bounds: BOUND_NAMES.flatMap((name) => {
@@ -63,8 +66,8 @@ async function findBranches(client: ApexClient, names: RangeRequest) {
   return { found, isComplete: false };
 }
 
-export async function branches({ search, link }: KeyExchange, db: number): Promise<Answer> {
-  const { client } = link;
+export async function branches({ search, connector }: KeyExchange, db: number): Promise<Answer> {
+  const { client } = connector;
   const prefix = bytesParameter(search, 'prefix') ?? NONE;
   const names = { db, prefix, bounds: [], isReverse: false, hasValues: false, hasCount: false };
   const { found, isComplete } = await findBranches(client, { ...names, limit: BRANCH_PAGE_KEYS });
@@ -77,8 +80,11 @@ export async function branches({ search, link }: KeyExchange, db: number): Promi
 
 const viewOf = (index: IndexRow): IndexView => ({ ...index, prefix: encodeKey(index.prefix) });
 
-export async function indexes({ request, search, link }: KeyExchange, db: number): Promise<Answer> {
-  const { client } = link;
+export async function indexes(
+  { request, search, connector }: KeyExchange,
+  db: number,
+): Promise<Answer> {
+  const { client } = connector;
   if (request.method === 'GET' || request.method === 'HEAD') {
     return json(200, { indexes: (await listIndexes(client)).map(viewOf) });
   }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { storeCommand } from '../../core/commands/table.ts';
-import { Gate, newLogin } from '../../core/protocol/logins.ts';
+import { AccessControl, newLogin } from '../../core/protocol/logins.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
 import type { Caller } from '../api/callers.ts';
 import { DaemonLog } from '../log/log.ts';
@@ -40,9 +40,9 @@ test('a backup goes on if its record fails, and the next read tries again withou
 });
 
 test("the log names the backup's user, and not the node's own login that sends the note", () => {
-  const gate = new Gate({ level: () => 5, has: () => true });
+  const accessControl = new AccessControl({ level: () => 5, has: () => true });
   const login = { ...newLogin(1), behalf: { address: 'a:1', user: 'ann' } };
   const args = Arguments.of('AUDIT NOTE backup READ LOG'.split(' ').map(latin1Bytes));
-  gate.prepareChange(login, storeCommand(args)!, args);
-  expect(gate.events).toMatchObject([{ kind: 'change-requested', user: 'ann' }]);
+  accessControl.prepareChange(login, storeCommand(args)!, args);
+  expect(accessControl.events).toMatchObject([{ kind: 'change-requested', user: 'ann' }]);
 });

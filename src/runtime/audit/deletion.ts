@@ -35,7 +35,11 @@ export class Deletions {
     this.#clock = clock;
   }
 
-  async step({ query, search, link }: KeyExchange, db: number, caller: Caller): Promise<Answer> {
+  async step(
+    { query, search, connector }: KeyExchange,
+    db: number,
+    caller: Caller,
+  ): Promise<Answer> {
     const pattern = bytesParameter(search, 'pattern');
     const from = query.get('cursor') ?? '0';
     if (pattern === null || pattern.length === 0 || pattern.length > WORD_BYTES_MAX) {
@@ -43,7 +47,7 @@ export class Deletions {
     }
     if (!/^\d{1,20}$/.test(from)) return refusal(400, 'MALFORMED', 'this is not a cursor');
     const scan = ['SCAN', from, 'MATCH', pattern, 'COUNT', VISITS_PER_STEP];
-    const page = await link.client.call(scan, { db, raw: true });
+    const page = await connector.client.call(scan, { db, raw: true });
     const [next, keys] = page as unknown as [Uint8Array, Uint8Array[]];
     const to = encodeKey(next);
     const sample = keys.slice(0, SAMPLE_KEYS).map(encodeKey);
@@ -57,7 +61,7 @@ export class Deletions {
       const refused = isRecorded ? null : await this.#trail.deleting(caller, db, pattern);
       if (refused !== null) return refused;
       if (!caller.isValid()) return LOGIN_ENDED;
-      found.deleted = Number(await link.client.call([DEL, ...keys], { db }));
+      found.deleted = Number(await connector.client.call([DEL, ...keys], { db }));
     }
     this.#expected.delete(stepAt(from));
     if (found.cursor !== null && (isRecorded || keys.length > 0)) this.#expect(stepAt(to));

@@ -7,8 +7,8 @@ import type { NodeState } from '../../node/state.ts';
 import { type Answer, json, refusal } from '../api/answer.ts';
 import type { Exchange, Route } from '../api/api.ts';
 import type { Caller } from '../api/callers.ts';
+import type { LocalConnectors } from '../api/connectors.ts';
 import type { Keys } from '../api/keys.ts';
-import type { Links } from '../api/links.ts';
 import type { Clock } from '../clock.ts';
 import { Deletions } from './deletion.ts';
 import type { TrailWriter } from './trail.ts';
@@ -22,15 +22,15 @@ interface Parts {
   readonly node: NodeState;
   readonly clock: Clock;
   readonly keys: Keys;
-  readonly links: Links;
+  readonly connectors: LocalConnectors;
   readonly trail: TrailWriter;
 }
 
 export function auditRoutes(parts: Parts): Route[] {
-  const { keys, links, trail, clock } = parts;
+  const { keys, connectors, trail, clock } = parts;
   const deletions = new Deletions(trail, clock);
   const remove: Route['answer'] = (exchange, caller) => {
-    const opened = { ...exchange, link: links.of(caller!), isAllowed: caller!.isValid };
+    const opened = { ...exchange, connector: connectors.of(caller!), isAllowed: caller!.isValid };
     return keys.inDatabase(opened, (_, db) => deletions.step(opened, db, caller!));
   };
   const read: Route['answer'] = (exchange, caller) =>
@@ -41,7 +41,7 @@ export function auditRoutes(parts: Parts): Route[] {
   ];
 }
 
-async function listTrail({ node, links }: Parts, { query }: Exchange, caller: Caller) {
+async function listTrail({ node, connectors }: Parts, { query }: Exchange, caller: Caller) {
   const kind = query.get('kind') || null;
   const count = Number(query.get('count') ?? COUNT_DEFAULT);
   if (kind !== null && !isKind(kind)) return malformed(`kind is one of ${KINDS.join(', ')}`);
@@ -51,7 +51,7 @@ async function listTrail({ node, links }: Parts, { query }: Exchange, caller: Ca
   const nodes = [...node.roster.addresses.values()].slice(0, NODES_MAX).map(clientAddressOf);
   const login = caller.proof === 'none' ? [] : ['--user', caller.user.name];
   const flags = ['--nodes', nodes.join(','), ...login];
-  return json(200, await readTrail(links.of(caller).client, { count, kind, flags }));
+  return json(200, await readTrail(connectors.of(caller).client, { count, kind, flags }));
 }
 
 const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);

@@ -10,7 +10,7 @@ import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
 import type { Actor } from '../api/callers.ts';
-import type { OpenLocal } from '../api/links.ts';
+import type { OpenLocal } from '../api/connectors.ts';
 import { settingsOf } from '../groups/catalog.ts';
 
 /** Enough for an election. */

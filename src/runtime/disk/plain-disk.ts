@@ -51,7 +51,7 @@ export class PlainDisk implements DaemonDisk {
   readonly #options: DiskOptions;
   readonly #handles: FileHandles;
   /** The last operation of each file that has any. */
-  readonly #lanes = new Map<string, Promise<void>>();
+  readonly #lastOperations = new Map<string, Promise<void>>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #freeTimer: NodeJS.Timeout;
   #freeBytes: number;
@@ -70,12 +70,12 @@ export class PlainDisk implements DaemonDisk {
 
   submit(ticket: number, operation: DiskOperation): void {
     const names = namesOf(operation);
-    const before = names.flatMap((name) => this.#lanes.get(name) ?? []);
+    const before = names.flatMap((name) => this.#lastOperations.get(name) ?? []);
     const run =
       before.length === 0
         ? this.#complete(ticket, operation)
         : Promise.all(before).then(() => this.#complete(ticket, operation));
-    for (const name of names) this.#lanes.set(name, run);
+    for (const name of names) this.#lastOperations.set(name, run);
     this.#inFlight.add(run);
     void run.then(() => this.#leave(names, run));
   }
@@ -98,7 +98,8 @@ export class PlainDisk implements DaemonDisk {
 
   #leave(names: readonly string[], run: Promise<void>): void {
     this.#inFlight.delete(run);
-    for (const name of names) if (this.#lanes.get(name) === run) this.#lanes.delete(name);
+    for (const name of names)
+      if (this.#lastOperations.get(name) === run) this.#lastOperations.delete(name);
   }
 
   /** Never rejects: a failure is a completion too. */

@@ -15,7 +15,7 @@ import type { NodeState } from '../../node/state.ts';
 import { type Answer, errorBody, json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Caller } from '../api/callers.ts';
-import type { Links } from '../api/links.ts';
+import type { LocalConnectors } from '../api/connectors.ts';
 import type { Members } from '../api/members.ts';
 import { sendChanges } from '../http/setting-route.ts';
 import { groupsView } from './view.ts';
@@ -43,12 +43,12 @@ export const includesChanges = (settings: Settings, changes: readonly SettingCha
 export class GroupRoutes {
   readonly #node: NodeState;
   readonly #members: Members;
-  readonly #links: Links;
+  readonly #connectors: LocalConnectors;
 
-  constructor(node: NodeState, members: Members, links: Links) {
+  constructor(node: NodeState, members: Members, connectors: LocalConnectors) {
     this.#node = node;
     this.#members = members;
-    this.#links = links;
+    this.#connectors = connectors;
   }
 
   routes(): Route[] {
@@ -61,7 +61,7 @@ export class GroupRoutes {
 
   /** Sends the caller's own commands. Null: the changes are in force on this node. */
   async setInCatalog(changes: readonly Assignment[], caller: Caller): Promise<Failure | null> {
-    const failed = await sendChanges(this.#links, caller, changes.map(wordsToSet));
+    const failed = await sendChanges(this.#connectors, caller, changes.map(wordsToSet));
     if (failed !== null) return failed;
     const isApplied = await this.#within(async () => {
       const stores = storesOf(this.#node);

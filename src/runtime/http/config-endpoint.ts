@@ -192,7 +192,7 @@ async function propose(
   proposed: () => void,
 ): Promise<Answer | null> {
   const value = encodeChanges(changes);
-  const author = node.connections.logins.gate.authors.of(caller.user.name, caller.address);
+  const author = node.connections.logins.accessControl.authors.of(caller.user.name, caller.address);
   const fields = { operation: OPERATION.SETTINGS, value, ...signed(authorAt(group, author)) };
   const command = encodeCommand(fields);
   const { raft } = group;

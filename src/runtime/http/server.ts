@@ -75,7 +75,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
 
 async function respond(
   sources: HttpSources,
-  { gate, groups }: Api,
+  { authorizer, groups }: Api,
   request: IncomingMessage,
   transfer: Transfer,
 ): Promise<Answer> {
@@ -93,13 +93,15 @@ async function respond(
     case '/health':
       return health(sources);
     case CONFIG_PATH: {
-      const caller = await gate.admitUser(request, { needs: mayChange ? 'settings' : 'user' });
+      const caller = await authorizer.admitUser(request, {
+        needs: mayChange ? 'settings' : 'user',
+      });
       if ('status' in caller) return caller;
       const { node, log, ask } = sources;
       return answerConfig({ node, log, ask, groups }, request, transfer, caller);
     }
     case '/metrics': {
-      const caller = await gate.admitUser(request, { needs: 'user' });
+      const caller = await authorizer.admitUser(request, { needs: 'user' });
       if ('status' in caller) return caller;
       const registry = sources.metrics.currentRegistry();
       sources.node.connections.loans.count();

@@ -11,7 +11,7 @@ import { findSetting, parseSetting } from '../../core/setting-table.ts';
 import { type Answer, json, LOGIN_ENDED, refusal } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Caller } from '../api/callers.ts';
-import type { Links } from '../api/links.ts';
+import type { LocalConnectors } from '../api/connectors.ts';
 import type { BodyLimit } from '../api/transfer.ts';
 
 export const BODY_LIMIT: BodyLimit = {
@@ -31,11 +31,11 @@ export const refusalOf = ({ code, detail }: Failure): Answer =>
 
 /** Sends commands that change settings, as the caller's user. Null: each was answered with OK. */
 export async function sendChanges(
-  links: Links,
+  connectors: LocalConnectors,
   caller: Caller,
   commands: readonly string[][],
 ): Promise<Failure | null> {
-  const connection = await links.of(caller).openResp();
+  const connection = await connectors.of(caller).openResp();
   try {
     for (const words of commands) {
       const text = textOf(await connection.call(...words.map((word) => Buffer.from(word)))) ?? '';
@@ -51,7 +51,7 @@ export async function sendChanges(
   }
 }
 
-export const settingRoute = (links: Links): Route => ({
+export const settingRoute = (connectors: LocalConnectors): Route => ({
   path: '/api/v1/settings/*',
   methods: ['PUT'],
   needs: 'keys',
@@ -64,7 +64,9 @@ export const settingRoute = (links: Links): Route => ({
     const value = parseSetting(setting, body.toString().trim());
     if (value === null) return refusal(400, 'BAD_SETTING', `the value of ${name} is ${kind.help}`);
     if (!caller!.isValid()) return LOGIN_ENDED;
-    const failed = await sendChanges(links, caller!, [['CONFIG', 'SET', name, plainText(value)]]);
+    const failed = await sendChanges(connectors, caller!, [
+      ['CONFIG', 'SET', name, plainText(value)],
+    ]);
     return failed === null ? json(200, { [key]: value }) : refusalOf(failed);
   },
 });

@@ -20,8 +20,8 @@ const turnsDefaultOn = (record: string): boolean =>
 
 export function passwordWarning({ config, connections, userWatch, now }: NodeState): string | null {
   if (config.firstUsers === '') return null;
-  const { users, gate } = connections.logins;
-  if (gate.isSeeding) {
+  const { users, accessControl } = connections.logins;
+  if (accessControl.isSeeding) {
     const isLate = userWatch.isCaughtUp && now - (userWatch.foundAt ?? now) > SEEDING_MS;
     return isLate ? NOT_SHARED : null;
   }

@@ -86,11 +86,11 @@ describe('a trace ends, and the log says so once', () => {
     const { lines, log } = newLog();
     const path = join(stage.directory, 'slow.jsonl');
     let go = (): void => {};
-    const gate = new Promise<void>((resolve) => {
+    const stall = new Promise<void>((resolve) => {
       go = resolve;
     });
     const sink: TraceSink = {
-      appendFile: (text) => gate.then(() => appendFile(path, text)),
+      appendFile: (text) => stall.then(() => appendFile(path, text)),
       close: async () => {},
     };
     const trace = new RaftTraceFile(sink, { path, log });

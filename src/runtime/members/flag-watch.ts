@@ -142,7 +142,7 @@ export class FlagWatch {
   }
 
   /** This node's address in the record, if its flags give another one. */
-  get #doubtedAddress(): string | null {
+  get #conflictingAddress(): string | null {
     const { roster, config } = this.#node;
     const recorded = roster.record && lineOf(roster.record, config.id)?.address;
     return recorded && recorded !== roster.ownFlag ? recorded : null;
@@ -157,7 +157,7 @@ export class FlagWatch {
 
   /** Rule 2. */
   async #testOwnAddress(): Promise<void> {
-    const address = this.#doubtedAddress;
+    const address = this.#conflictingAddress;
     if (address === null || (this.#tested?.address === address && this.#tested.isReached)) return;
     const { host, peerPort: port } = readAddress(address)!;
     const isSeen = () => this.#reachedAt.includes(addressText({ host, port }));
@@ -167,7 +167,7 @@ export class FlagWatch {
   }
 
   #outdatedAddressText(): string | null {
-    const address = this.#doubtedAddress;
+    const address = this.#conflictingAddress;
     const isDead = this.#tested?.address === address && !this.#tested.isReached;
     if (!isDead || !this.#isServing) return null;
     const { config, roster } = this.#node;

@@ -463,7 +463,7 @@ function registerHelpers({ counter, gauge }: Series, { helpers }: MetricSources)
 
 /** They name no user. */
 function registerAccess({ counter, gauge }: Series, { node }: MetricSources): void {
-  const { counts, users } = node.connections.logins.gate;
+  const { counts, users } = node.connections.logins.accessControl;
   counter(
     'apex_access_refusals_total',
     'Failed logins, refused requests, and connections that were logged out.',

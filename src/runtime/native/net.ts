@@ -8,7 +8,8 @@
  * 1. It follows the rules of src/runtime/net/plain-net.ts. sim/conformance tests both.
  * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
  *    are copied, one wake-up's worth at a time, because the node keeps them.
- * 3. With TLS the poller decrypts, and a connection is admitted at its first bytes (gate.ts).
+ * 3. With TLS the poller decrypts, and a connection is admitted at its first bytes
+ *    (tls-admission.ts).
  * 4. The poller answers the reads of a client that the node has lent to it (reader.ts).
  */
 import { assert } from '../../base/assert.ts';
@@ -25,7 +26,6 @@ import type { Handshake } from '../tls/node-tls.ts';
 import { refusalFor } from '../tls/refusal.ts';
 import type { Output } from '../turn-loop.ts';
 import type { Addon } from './addon.ts';
-import { type Ends, endsOf, NativeGate, type Speaker } from './gate.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';
@@ -33,6 +33,7 @@ import { DIALLED_IDS, LISTENER, type Listener, ORDER, RECORD, STAT } from './net
 import { type NativePoller, systemError } from './poller.ts';
 import { NativeReader } from './reader.ts';
 import { handshakeOf } from './tls.ts';
+import { type Ends, endsOf, type Speaker, TlsAdmission } from './tls-admission.ts';
 
 export interface NativeNetOptions extends DaemonNetOptions {
   readonly listeners: NativeListeners;
@@ -63,7 +64,7 @@ export class NativeNet implements DaemonNet {
   readonly #poller: NativePoller;
   readonly #dialled: NativeLinks;
   /** Null: TLS is off. */
-  readonly #gate: NativeGate | null;
+  readonly #admission: TlsAdmission | null;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #streams = new Map<ConnectionId, PeerStream>();
   #reader: NativeReader | null = null;
@@ -80,7 +81,7 @@ export class NativeNet implements DaemonNet {
     this.output = poller;
     const deliver = (event: NetEvent): void => this.#deliver(event);
     this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, tls?.gossip ?? null);
-    this.#gate = tls && new NativeGate(poller, tls);
+    this.#admission = tls && new TlsAdmission(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.peers = new PeerLinks(options, this.#dialled.dial, deliver);
     this.peers.expressChanged = (peer, socket) => this.#entrust(socket?.id ?? null, peer);
@@ -253,7 +254,7 @@ export class NativeNet implements DaemonNet {
         this.#secured(id, handshakeOf(this.#poller.bytes(a, b)));
         break;
       case RECORD.SPOKE:
-        this.#gate!.spoke(id, this.#poller.text(a, b));
+        this.#admission!.spoke(id, this.#poller.text(a, b));
         break;
       case RECORD.TLS_FAILED:
         this.#tlsFailed(id, this.#poller.text(a, b));
@@ -274,13 +275,13 @@ export class NativeNet implements DaemonNet {
   }
 
   #secured(id: number, handshake: Handshake): void {
-    if (id < DIALLED_IDS) this.#gate!.secured(id, handshake);
+    if (id < DIALLED_IDS) this.#admission!.secured(id, handshake);
     else this.#dialled.secured(id, handshake);
   }
 
   #tlsFailed(id: number, text: string): void {
     const [address = '', ...words] = text.split(' ');
-    if (id < DIALLED_IDS) this.#gate!.tls.handshakeFailed(address, words.join(' '));
+    if (id < DIALLED_IDS) this.#admission!.tls.handshakeFailed(address, words.join(' '));
     else this.#dialled.failed(id, words.join(' '));
   }
 
@@ -291,11 +292,11 @@ export class NativeNet implements DaemonNet {
 
   /** A client that was silent at first is announced already. */
   #admit(connection: ConnectionId, speaker: Speaker, first: Uint8Array): void {
-    const gate = this.#gate!;
+    const admission = this.#admission!;
     const destroy = (): void => this.close(connection, true);
-    const verdict = gate.admitClient(connection, { ...speaker, destroy });
+    const verdict = admission.admitClient(connection, { ...speaker, destroy });
     if ('code' in verdict) {
-      this.#poller.send(connection, refusalFor(first, gate.tls.self, verdict));
+      this.#poller.send(connection, refusalFor(first, admission.tls.self, verdict));
       this.#poller.order(ORDER.CLOSE, connection);
       if (this.#clients.delete(connection)) this.#deliver({ kind: 'closed', connection });
       return;
@@ -308,7 +309,7 @@ export class NativeNet implements DaemonNet {
 
   #received(connection: ConnectionId, at: number, size: number): void {
     const bytes = this.#poller.bytes(at, size);
-    const speaker = this.#gate?.takeSpeaker() ?? null;
+    const speaker = this.#admission?.takeSpeaker() ?? null;
     if (speaker !== null) this.#admit(connection, speaker, bytes);
     if (this.#isOpen(connection)) this.#deliver({ kind: 'received', connection, bytes });
     else this.#dialled.received(connection, bytes);
@@ -316,7 +317,7 @@ export class NativeNet implements DaemonNet {
 
   #adopt(id: ConnectionId, node: NodeId, isExpress: boolean): void {
     const incoming = {
-      ...(this.#gate?.takeSpeaker() ?? UNKNOWN),
+      ...(this.#admission?.takeSpeaker() ?? UNKNOWN),
       isExpress,
       end: () => this.#poller.order(ORDER.CLOSE, id),
       unsentBytes: () => this.#poller.unsentBytes(id),
@@ -334,7 +335,7 @@ export class NativeNet implements DaemonNet {
   }
 
   #closed(id: ConnectionId): void {
-    this.#gate?.closed(id);
+    this.#admission?.closed(id);
     if (this.#clients.delete(id)) {
       this.#deliver({ kind: 'closed', connection: id });
       return;

@@ -147,9 +147,9 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
     const { port, ca, log, tls } = await boot('require');
     await Caller.plain(port).lastWords(Buffer.from('1603010005ffffffffff', 'hex'));
     await log.says('tls.refused', 'TLS_FAILED: the handshake failed');
-    const doubter = Caller.secure(port, { ca: (await testAuthority()).ca });
-    await doubter.closed;
-    expect(doubter.error).not.toBeNull();
+    const distrustful = Caller.secure(port, { ca: (await testAuthority()).ca });
+    await distrustful.closed;
+    expect(distrustful.error).not.toBeNull();
     await until(() => tls.refusals.total('handshake') === 2);
     expect(await Caller.secure(port, { ca }).echoes()).toBe(true);
   });

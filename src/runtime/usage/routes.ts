@@ -14,9 +14,9 @@ import type { NodeState } from '../../node/state.ts';
 import { type Answer, json, refusal, unavailable } from '../api/answer.ts';
 import type { Exchange, Route } from '../api/api.ts';
 import type { Caller } from '../api/callers.ts';
+import type { LocalConnectors } from '../api/connectors.ts';
 import { bytesParameter, encodeKey } from '../api/key-text.ts';
 import { databaseIn, type Keys } from '../api/keys.ts';
-import type { Links } from '../api/links.ts';
 import type { Members } from '../api/members.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import type { GroupPlace } from '../groups/types.ts';
@@ -44,21 +44,21 @@ export class UsageRoutes {
     this.#members = members;
   }
 
-  routes(keys: Keys, links: Links): Route[] {
+  routes(keys: Keys, connectors: LocalConnectors): Route[] {
     const page: Route['answer'] = (exchange, caller) =>
-      keys.guarded(() => this.#page(exchange, caller!, links));
+      keys.guarded(() => this.#page(exchange, caller!, connectors));
     return [
       { path: MEMORY_PATH, methods: ['GET'], needs: 'keys', answer: page },
       { path: PEER_PATH, methods: ['GET'], needs: 'peer', answer: (it) => this.#forPeer(it) },
     ];
   }
 
-  async #page(exchange: Exchange, caller: Caller, links: Links): Promise<Answer> {
+  async #page(exchange: Exchange, caller: Caller, connectors: LocalConnectors): Promise<Answer> {
     const start = scopeIn(exchange);
     if ('status' in start) return start;
     const { db, prefix, from } = start;
     // The answer names keys. So the node first judges a listing of the same keys.
-    await links.of(caller).client.scanPage(0n, { prefix, count: 1, db: db ?? 0, stale: true });
+    await connectors.of(caller).client.scanPage(0n, { prefix, count: 1, db: db ?? 0, stale: true });
     const { name, rights } = caller.user;
     if (db === null && !rights.allowsKeys(ACCESS.READ, EVERY_DATABASE, latin1(prefix))) {
       return refusal(403, 'FORBIDDEN', `${name} may not read these keys in every database`);

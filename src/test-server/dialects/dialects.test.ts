@@ -12,7 +12,7 @@ const FRAMES = [...readFileSync(corpus, 'utf8').matchAll(/"frame": "(\w+)"/g)].m
 const LINES = ['MULTI', 'SET lock me NX PX 5', 'EXEC', 'EVAL script 1 lock', 'TEST STATUS'];
 const STREAMS = [Buffer.concat(FRAMES), encodeCommands(LINES.map((line) => line.split(' ')))];
 
-/** As a link does it, when the bytes arrive in pieces of this size. */
+/** As a relay does it, when the bytes arrive in pieces of this size. */
 function requestsIn(bytes: Uint8Array, pieceBytes: number): Request[] {
   const requests: Request[] = [];
   let dialect: Dialect | null = null;

@@ -9,8 +9,8 @@ import { GRPC } from '../../core/etcd/errors.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
 import { TransferFailure } from '../failure.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
+import { GrpcStatus, type Responses } from './grpc-channel.ts';
 import { ALL_KEYS } from './keys.ts';
-import { GrpcStatus, type Responses } from './link.ts';
 
 export type Event = Message<'Event'>;
 

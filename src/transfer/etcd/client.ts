@@ -8,7 +8,7 @@ import type { Draft, Message, MessageName } from '../../core/protocol/grpc/messa
 import { METHOD } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { TransferFailure } from '../failure.ts';
-import { GrpcStatus, Link, type Responses } from './link.ts';
+import { GrpcChannel, GrpcStatus, type Responses } from './grpc-channel.ts';
 import type { EtcdUrl } from './url.ts';
 
 /** A call may be sent twice. Only a restore writes, and never to the source of an import. */
@@ -45,7 +45,7 @@ export class OutOfRange extends TransferFailure {
 }
 
 interface Connection {
-  readonly link: Link;
+  readonly channel: GrpcChannel;
   /** The latest login. Calls that fail together share the next one. */
   login: Promise<void>;
 }
@@ -75,14 +75,14 @@ export class EtcdClient {
     name: Name,
     request: Draft<`${Name}Request`>,
   ): Promise<Message<`${Name}Response`>> {
-    return this.#atSomeMember((link) => this.#callOn(link, name, request));
+    return this.#atSomeMember((channel) => this.#callOn(channel, name, request));
   }
 
   /** A watch does not report an expired token as a status, so a read on its connection comes first. */
   watch(createRequest: Draft<'WatchCreateRequest'>): Promise<Responses> {
-    return this.#atSomeMember(async (link) => {
-      await this.#callOn(link, 'Range', { key: Uint8Array.of(0), countOnly: true });
-      return link.start(METHOD.Watch, encodeMessage('WatchRequest', { createRequest }));
+    return this.#atSomeMember(async (channel) => {
+      await this.#callOn(channel, 'Range', { key: Uint8Array.of(0), countOnly: true });
+      return channel.start(METHOD.Watch, encodeMessage('WatchRequest', { createRequest }));
     });
   }
 
@@ -111,10 +111,10 @@ export class EtcdClient {
 
   close(): void {
     this.#isClosed = true;
-    for (const { link } of this.#connections.values()) link.close();
+    for (const { channel } of this.#connections.values()) channel.close();
   }
 
-  async #atSomeMember<Result>(use: (link: Link) => Promise<Result>): Promise<Result> {
+  async #atSomeMember<Result>(use: (channel: GrpcChannel) => Promise<Result>): Promise<Result> {
     const members = () => new Set([this.#current, ...this.#access.members]);
     try {
       const rules = { isRepeatable: true, retryForMs: this.#own === null ? 0 : this.timeoutMs };
@@ -128,16 +128,19 @@ export class EtcdClient {
     }
   }
 
-  async #at<Result>(member: Address, use: (link: Link) => Promise<Result>): Promise<Result> {
+  async #at<Result>(
+    member: Address,
+    use: (channel: GrpcChannel) => Promise<Result>,
+  ): Promise<Result> {
     const connection = this.#connect(member);
-    const { link, login } = connection;
+    const { channel, login } = connection;
     try {
       await login;
-      const result = await use(link).catch(async (error) => {
+      const result = await use(channel).catch(async (error) => {
         if (!this.#needsLogin(error)) throw error;
-        if (connection.login === login) connection.login = this.#logIn(link);
+        if (connection.login === login) connection.login = this.#logIn(channel);
         await connection.login;
-        return use(link);
+        return use(channel);
       });
       this.#current = member;
       return result;
@@ -146,7 +149,7 @@ export class EtcdClient {
       const refusal = (this.#own ?? this).refusalOf(error);
       const isHarmless = this.#own === null ? refusal instanceof OutOfRange : refusal !== null;
       // This also ends a watch, which would not notice a silent member by itself.
-      if (!isHarmless) link.close();
+      if (!isHarmless) channel.close();
       throw refusal ?? new NodeFault('unanswered', 'UNAVAILABLE', error.message);
     }
   }
@@ -154,10 +157,10 @@ export class EtcdClient {
   #connect(member: Address): Connection {
     if (this.#isClosed) throw new NodeFault('unsent', 'UNAVAILABLE', 'the command has ended');
     const known = this.#connections.get(member);
-    if (known?.link.isOpen) return known;
-    known?.link.close();
-    const link = new Link(member, this.#own?.tlsOf(member) ?? this.#access.tls);
-    const connection = { link, login: this.#logIn(link) };
+    if (known?.channel.isOpen) return known;
+    known?.channel.close();
+    const channel = new GrpcChannel(member, this.#own?.tlsOf(member) ?? this.#access.tls);
+    const connection = { channel, login: this.#logIn(channel) };
     this.#connections.set(member, connection);
     return connection;
   }
@@ -174,19 +177,26 @@ export class EtcdClient {
     );
   }
 
-  async #logIn(link: Link): Promise<void> {
+  async #logIn(channel: GrpcChannel): Promise<void> {
     const { user: name, password } = this.#access;
     if (name === '') return;
     try {
-      link.token = (await this.#callOn(link, 'Authenticate', { name, password })).token;
+      channel.token = (await this.#callOn(channel, 'Authenticate', { name, password })).token;
     } catch (error) {
       if ((error as Error).message !== ETCD_ERROR.AUTH_NOT_ENABLED.text) throw error;
-      link.token = '';
+      channel.token = '';
     }
   }
 
-  async #callOn<Name extends Unary>(link: Link, name: Name, request: Draft<`${Name}Request`>) {
-    const responses = link.start(METHOD[name], encodeMessage(`${name}Request` as const, request));
+  async #callOn<Name extends Unary>(
+    channel: GrpcChannel,
+    name: Name,
+    request: Draft<`${Name}Request`>,
+  ) {
+    const responses = channel.start(
+      METHOD[name],
+      encodeMessage(`${name}Request` as const, request),
+    );
     await responses.wait(this.timeoutMs);
     return this.decode(`${name}Response` as const, responses.take()[0]!);
   }

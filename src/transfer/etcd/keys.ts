@@ -3,7 +3,7 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
 import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
-import { TOO_LARGE } from './link.ts';
+import { TOO_LARGE } from './grpc-channel.ts';
 
 export const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** As the revision of a read, it stands for the latest one. */

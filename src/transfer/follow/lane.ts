@@ -11,12 +11,12 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import { type Mark, type Marks, positionOf } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
-import { Batcher, type Gate, type Refusal, refusalIn, type Units } from '../batcher.ts';
+import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
 import type { Fence } from './fence.ts';
 import { commandText } from './units.ts';
 
-export class Lane implements Gate {
+export class Lane implements BatchSender {
   readonly group: number;
   readonly batcher: Batcher = new Batcher(this);
   /** The marks that the group has stored. */

@@ -26,17 +26,21 @@ export function refusalOf(server: string, command: string, text: string): Transf
   return new TransferFailure(EXIT.ERROR, `${message}${remedy}`);
 }
 
-export interface Link {
+export interface ConnectionFacts {
   readonly usesTls: boolean;
   readonly hasAnswered: boolean;
 }
 
-export function lossOf(server: string, error: ConnectionLost, link: Link): TransferFailure {
+export function lossOf(
+  server: string,
+  error: ConnectionLost,
+  connection: ConnectionFacts,
+): TransferFailure {
   const message = `cannot read from ${server}: ${error.message.trimEnd()}.`;
   if (/_ALERT_.*(CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE|DECRYPT_ERROR)/.test(error.code ?? '')) {
     return new TransferFailure(EXIT.NOT_AUTHORISED, `${message} ${CLIENT_CERTIFICATE}`);
   }
-  const remedy = link.hasAnswered ? '' : remedyOf(error.code, link.usesTls);
+  const remedy = connection.hasAnswered ? '' : remedyOf(error.code, connection.usesTls);
   return new TransferFailure(EXIT.UNAVAILABLE, `${message} ${remedy}`.trimEnd());
 }
 

@@ -7,8 +7,8 @@ import { METHOD, type MethodName } from '../../../src/core/protocol/grpc/methods
 import { encodeMessage } from '../../../src/core/protocol/grpc/objects.ts';
 import { freePorts, HOST } from '../../../src/runtime/testing/ports.ts';
 import { EtcdClient } from '../../../src/transfer/etcd/client.ts';
+import { GrpcChannel } from '../../../src/transfer/etcd/grpc-channel.ts';
 import { pagesOf, revisionOf } from '../../../src/transfer/etcd/keys.ts';
-import { Link } from '../../../src/transfer/etcd/link.ts';
 import { parseEtcdUrl } from '../../../src/transfer/etcd/url.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { output } from '../harness/programs.ts';
@@ -57,15 +57,15 @@ export class EtcdRelease {
 export type Write = readonly [MethodName, Draft<MessageName>];
 
 export async function write(port: number, writes: Iterable<Write>): Promise<void> {
-  const link = new Link({ host: HOST, port }, null);
+  const channel = new GrpcChannel({ host: HOST, port }, null);
   try {
     for (const [name, request] of writes) {
-      await link
+      await channel
         .start(METHOD[name], encodeMessage(METHOD[name].request, request))
         .wait(PATIENCE_MS);
     }
   } finally {
-    link.close();
+    channel.close();
   }
 }
 

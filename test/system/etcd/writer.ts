@@ -7,8 +7,8 @@ import { METHOD } from '../../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../../src/core/protocol/grpc/objects.ts';
 import type { TestFiles } from '../../../src/runtime/testing/certificates.ts';
 import { HOST } from '../../../src/runtime/testing/ports.ts';
+import { GrpcChannel, GrpcStatus } from '../../../src/transfer/etcd/grpc-channel.ts';
 import { ALL_KEYS } from '../../../src/transfer/etcd/keys.ts';
-import { GrpcStatus, Link } from '../../../src/transfer/etcd/link.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 
 export const KEYS = 10_000;
@@ -21,19 +21,22 @@ type Call = 'Range' | 'Put' | 'Txn' | 'DeleteRange' | 'LeaseGrant' | 'LeaseRevok
 const keyOf = (n: number) => Buffer.from(`/k/\xff\0${`${n}`.padStart(6, '0')}`, 'latin1');
 
 export class Writer {
-  readonly #link: Link;
+  readonly #channel: GrpcChannel;
   readonly #random = seedrandom('1');
   #isRunning = false;
 
   constructor(port: number, files: TestFiles) {
     const [ca, cert, key] = [files.ca, files.cert, files.key].map((path) => readFileSync(path));
-    this.#link = new Link({ host: HOST, port }, { ca, cert, key });
+    this.#channel = new GrpcChannel({ host: HOST, port }, { ca, cert, key });
   }
 
   async call<Name extends Call>(name: Name, request: Draft<`${Name}Request`>) {
     const call: Call = name;
     const method = METHOD[call === 'Compaction' ? 'Compact' : call];
-    const responses = this.#link.start(method, encodeMessage(`${name}Request` as const, request));
+    const responses = this.#channel.start(
+      method,
+      encodeMessage(`${name}Request` as const, request),
+    );
     await responses.wait(PATIENCE_MS);
     return decodeMessage(`${name}Response` as const, responses.take()[0]!)!;
   }
@@ -75,7 +78,7 @@ export class Writer {
   }
 
   close(): void {
-    this.#link.close();
+    this.#channel.close();
   }
 
   #below(limit: number): number {

@@ -9,7 +9,7 @@ import type { Load } from './rates.ts';
 
 const FIGURES = ['Group', 'Ring', 'Keys', 'Size', 'Fill', 'Reads/s', 'Writes/s', 'Term'];
 
-const SEATS = {
+const ROLES = {
   leader: ['leader', 'Leader'],
   replica: ['follower', 'Replica'],
   arriving: ['candidate', 'Arriving'],
@@ -30,8 +30,8 @@ function fillOf({ groups }: ClusterView, id: number): string {
 const isDown = ({ nodes }: ClusterView, id: number): boolean =>
   nodes.some(({ node, state }) => node === id && state === 'down');
 
-/** What a node is to a group. Null: nothing. */
-function seatOf(node: number, group: GroupPlace, view: ClusterView): keyof typeof SEATS | null {
+/** The node's role in the group, or null if it has none. */
+function roleOf(node: number, group: GroupPlace, view: ClusterView): keyof typeof ROLES | null {
   const move = view.placement?.move?.group === group.id ? view.placement.move : null;
   if (move?.to === node) return 'arriving';
   if (!group.voters.includes(node) && !group.learners.includes(node)) return null;
@@ -56,7 +56,7 @@ export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
   return (
     <Card title="Groups" aside={span}>
       <Scroll title="Table of groups">
-        <table class="figures seats">
+        <table class="figures group-roles">
           <Head columns={[...FIGURES, ...nodes.map((node) => `Node ${node}`)]} />
           <tbody>
             {byGroup(arcs).map(([id, own]) => {
@@ -79,7 +79,7 @@ export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
                   <td>{compact(load?.writes ?? null)}</td>
                   <td>{count(group?.term ?? null)}</td>
                   {nodes.map((node) => (
-                    <Seat key={node} seat={group ? seatOf(node, group, view) : null} />
+                    <RoleCell key={node} groupRole={group ? roleOf(node, group, view) : null} />
                   ))}
                 </tr>
               );
@@ -91,12 +91,12 @@ export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
   );
 }
 
-function Seat({ seat }: { seat: keyof typeof SEATS | null }) {
-  if (seat === null) return <td class="seat" />;
-  const [kind, word] = SEATS[seat];
+function RoleCell({ groupRole }: { groupRole: keyof typeof ROLES | null }) {
+  if (groupRole === null) return <td class="group-role" />;
+  const [kind, word] = ROLES[groupRole];
   return (
-    <td class="seat">
-      <span class={`${kind} is-${seat}`}>{word}</span>
+    <td class="group-role">
+      <span class={`${kind} is-${groupRole}`}>{word}</span>
     </td>
   );
 }

@@ -91,7 +91,7 @@ export function runCommand(state: RespState, out: ProtocolOut): boolean {
   const command = findCommand(call.args, call.server.offeredLevel());
   const { queue } = state;
   const reply = replyTo(call, state, command);
-  if (reply === WAIT) call.gate.beginWait(state.login, call.args.copy());
+  if (reply === WAIT) call.accessControl.beginWait(state.login, call.args.copy());
   else if (reply === POSTPONED) {
     state.postponed = call.args.copy();
     state.flow = 'blocked';
@@ -120,9 +120,9 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
   if (typeof command === 'function') {
     return reject(call, state, isExec(args) ? EXEC_WITH_WORDS : command);
   }
-  if (call.gate.restricts(state.login)) {
+  if (call.accessControl.restricts(state.login)) {
     const { database } = state.queue?.after ?? state;
-    const refused = call.gate.check(state.login, command, args, database);
+    const refused = call.accessControl.check(state.login, command, args, database);
     if (refused !== null) return reject(call, state, refuse(call, refused));
   }
   const fault = isInSubscribedMode(state) ? subscribedModeFault(command, args) : null;
@@ -161,7 +161,7 @@ function reject({ args, activity, server }: Call, state: RespState, reply: Reply
 }
 
 function onCatalog(call: Call, state: RespState, command: AnyCommand): Reply {
-  const words = call.gate.prepareChange(state.login, command, call.args);
+  const words = call.accessControl.prepareChange(state.login, command, call.args);
   if (words === 'wait') return WAIT;
   if (!(words instanceof Arguments)) return refuse(call, words);
   call.list.add(words, command.flags, 0, state.isResp3);
@@ -235,7 +235,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const command = storeCommand(args);
   if (command === null || hasFlag(command, NOT_PLAIN)) return false;
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
-  if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
+  if (args.spanBytes > PLAIN_BYTES_MAX || call.accessControl.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
   const level = call.server.level();
   if (level < Math.max(command.level, COMMANDS_LEVEL)) return false;
@@ -248,7 +248,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   requests.lone.isResp3 = state.isResp3;
   const { login } = state;
   const isSigned = (~command.flags & WRITING_SCRIPT) === 0 && level >= LEVEL_5;
-  if (isSigned && login.scriptUser !== login.user) call.gate.authors.renew(login);
+  if (isSigned && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isSigned ? login.scriptAuthor : null);
   describeRow(state, requests, REPLIES);
   call.lone = command;

@@ -13,7 +13,7 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
-import type { Gate, Login } from '../logins.ts';
+import type { AccessControl, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
 import type { LongExec } from './long-exec.ts';
@@ -172,7 +172,7 @@ export function heldBytes(tail: Gather, resp: RespState | null): number {
 export class Call implements Translation {
   readonly server: Server;
   readonly activity: Activity;
-  readonly gate: Gate;
+  readonly accessControl: AccessControl;
   /** The values of Redis' settings that have no effect here. All calls of a node share them. */
   readonly ignoredSettings: Map<string, bigint>;
   readonly args: Arguments;
@@ -201,10 +201,10 @@ export class Call implements Translation {
   #random: Prng | null = null;
 
   constructor(
-    node: Pick<Call, 'server' | 'activity' | 'gate' | 'ignoredSettings'>,
+    node: Pick<Call, 'server' | 'activity' | 'accessControl' | 'ignoredSettings'>,
     args = new Arguments(),
   ) {
-    this.gate = node.gate;
+    this.accessControl = node.accessControl;
     this.server = node.server;
     this.activity = node.activity;
     this.ignoredSettings = node.ignoredSettings;

@@ -170,7 +170,7 @@ function revokePermission(request: Message<'RoleRevokePermissionRequest'>): Chan
 
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
   if (!mayChangeUsers(caller.user)) return deny(node, caller);
-  if (node.connections.logins.gate.isSeeding) return NOT_READY;
+  if (node.connections.logins.accessControl.isSeeding) return NOT_READY;
   return storeOf(node).settings!.featureLevel < LEVEL_6 ? NEEDS_LEVEL_6 : null;
 }
 
@@ -209,8 +209,13 @@ function hashAndPropose(
 function propose(node: EtcdNode, { call, user }: Caller, change: readonly string[]): void {
   const { logins } = node.connections;
   const words = ['ETCDAUTH', ...change];
-  logins.gate.report(call.login, 'change-requested', words.map(redacted).join(' '), user.name);
-  const author = logins.gate.authors.of(user.name, logins.addressOf(call.connection));
+  logins.accessControl.report(
+    call.login,
+    'change-requested',
+    words.map(redacted).join(' '),
+    user.name,
+  );
+  const author = logins.accessControl.authors.of(user.name, logins.addressOf(call.connection));
   const value = encodeCommandList([{ words }]);
   const command = encodeCommand({ operation: OPERATION.COMMANDS, value, ...signed(author) });
   // The change has taken effect by then, so the error must not say that it has failed.

@@ -47,8 +47,8 @@ export function moveLeader(node: EtcdNode, caller: Caller, message: Uint8Array):
   node.etcd.leaderMoves.add({ call, target, since: node.now });
   // As in etcd, a running transfer to another member gives way to this one.
   if (target.id === node.config.id || target.id === transferTarget(group)?.id) return;
-  const { gate } = node.connections.logins;
-  gate.report(call.login, 'change-requested', `MoveLeader ${target.id}`, user.name);
+  const { accessControl } = node.connections.logins;
+  accessControl.report(call.login, 'change-requested', `MoveLeader ${target.id}`, user.name);
   wake(node, group);
   transferLeadership(node, group, target);
 }

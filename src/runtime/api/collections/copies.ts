@@ -21,7 +21,7 @@ const DONE = json(200, {});
 
 export const copying =
   (op: Change['op']): InDatabase =>
-  async ({ search, link: { client } }, db) => {
+  async ({ search, connector: { client } }, db) => {
     const [key, to] = [bytesParameter(search, 'key'), bytesParameter(search, 'to')];
     if (key === null || to === null) return refusal(400, 'MALFORMED', 'name ?key= and ?to=');
     try {

@@ -32,21 +32,25 @@ export async function describeKeys(exchange: KeyExchange, db: number): Promise<A
   if (!isValid || keys.length > DESCRIBED_KEYS_MAX) {
     return refusal(400, 'MALFORMED', `keys is a list of at most ${DESCRIBED_KEYS_MAX} names`);
   }
-  const { client } = exchange.link;
+  const { client } = exchange.connector;
   const facts = keys.map((key) => new StoredKey(client, db, decodeKey(key)).facts());
   return json(200, { keys: await Promise.all(facts) } satisfies Descriptions);
 }
 
 export async function elements(exchange: KeyExchange, db: number): Promise<Answer> {
-  const { request, search, query, link } = exchange;
+  const { request, search, query, connector } = exchange;
   const name = bytesParameter(search, 'key');
   if (name === null) return refusal(400, 'MALFORMED', 'name a key with ?key=');
   const match = bytesParameter(search, 'match');
   if (request.method !== 'POST')
-    return await read(new StoredKey(link.client, db, name), query, match);
+    return await read(new StoredKey(connector.client, db, name), query, match);
   const body = await readJson(exchange, CHANGE_LIMIT);
   if ('status' in body) return body;
-  return await applyChange(new StoredKey(link.client, db, name), body.sent as ElementChange, match);
+  return await applyChange(
+    new StoredKey(connector.client, db, name),
+    body.sent as ElementChange,
+    match,
+  );
 }
 
 async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | null) {

@@ -1,7 +1,7 @@
 /** One page of the keys of one type. The native scan knows no types, so this uses Redis' SCAN. */
 
 import { Glob } from '../../../base/glob.ts';
-import type { Link } from '../../../client/link.ts';
+import type { Connector } from '../../../client/connector.ts';
 import { escapePattern, splitPattern } from '../../../core/access/rights.ts';
 
 export const SCANNED_TYPES: readonly string[] = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
@@ -16,7 +16,7 @@ interface Filter {
 
 const textOf = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('latin1');
 
-export async function scanType({ client }: Link, cursor: string, filter: Filter) {
+export async function scanType({ client }: Connector, cursor: string, filter: Filter) {
   const { db, type, count } = filter;
   const [prefix, pattern] = [textOf(filter.prefix), textOf(filter.pattern ?? '*')];
   // SCAN takes one pattern, whose start decides which rights it needs.

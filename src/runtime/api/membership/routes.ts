@@ -25,7 +25,7 @@ import type { PeerLink } from '../../peers/link.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../answer.ts';
 import type { Exchange, Route } from '../api.ts';
 import { addressOf, type Caller } from '../callers.ts';
-import type { Links } from '../links.ts';
+import type { LocalConnectors } from '../connectors.ts';
 import type { Members } from '../members.ts';
 import type { BodyLimit } from '../transfer.ts';
 import type { MemberPlan, MembersView } from './types.ts';
@@ -67,13 +67,13 @@ const bad = (detail: string): Answer => refused({ code: 'BAD_MEMBER_CHANGE', det
 export class MemberRoutes {
   readonly #sources: MemberSources;
   readonly #members: Members;
-  readonly #links: Links;
+  readonly #connectors: LocalConnectors;
   readonly #estimates = new Estimates();
 
-  constructor(sources: MemberSources, members: Members, links: Links) {
+  constructor(sources: MemberSources, members: Members, connectors: LocalConnectors) {
     this.#sources = sources;
     this.#members = members;
-    this.#links = links;
+    this.#connectors = connectors;
   }
 
   routes(): Route[] {
@@ -178,7 +178,7 @@ export class MemberRoutes {
   }
 
   async #record(change: MemberChange, caller: Caller): Promise<Answer | null> {
-    const connection = await this.#links.of(caller).openResp();
+    const connection = await this.#connectors.of(caller).openResp();
     try {
       const reply = await connection.call(...wordsOf(change));
       const text = textOf(reply) ?? '';

@@ -66,7 +66,7 @@ function listCommands(node: NodeState, caller: User, name: string): Answer {
 }
 
 function ownRefusals({ config, connections }: NodeState): Refusals {
-  const refusals = connections.logins.gate.refusals.entries.map((entry) => {
+  const refusals = connections.logins.accessControl.refusals.entries.map((entry) => {
     const { id, reason, context, user, count, updatedMs } = entry;
     const address = /\baddr=(\S*)/.exec(entry.client)?.[1] ?? '';
     const object = encoded(entry.object);

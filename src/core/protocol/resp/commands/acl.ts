@@ -81,8 +81,8 @@ function lackedRight({ denial, command, name }: Denied): string {
 
 const dryRun =
   (index: IndexOf): Answer =>
-  ({ args, gate }, { database }) => {
-    const user = gate.users.find(args.quoted(2, 256));
+  ({ args, accessControl }, { database }) => {
+    const user = accessControl.users.find(args.quoted(2, 256));
     if (user === null) return error(`ERR User '${args.quoted(2)}' not found`);
     const words = Arguments.of(Array.from({ length: args.count - 3 }, (_, n) => args.view(n + 3)));
     const command = index().find(words);
@@ -117,7 +117,7 @@ function writeRefusal(out: RespWriter, entry: RefusalEntry, wallMs: number): voi
 
 const log: Answer = (call) => {
   const { args } = call;
-  const { entries, witness } = call.gate.refusals;
+  const { entries, witness } = call.accessControl.refusals;
   if (args.count > 3) return wrongSubcommand(args, 'ACL');
   if (args.count === 3 && args.is(2, 'RESET')) {
     return inOrder(call, (out, rows) => {

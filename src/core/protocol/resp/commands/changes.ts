@@ -44,11 +44,14 @@ const watch: Answer = (call, state) => {
   if (!state.isResp3) return NEEDS_RESP3;
   const request = readRequest(call.args, state.database);
   if (typeof request === 'function') return request;
-  const { gate, server } = call;
+  const { accessControl, server } = call;
   if (!allowsScope(state.login.rights, request)) {
     const denial = request.isPrefix ? 'listing' : 'key';
     const command = 'changes|watch';
-    return refuse(call, gate.judge(state.login, { denial, command, name: null }, command)!);
+    return refuse(
+      call,
+      accessControl.judge(state.login, { denial, command, name: null }, command)!,
+    );
   }
   // It begins once the earlier replies are written.
   return (out, rows) => (server.watching.watch(state, request) ? OK : ID_IN_USE)(out, rows);

@@ -50,7 +50,7 @@ const type: Filter = ({ args }, word) => {
 };
 
 const user: Filter = (call, word) =>
-  call.gate.users.find(textIn(call.args, word)) === null
+  call.accessControl.users.find(textIn(call.args, word)) === null
     ? `ERR No such user '${call.args.quoted(word)}'`
     : equal('user')(call, word);
 

@@ -216,14 +216,14 @@ const kill: Answer = (call, { connection }) => {
   return inOrder(call, (out) => out.integer(killOwn()));
 };
 
-const pause: Answer = ({ args, activity, server, gate }, { login }) => {
+const pause: Answer = ({ args, activity, server, accessControl }, { login }) => {
   if (args.count > 4) return wrongSubcommand(args, 'CLIENT');
   const mode = args.count === 4 ? args.oneOf(3, ['WRITE', 'ALL']) : 'ALL';
   if (mode === null) return error('ERR CLIENT PAUSE mode must be WRITE or ALL');
   const ms = args.integer(2);
   if (ms === null || ms <= 0) return timeoutFault(ms) ?? OK;
   if (ms > PAUSE_MS_MAX) return error('ERR timeout is out of range');
-  gate.report(login, 'change-requested', `CLIENT PAUSE ${ms} ${mode}`);
+  accessControl.report(login, 'change-requested', `CLIENT PAUSE ${ms} ${mode}`);
   activity.pause.begin(mode, server.status().uptimeMs + ms);
   return OK;
 };

@@ -125,8 +125,8 @@ export class ClusterChange {
   }
 
   #obstacleAt(level: number, command: string): string | null {
-    const { server, gate, mayAskStore } = this.#call;
-    if (gate.isSeeding) return 'the cluster is starting. Try again';
+    const { server, accessControl, mayAskStore } = this.#call;
+    if (accessControl.isSeeding) return 'the cluster is starting. Try again';
     if (!hasLevel(this.#call, level))
       return server.level() === 0 ? UNSURE : `it needs feature level ${level}`;
     return mayAskStore ? null : `use ${command} here`;
@@ -149,7 +149,7 @@ export class ClusterChange {
 
   /** Call it on success. The client that set the password knows it, and so stays logged in. */
   finish(login: Login): void {
-    if (this.#password && login.proof === 'none') this.#call.gate.admitAsDefault(login);
+    if (this.#password && login.proof === 'none') this.#call.accessControl.admitAsDefault(login);
   }
 
   #checkSizes(assignments: readonly Assignment[]): Reply | null {
@@ -197,10 +197,11 @@ export class ClusterChange {
 
   /** A guarded command needs its own right too: CONFIG SET alone must not change users or durability. */
   #add(login: Login, args: Arguments, isGuarded: boolean): Reply | null {
-    const { gate } = this.#call;
+    const { accessControl } = this.#call;
     const command = storeCommand(args)!;
     const words = isGuarded
-      ? (gate.check(login, command, args, 0) ?? gate.prepareChange(login, command, args))
+      ? (accessControl.check(login, command, args, 0) ??
+        accessControl.prepareChange(login, command, args))
       : args;
     if (words === 'wait') return WAIT;
     if (!(words instanceof Arguments)) return refuse(this.#call, words);

@@ -61,13 +61,13 @@ const ping: Answer = (call, state) => {
 
 /** Returns OK, WAIT or an error. */
 function logIn(call: Call, { login }: RespState, name: Uint8Array, password: Uint8Array): Reply {
-  const { gate } = call;
+  const { accessControl } = call;
   // Inside EXEC there is no time to check a password, so only a login that changes nothing works.
   if (!call.mayAskStore) {
     const isSame = login.proof === 'none' && latin1(name.subarray(0, 8)) === DEFAULT_USER;
     return isSame ? OK : error('ERR A login is not allowed inside a transaction');
   }
-  const code = gate.logIn(login, name, password);
+  const code = accessControl.logIn(login, name, password);
   if (code === null || code === 'wait') return code === null ? OK : WAIT;
   // Clients log in once, and go on whatever the reply. This makes them connect again.
   call.closes = code !== 'AUTH_FAILED';
@@ -75,11 +75,11 @@ function logIn(call: Call, { login }: RespState, name: Uint8Array, password: Uin
 }
 
 const auth: Answer = (call, state) => {
-  const { args, gate } = call;
+  const { args, accessControl } = call;
   if (args.count > 3) return SYNTAX_ERROR;
   if (args.count === 3) return logIn(call, state, args.view(1), args.view(2));
-  if (gate.users.anonymous === null) return logIn(call, state, DEFAULT_NAME, args.view(1));
-  call.closes = !gate.users.isKnown;
+  if (accessControl.users.anonymous === null) return logIn(call, state, DEFAULT_NAME, args.view(1));
+  call.closes = !accessControl.users.isKnown;
   return call.closes ? refusal('UNAVAILABLE') : NO_PASSWORD;
 };
 
@@ -119,7 +119,7 @@ const hello: Answer = (call, state) => {
     userWord > 0 ? logIn(call, state, args.view(userWord), args.view(userWord + 1)) : OK;
   if (loggedIn !== OK) return loggedIn;
   const isStranger = state.login.user === null;
-  if (isStranger && !call.gate.admitsStranger(state.login)) return HELLO_WITHOUT_LOGIN;
+  if (isStranger && !call.accessControl.admitsStranger(state.login)) return HELLO_WITHOUT_LOGIN;
   const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
   if (named !== OK) return named;
   const mode = isClusterMode(call.server) ? 'cluster' : 'standalone';
@@ -183,7 +183,7 @@ const quit: Answer = (call, state) => {
 
 const reset: Answer = (call, state) => {
   // A certificate belongs to the connection, so its user stays.
-  if (state.login.proof !== 'certificate') call.gate.logOut(state.login);
+  if (state.login.proof !== 'certificate') call.accessControl.logOut(state.login);
   call.server.pubsub.leave(state);
   state.replies = 'ON';
   state.isSilent = false;

@@ -28,7 +28,7 @@ export function continueListing(call: Call, state: RespState, listing: Listing):
   if (!allowsListing(state.login.rights, state.database, listing.pattern)) {
     state.listing = null;
     const denied = { denial: 'listing', command: 'keys', name: null } as const;
-    return refuse(call, call.gate.judge(state.login, denied, 'keys')!);
+    return refuse(call, call.accessControl.judge(state.login, denied, 'keys')!);
   }
   addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
   call.blocks = true;

@@ -96,19 +96,23 @@ function later(call: Call, state: RespState, command: AnyCommand): Reply {
   const copy = call.args.copy();
   return (out, rows) => {
     const own = call.answering(copy, state);
-    const refused = call.gate.check(state.login, command, copy, state.database);
+    const refused = call.accessControl.check(state.login, command, copy, state.database);
     (refused === null ? command.translate!(own, state) : refuse(own, refused))(out, rows);
   };
 }
 
 /** Checks the queued commands again, after the connection's rights have changed. */
-function recheck({ listReader: reader, gate }: Call, { login }: RespState, { list }: Queue) {
+function recheck(
+  { listReader: reader, accessControl }: Call,
+  { login }: RespState,
+  { list }: Queue,
+) {
   list.finish();
   reader.begin(list.bytes, 0, list.used);
   let refused: Refusal | null = null;
   for (let left = list.commands; left > 0 && refused === null; left--) {
     const command = reader.next();
-    refused = gate.check(login, command, reader.args, reader.database);
+    refused = accessControl.check(login, command, reader.args, reader.database);
   }
   reader.end();
   return refused;
@@ -172,7 +176,7 @@ function inSlices(call: Call, state: RespState, queue: Queue, replies: readonly 
 
 /** Counts one queued command, whose reply starts at `at`. */
 function countCommand(
-  { activity: { counts }, gate }: Call,
+  { activity: { counts }, accessControl }: Call,
   login: Login,
   number: number,
   { source, at }: Pick<Rows, 'source' | 'at'>,
@@ -180,7 +184,7 @@ function countCommand(
   counts.commands[number]!.calls++;
   const word = errorWord(source, at);
   if (word !== null) counts.noteError(number, word, false);
-  if (word === 'ERR') gate.refusals.addFromReply(source, at, login);
+  if (word === 'ERR') accessControl.refusals.addFromReply(source, at, login);
 }
 
 /** Counts the queued commands and their errors, if they ran. */

@@ -160,12 +160,12 @@ const FAILOVER_REPLIES: ReadonlyMap<unknown, Reply> = new Map<FailoverAnswer, Re
 
 /** As with Sentinel, OK says that the failover starts. Every transfer is what Valkey calls coordinated. */
 const failover: Answer = (call, { login }) => {
-  const { args, server, gate } = call;
+  const { args, server, accessControl } = call;
   if (args.count > 4 || (args.count === 4 && !args.is(3, 'COORDINATED'))) return SYNTAX_ERROR;
   serviceOf(call);
   const node = server.directory.topology().master?.id;
   if (node === undefined || server.level() < LEVEL_6) return refuse(call, NO_LEADER);
-  gate.report(login, 'change-requested', 'SENTINEL FAILOVER');
+  accessControl.report(login, 'change-requested', 'SENTINEL FAILOVER');
   const reply = (answers: Answers): Reply =>
     FAILOVER_REPLIES.get(answers.get(node)) ?? silent(node);
   return inOrder(call, asking({ kind: 'FAILOVER', node, text: '' }, reply));

@@ -88,7 +88,7 @@ const channels =
     const { args, server } = call;
     if (args.count > 3) return wrongSubcommand(args, 'PUBSUB');
     if (args.count === 3 && args.bytes[2]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
-    if (!call.gate.users.isKnown) return USERS_UNKNOWN;
+    if (!call.accessControl.users.isKnown) return USERS_UNKNOWN;
     const glob = args.count === 3 ? new Glob(args.view(2)) : null;
     // In Redis, even `*` does not match the empty channel.
     const hidesEmpty = args.count === 3 && args.bytes[2]! > 0;
@@ -107,8 +107,8 @@ const channels =
  */
 const numsub =
   (kind: TopicKind): Answer =>
-  ({ args, server, gate }, { login, isAtReplica }) => {
-    if (!gate.users.isKnown) return USERS_UNKNOWN;
+  ({ args, server, accessControl }, { login, isAtReplica }) => {
+    if (!accessControl.users.isKnown) return USERS_UNKNOWN;
     const names: string[] = [];
     for (let word = 2; word < args.count; word++) {
       if (args.bytes[word]! > CHANNEL_BYTES_MAX) return error(LONG_CHANNEL);

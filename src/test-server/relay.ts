@@ -1,11 +1,11 @@
 /**
- * One client's connection: a real stream on one side, a simulated one to a node on the other.
+ * Relays one client's real connection to a simulated node of the test server.
  *
  * 1. It gives out one request at a time, and the next only when the node has answered. So results do
  *    not depend on how TCP has cut the bytes, and the output in between is that request's answer.
- * 2. It connects to a node at its first request for one. A link that sends only controls therefore
+ * 2. It connects to a node at its first request for one. A relay that sends only controls therefore
  *    outlives every fault and reset.
- * 3. The world's events only collect output. `flush` writes it.
+ * 3. The simulator's events only collect output. `flush` writes it to the client.
  */
 import type { Duplex } from 'node:stream';
 import type { NodeId } from '../base/units.ts';
@@ -20,23 +20,23 @@ const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 /** A client that leaves this much unread is closed. */
 const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
-export interface LinkOptions extends Caller {
+export interface RelayOptions extends Caller {
   readonly stream: Duplex;
   /** Null: the leader. */
   readonly node: NodeId | null;
 }
 
-export class Link {
+export class Relay {
   /** Its name in the story. 0: it has sent no command. */
   number = 0;
   /** A fault holds its request back. */
   isHeld = false;
-  /** All output is dropped, and the link closes once the node has answered. */
+  /** All output is dropped, and the relay closes once the node has answered. */
   isLosingAnswer = false;
   /** Gets the answer to the open request. */
   onAnswer: ((text: string) => void) | null = null;
-  readonly #options: LinkOptions;
-  readonly #wake: (link: Link) => void;
+  readonly #options: RelayOptions;
+  readonly #wake: (relay: Relay) => void;
   #input: Uint8Array = new Uint8Array(0);
   #inputFrom = 0;
   #inputTo = 0;
@@ -48,7 +48,7 @@ export class Link {
   #isSilent = false;
 
   /** `wake`: it has something to do. */
-  constructor(options: LinkOptions, wake: (link: Link) => void) {
+  constructor(options: RelayOptions, wake: (relay: Relay) => void) {
     this.#options = options;
     this.#wake = wake;
   }
@@ -118,7 +118,7 @@ export class Link {
     return request;
   }
 
-  /** Rule 2. Without a node that runs, the link closes. */
+  /** Rule 2. Without a node that runs, the relay closes. */
   connect(nodes: Nodes): void {
     if (this.#end !== null) return;
     const node = this.#options.node ?? nodes.servingNode(this.home);

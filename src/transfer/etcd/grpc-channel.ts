@@ -1,4 +1,7 @@
-/** gRPC to one member of an etcd, over Node's HTTP/2. */
+/**
+ * Makes gRPC calls to one member of an etcd cluster, over one of Node's HTTP/2 connections. It
+ * neither retries nor logs in: client.ts does both, and chooses the member.
+ */
 import http2, {
   type ClientHttp2Session,
   type ClientHttp2Stream,
@@ -31,7 +34,7 @@ export class GrpcStatus extends Error {
 
 export const TOO_LARGE = new GrpcStatus(GRPC.OUT_OF_RANGE, 'a response exceeds 256 MiB');
 
-export class Link {
+export class GrpcChannel {
   /** The token of this connection's login. It is empty if there is none. */
   token = '';
   readonly #session: ClientHttp2Session;

@@ -1,7 +1,12 @@
-/** The API's clients of its own node, one for each recent user. */
+/**
+ * Connects the routes of the HTTP API to their own node, within the process.
+ *
+ * A route acts as its caller's user, so the node checks its rights like those of any client. One
+ * client is kept for each recent user, and the least recently used one is closed first.
+ */
 import type { Duplex } from 'node:stream';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import type { Link } from '../../client/link.ts';
+import type { Connector } from '../../client/connector.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
 import type { Behalf } from '../../core/protocol/authors.ts';
 import type { NodeConfig } from '../../node/config.ts';
@@ -15,7 +20,7 @@ const STORE_TIMEOUT_MS = 8000;
 /** Opens a connection to this node. `user` null: anonymous. */
 export type OpenLocal = (user: string | null, behalf: Behalf | null) => Duplex;
 
-export class Links {
+export class LocalConnectors {
   readonly #open: OpenLocal;
   readonly #config: NodeConfig;
   /** Least recently used first. */
@@ -32,7 +37,7 @@ export class Links {
   }
 
   /** `mayBeAudited`: the client is one for the caller's host, so that the audit trail can name that. */
-  of(caller: Caller, mayBeAudited = false): Link {
+  of(caller: Caller, mayBeAudited = false): Connector {
     const user = caller.proof === 'none' ? null : caller.user.name;
     const clientOf = (): ApexClient => this.#clientOf(user, mayBeAudited ? hostOf(caller) : null);
     return {

@@ -1,5 +1,9 @@
 /**
- * With TLS on: what is known of the native poller's accepted connections, for `NodeTls` to judge.
+ * Admits the connections that the native poller accepts while TLS is on.
+ *
+ * The poller reports a connection's handshake, its addresses and its first bytes in separate records.
+ * This file keeps the earlier ones until the first bytes show whether a client or a peer has
+ * connected. `NodeTls` then decides whether the connection may stay.
  *
  *   [SECURED] ─► SPOKE ─► RECEIVED: a client
  *                     └─► PEER_OPENED: a peer
@@ -23,7 +27,7 @@ export function endsOf(text: string): Ends {
 
 export type Speaker = Ends & Pick<Remote, 'handshake'>;
 
-export class NativeGate {
+export class TlsAdmission {
   readonly tls: NodeTls;
   /** Of connections that have not spoken yet. */
   readonly #handshakes = new Map<number, Handshake>();

@@ -1,4 +1,9 @@
-/** Sends this node's counts to all peers. */
+/**
+ * Tells every peer how many subscribers this node has for each channel and pattern.
+ *
+ * This file decides when a message goes to which peer, and follows the members of the node's groups.
+ * peer-counts.ts has the state of the exchange with one peer.
+ */
 
 import type { NodeId } from '../../base/units.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
@@ -6,7 +11,7 @@ import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Head, PUBSUB_TYPE } from './codec.ts';
-import { Link } from './peer-counts.ts';
+import { PeerCounts } from './peer-counts.ts';
 import type { PubSubNode } from './state.ts';
 import type { Topic, Topics } from './topics.ts';
 
@@ -14,10 +19,10 @@ import type { Topic, Topics } from './topics.ts';
 const SILENT_TIMEOUTS = 2;
 const COUNTS = { channel: CHANNEL.PUBSUB, type: PUBSUB_TYPE.COUNTS, group: 0 };
 
-export class Links {
+export class CountSender {
   /** When `send` is due next. Infinity: there is nothing to tell. */
   deadline = Number.POSITIVE_INFINITY;
-  #links: Link[] = [];
+  #peers: PeerCounts[] = [];
   /** The peers whose connection is down. */
   readonly #down = new Set<NodeId>();
   #round = 0;
@@ -34,27 +39,27 @@ export class Links {
   }
 
   noteChange(topic: Topic): void {
-    for (const link of this.#links) link.noteChange(topic);
+    for (const peer of this.#peers) peer.noteChange(topic);
   }
 
   /** A peer that connects may have restarted, so it is asked at once. */
-  noteConnection(peer: NodeId, isUp: boolean): void {
-    if (isUp) this.#down.delete(peer);
-    else this.#down.add(peer);
-    for (const link of this.#links) {
-      if (link.member.id !== peer) continue;
-      link.isSilent = !isUp;
-      if (isUp) link.sentAt = Number.NEGATIVE_INFINITY;
+  noteConnection(id: NodeId, isUp: boolean): void {
+    if (isUp) this.#down.delete(id);
+    else this.#down.add(id);
+    for (const peer of this.#peers) {
+      if (peer.member.id !== id) continue;
+      peer.isSilent = !isUp;
+      if (isUp) peer.sentAt = Number.NEGATIVE_INFINITY;
     }
   }
 
   receive(from: Member, head: Head, isReceipt: boolean): void {
-    this.#links.find(({ member }) => sameMember(member, from))?.receive(head, isReceipt);
+    this.#peers.find(({ member }) => sameMember(member, from))?.receive(head, isReceipt);
   }
 
   /** Whether every peer that answers has the counts of that round. */
   isSynced(round: number): boolean {
-    return this.#links.every(({ isSilent, syncedRound }) => isSilent || syncedRound >= round);
+    return this.#peers.every(({ isSilent, syncedRound }) => isSilent || syncedRound >= round);
   }
 
   /** `intervalMs`: how often a peer is asked without a change. Null: this node has no subscriber. */
@@ -62,49 +67,49 @@ export class Links {
     const { now, config } = node;
     if (now - this.#membersAt >= config.heartbeatMs) this.#followMembers(node);
     this.deadline = Number.POSITIVE_INFINITY;
-    for (const link of this.#links) {
-      const waitedMs = now - (link.inFlight?.since ?? now);
-      if (waitedMs >= SILENT_TIMEOUTS * config.electionTimeoutMs) link.isSilent = true;
+    for (const peer of this.#peers) {
+      const waitedMs = now - (peer.inFlight?.since ?? now);
+      if (waitedMs >= SILENT_TIMEOUTS * config.electionTimeoutMs) peer.isSilent = true;
       // A silent peer forgets our counts by itself.
-      if (intervalMs === null && link.isSilent) link.restart();
-      else this.#sendTo(node, link, intervalMs);
+      if (intervalMs === null && peer.isSilent) peer.restart();
+      else this.#sendTo(node, peer, intervalMs);
     }
   }
 
-  #sendTo(node: PubSubNode, link: Link, intervalMs: number | null): void {
+  #sendTo(node: PubSubNode, peer: PeerCounts, intervalMs: number | null): void {
     const { now, config, nonce } = node;
-    const repeatMs = link.isSilent ? (intervalMs ?? 0) : config.heartbeatMs;
-    const hasNews = link.hasChanges || (intervalMs !== null && link.syncedRound < this.#round);
+    const repeatMs = peer.isSilent ? (intervalMs ?? 0) : config.heartbeatMs;
+    const hasNews = peer.hasChanges || (intervalMs !== null && peer.syncedRound < this.#round);
     const idleMs = hasNews ? 0 : intervalMs;
-    const waitMs = link.inFlight === null ? idleMs : repeatMs;
+    const waitMs = peer.inFlight === null ? idleMs : repeatMs;
     if (waitMs === null) return;
-    if (now - link.sentAt < waitMs) {
-      this.deadline = Math.min(this.deadline, link.sentAt + waitMs);
+    if (now - peer.sentAt < waitMs) {
+      this.deadline = Math.min(this.deadline, peer.sentAt + waitMs);
       return;
     }
     const newStream = () => ({ nonce, stream: ++this.#streams, sequence: 1 });
-    const { body } = link.inFlight ?? link.prepare(this.#round, now, newStream);
-    node.peers!.send(link.member, COUNTS, [body]);
-    link.sentAt = now;
+    const { body } = peer.inFlight ?? peer.prepare(this.#round, now, newStream);
+    node.peers!.send(peer.member, COUNTS, [body]);
+    peer.sentAt = now;
     this.deadline = Math.min(this.deadline, now + config.heartbeatMs);
   }
 
   #followMembers(node: PubSubNode): void {
     this.#membersAt = node.now;
-    const links: Link[] = [];
+    const peers: PeerCounts[] = [];
     for (const { raft } of node.groups) {
       for (const member of allMembers(currentConfiguration(raft))) {
-        const isIt = (link: Link): boolean => sameMember(link.member, member);
-        if (member.id === node.config.id || links.some(isIt)) continue;
-        links.push(this.#links.find(isIt) ?? this.#newLink(member));
+        const isIt = (peer: PeerCounts): boolean => sameMember(peer.member, member);
+        if (member.id === node.config.id || peers.some(isIt)) continue;
+        peers.push(this.#peers.find(isIt) ?? this.#newPeer(member));
       }
     }
-    this.#links = links;
+    this.#peers = peers;
   }
 
-  #newLink(member: Member): Link {
-    const link = new Link(member, this.#topics);
-    link.isSilent = this.#down.has(member.id);
-    return link;
+  #newPeer(member: Member): PeerCounts {
+    const peer = new PeerCounts(member, this.#topics);
+    peer.isSilent = this.#down.has(member.id);
+    return peer;
   }
 }

@@ -17,7 +17,7 @@ const IDLE_MS = 30;
 export const LEASE_MS = 3_600_000;
 
 /** The changes on their way to one group of the target. */
-interface Lane {
+interface GroupWriter {
   readonly group: number;
   readonly attempt: string;
   readonly marks: Map<string, Mark>;
@@ -63,8 +63,8 @@ export class Importer {
     const hasCopy =
       !isReplacing && source.groups.every((group) => spanOf(statuses, `${group}`) !== null);
     network.probes.sometimes('importer-resumed', hasCopy);
-    const lanes = statuses.map(
-      ({ group, attempt, marks }): Lane => ({
+    const writers = statuses.map(
+      ({ group, attempt, marks }): GroupWriter => ({
         group,
         attempt,
         marks: new Map(hasCopy ? marks : []),
@@ -72,38 +72,38 @@ export class Importer {
         floor: 0,
       }),
     );
-    let waiting = lanes.length;
+    let waiting = writers.length;
     const ready = (): void => {
-      if (--waiting === 0) for (const lane of lanes) this.#follow(lane);
+      if (--waiting === 0) for (const writer of writers) this.#follow(writer);
     };
-    for (const lane of lanes) {
+    for (const writer of writers) {
       if (hasCopy) ready();
-      else this.#send(lane, [['FLUSHALL']], ready);
+      else this.#send(writer, [['FLUSHALL']], ready);
     }
   }
 
-  #isCurrent({ attempt }: Lane): boolean {
+  #isCurrent({ attempt }: GroupWriter): boolean {
     return this.isAlive && attempt === this.#attempt;
   }
 
-  #follow(lane: Lane): void {
-    if (!this.#isCurrent(lane)) return;
+  #follow(writer: GroupWriter): void {
+    if (!this.#isCurrent(writer)) return;
     const { network, source } = this.#pair;
     const restMs = network.stream.between(1, network.strikes('pause', 20) ? 10 * IDLE_MS : IDLE_MS);
-    const next = (): void => network.after(restMs, () => this.#follow(lane));
-    const lost = [...lane.marks.values()].filter(
+    const next = (): void => network.after(restMs, () => this.#follow(writer));
+    const lost = [...writer.marks.values()].filter(
       (mark) => source.serves(Number(mark.source)) && this.#verdictOn(mark) === 'other',
     );
-    const offsetOf = (group: number): number => lane.marks.get(`${group}`)?.offset ?? 0;
+    const offsetOf = (group: number): number => writer.marks.get(`${group}`)?.offset ?? 0;
     const ahead = source.groups.filter(
       (it) => source.serves(it) && source.indexOf(it) > offsetOf(it),
     );
-    if (lost.length > 0) this.#refuse(lane, lost);
+    if (lost.length > 0) this.#refuse(writer, lost);
     else if (ahead.length === 0) next();
     else
       this.#send(
-        lane,
-        ahead.flatMap((group) => this.#round(lane, group)),
+        writer,
+        ahead.flatMap((group) => this.#round(writer, group)),
         next,
       );
   }
@@ -117,35 +117,35 @@ export class Importer {
   }
 
   /** Records the mismatch in the marks, and ends. */
-  #refuse(lane: Lane, lost: readonly Mark[]): void {
+  #refuse(writer: GroupWriter, lost: readonly Mark[]): void {
     for (const mark of lost) {
-      lane.marks.set(mark.source, { ...mark, facts: { ...mark.facts!, hasDiverged: true } });
+      writer.marks.set(mark.source, { ...mark, facts: { ...mark.facts!, hasDiverged: true } });
     }
     this.#pair.network.tell(null, () => `${this.#name} finds another history`);
-    this.#send(lane, [], () => {
+    this.#send(writer, [], () => {
       this.isAlive = false;
     });
   }
 
-  /** Takes the lane to a later index of this group of the source. */
-  #round(lane: Lane, group: number): Words[] {
+  /** Takes the writer to a later index of this group of the source. */
+  #round(writer: GroupWriter, group: number): Words[] {
     const { network, oracle, source, target } = this.#pair;
-    const [before, tip] = [lane.marks.get(`${group}`), source.indexOf(group)];
+    const [before, tip] = [writer.marks.get(`${group}`), source.indexOf(group)];
     const isSure = before === undefined || this.#verdictOn(before) === 'same';
     network.probes.sometimes('history-unknown', !isSure);
     const from = before?.offset ?? null;
     const isPart = from !== null && isSure && network.stream.permille(200);
     const offset = isPart ? network.stream.between(from + 1, tip) : tip;
     const { facts } = source.loggedAt(group, offset);
-    lane.marks.set(`${group}`, {
+    writer.marks.set(`${group}`, {
       source: `${group}`,
       history: source.id,
       offset,
       database: 0,
       facts,
     });
-    lane.floor = Math.max(lane.floor, facts.revision);
-    const keys = oracle.keysIn(target, lane.group).filter((key) => source.groupOf(key) === group);
+    writer.floor = Math.max(writer.floor, facts.revision);
+    const keys = oracle.keysIn(target, writer.group).filter((key) => source.groupOf(key) === group);
     return keys.flatMap((key): Words[] => {
       const { value } = oracle.versions.at(key, offset);
       const held = from === null ? null : oracle.versions.at(key, from).value;
@@ -160,14 +160,14 @@ export class Importer {
     });
   }
 
-  #send(lane: Lane, commands: readonly Words[], then: () => void): void {
-    if (!this.#isCurrent(lane)) return;
-    const [{ network, target }, { group, attempt, count, marks, floor }] = [this.#pair, lane];
+  #send(writer: GroupWriter, commands: readonly Words[], then: () => void): void {
+    if (!this.#isCurrent(writer)) return;
+    const [{ network, target }, { group, attempt, count, marks, floor }] = [this.#pair, writer];
     const head = ['FOLLOW', 'APPLY', group, attempt, count, count + 1, positionOf(marks), floor];
     const apply = () => errorIn(target.write(group, [head, ...commands]));
     network.send(callOf(target, group, apply), (answer) => {
-      if (!this.#isCurrent(lane)) return;
-      if (answer === null) return network.after(IDLE_MS, () => this.#send(lane, commands, then));
+      if (!this.#isCurrent(writer)) return;
+      if (answer === null) return network.after(IDLE_MS, () => this.#send(writer, commands, then));
       const error = answer.value;
       // A standby that was put back lacks changes that it has confirmed.
       const isSetBack = error === NOT_APPLIED.EARLY && this.#pair.oracle.wasStandbySetBack;
@@ -177,7 +177,7 @@ export class Importer {
         'standby-prefix',
         `a batch got ${error}`,
       );
-      lane.count++;
+      writer.count++;
       then();
     });
     if (network.strikes('crash', 10)) this.isAlive = false;

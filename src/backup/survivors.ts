@@ -58,7 +58,7 @@ export async function recover(
   const sources: Sources = { directories, selection, passedOver: new Set() };
   if (directories.length > 0) await destination(directories[0]!.cluster!, 0);
   const times: number[] = [];
-  const doubtful: number[] = [];
+  const unsureGroups: number[] = [];
   const states: (Incompleteness | null)[] = [];
   let incomplete: string | undefined;
   const survey = async (group: number): Promise<Replica> => {
@@ -66,7 +66,7 @@ export async function recover(
     times.push(clockOf(own));
     states.push(incompletenessOf(own.state));
     if (!mayLackWrites(sources, own)) return own;
-    doubtful.push(group);
+    unsureGroups.push(group);
     incomplete ??= lossIn(sources, own);
     return own;
   };
@@ -84,8 +84,8 @@ export async function recover(
     throw new BackupError('BAD_FLAG', '--at is too early: the cluster had taken no write by then');
   }
   if (selection.time !== null) progress.say(AFTER_STOP);
-  if (doubtful.length > 0) {
-    const cause = `most voters of ${listText('group', doubtful)} have no intact log here`;
+  if (unsureGroups.length > 0) {
+    const cause = `most voters of ${listText('group', unsureGroups)} have no intact log here`;
     progress.say(
       `note: ${cause}. If their directories exist, name them too: they may have later writes`,
     );

@@ -49,15 +49,15 @@ export class Filler {
     this.#target = target;
     this.#attempt = attempt;
     const send = (payload: Uint8Array) => target.send(payload);
-    const gate = { send, batchesAtOnce: BATCHES_AT_ONCE };
+    const sender = { send, batchesAtOnce: BATCHES_AT_ONCE };
     this.#batchers = Array.from(
       { length: status.groups },
-      (_, group) => new Batcher({ ...gate, head: () => [this.#guard(group)] }),
+      (_, group) => new Batcher({ ...sender, head: () => [this.#guard(group)] }),
     );
     this.#expected = this.#batchers.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
     const head = () => [['BACKUP', 'ETCDFILL', CATALOG_GROUP, attempt]];
-    this.#etcd = new Batcher({ ...gate, head, joinsWords: true });
-    this.#etcdLeases = new Batcher({ ...gate, head: () => [this.#guard(CATALOG_GROUP)] });
+    this.#etcd = new Batcher({ ...sender, head, joinsWords: true });
+    this.#etcdLeases = new Batcher({ ...sender, head: () => [this.#guard(CATALOG_GROUP)] });
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */

@@ -20,7 +20,7 @@ import { REVISION_MARGIN } from '../../core/switch-over/revisions.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher, refusalIn } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
-import { failureOf } from '../../transfer/follow/lane.ts';
+import { failureOf } from '../../transfer/follow/group-writer.ts';
 import { etcdKeysOf, type Stamps } from '../../transfer/follow/scan.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import type { MirroredPart, Step } from './mirror.ts';

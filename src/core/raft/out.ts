@@ -1,11 +1,11 @@
 /**
- * Raft's outbox. The driver handles its lanes in this order:
+ * Raft's outbox. The driver handles its lists in this order:
  *
  * 1. `records` go to the WAL under `ticket`. A `synced` event with that ticket confirms them.
  * 2. `sendNow` may be sent at once: it reports only durable state.
  * 3. `sendAfter` is sent once its ticket is durable, and never if the node crashes first.
  * 4. `applyThrough`: committed, locally durable entries to apply in order. Before each entry, the
- *    driver answers the reads of lane 5 that have a lower index.
+ *    driver answers the reads of list 5 that have a lower index.
  * 5. `readsSafe` may run once their index is applied.
  * 6. `readsRefused`, `proposal`: the outcomes of requests.
  * 7. `snapshotsWanted`: members whose next entry was compacted.
@@ -50,7 +50,7 @@ export class RaftOut {
   snapshotsWanted: Member[] = [];
   setBack: Member | null = null;
 
-  /** The lanes keep their arrays, so copy what must outlive the step. */
+  /** The lists keep their arrays, so copy what must outlive the step. */
   clear(): void {
     const { records, sendNow, sendAfter, readsSafe, readsRefused, snapshotsWanted } = this;
     while (records.length > 0) records.pop();

@@ -4,7 +4,7 @@
  * 1. All records of a step share one ticket, which is higher than all earlier ones.
  * 2. No message carries a term or vote that is not durable. `send` holds a message until the hard
  *    state is durable, and also until `afterTicket` if it reports more than that.
- * 3. No other file in this folder pushes to the message lanes or the record lane.
+ * 3. No other file in this folder pushes to the outbox's lists of messages or of records.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Term } from '../../base/units.ts';

@@ -1,5 +1,5 @@
 /**
- * Steps a group's Raft machine and processes its outbox in lane order.
+ * Steps a group's Raft machine and processes the lists of its outbox in order.
  *
  * Records join the turn's WAL append. Messages that depend on them are held until they are durable.
  * Other output is stored in the group for later steps of the turn.

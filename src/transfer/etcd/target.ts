@@ -14,7 +14,7 @@ import { printable } from '../../terminal/quoting.ts';
 import { Batcher, refusalIn } from '../batcher.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
-import { failureOf } from '../follow/lane.ts';
+import { failureOf } from '../follow/group-writer.ts';
 import { type Stamps, stampsIn } from '../follow/scan.ts';
 import type { Interval } from './keys.ts';
 

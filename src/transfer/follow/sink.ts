@@ -18,27 +18,27 @@ import { countsOf, totalOf } from '../safety/counts.ts';
 import { guardDeletion, type Replacement } from '../safety/guard.ts';
 import { randomName } from '../switch-over/drive.ts';
 import { type Fence, isRefusal } from './fence.ts';
-import { Lane } from './lane.ts';
+import { GroupWriter } from './group-writer.ts';
 
 export { argumentsOf };
 
 export class CommandSink {
   readonly fence: Fence;
   readonly attempt: string;
-  /** A lane has no room. Wait for `room` before the next unit. */
+  /** A writer has no room. Wait for `room` before the next unit. */
   isFull = false;
-  readonly #lanes: readonly Lane[];
+  readonly #writers: readonly GroupWriter[];
   /** For each source: every group has got all units up to this mark. */
   readonly #reached = new Map<string, Mark>();
-  /** The lanes that have a part of the open unit. */
-  readonly #open: Lane[] = [];
+  /** The writers that have a part of the open unit. */
+  readonly #open: GroupWriter[] = [];
   #mark: Mark | null = null;
 
   /** The groups must have the attempt of `statuses`, and no change under it yet. */
   constructor(fence: Fence, statuses: readonly GroupStatus[]) {
     this.fence = fence;
     this.attempt = statuses[0]!.attempt;
-    this.#lanes = statuses.map((status) => new Lane(fence, status));
+    this.#writers = statuses.map((status) => new GroupWriter(fence, status));
   }
 
   /** Closes an empty cluster to other writers, or takes over from another importer. */
@@ -52,7 +52,7 @@ export class CommandSink {
 
   /** The marks that each group has stored. */
   get stored(): Pick<GroupStatus, 'marks'>[] {
-    return this.#lanes.map(({ stored }) => ({ marks: stored }));
+    return this.#writers.map(({ stored }) => ({ marks: stored }));
   }
 
   /** Returns the lowest and the highest stored mark of a source, or null if a group lacks its snapshot. */
@@ -62,7 +62,7 @@ export class CommandSink {
 
   /** The sources of which any group has a mark. */
   get sources(): Set<string> {
-    return new Set(this.#lanes.flatMap(({ stored }) => [...stored.keys()]));
+    return new Set(this.#writers.flatMap(({ stored }) => [...stored.keys()]));
   }
 
   /** Removes all keys, libraries and marks, and the users that wait for the cut-over. */
@@ -74,11 +74,11 @@ export class CommandSink {
     const hasLibraries = hasKeys || (await this.#hasLibraries());
     this.#reached.clear();
     this.beginUnit(null);
-    for (const lane of this.#lanes) {
-      lane.forgetMarks();
-      this.#open.push(lane);
-      if (hasKeys) this.add(lane.group, argumentsOf(['FLUSHALL']), 0);
-      if (hasLibraries) this.add(lane.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
+    for (const writer of this.#writers) {
+      writer.forgetMarks();
+      this.#open.push(writer);
+      if (hasKeys) this.add(writer.group, argumentsOf(['FLUSHALL']), 0);
+      if (hasLibraries) this.add(writer.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
     this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
     this.endUnit();
@@ -98,7 +98,7 @@ export class CommandSink {
 
   /** Stores each mark again as `edit` returns it, at the same offset. Call it before any unit. */
   async editMarks(edit: (mark: Mark) => Mark): Promise<void> {
-    for (const lane of this.#lanes) for (const mark of lane.marks) lane.endUnit(edit(mark));
+    for (const writer of this.#writers) for (const mark of writer.marks) writer.endUnit(edit(mark));
     await this.drain();
   }
 
@@ -107,7 +107,7 @@ export class CommandSink {
    * that has gone back to an earlier state has fewer units, and its importer must begin again.
    */
   async isIntact(): Promise<boolean> {
-    const confirmed = this.#lanes.map(({ storedUnits }) => storedUnits);
+    const confirmed = this.#writers.map(({ storedUnits }) => storedUnits);
     return (await this.fence.statuses()).every(
       ({ group, phase, attempt, count }) =>
         phase === 'following' && attempt === this.attempt && count >= confirmed[group]!,
@@ -116,9 +116,9 @@ export class CommandSink {
 
   /** Removes only the marks, so that no group counts as a whole copy. Call it before any unit. */
   async forgetMarks(): Promise<void> {
-    for (const lane of this.#lanes) {
-      lane.forgetMarks();
-      lane.endUnit(null);
+    for (const writer of this.#writers) {
+      writer.forgetMarks();
+      writer.endUnit(null);
     }
     await this.drain();
   }
@@ -138,7 +138,8 @@ export class CommandSink {
 
   /** Whatever is sent from now on gets a higher revision. */
   raiseRevision(floor: number): void {
-    for (const lane of this.#lanes) lane.revisionFloor = Math.max(lane.revisionFloor, floor);
+    for (const writer of this.#writers)
+      writer.revisionFloor = Math.max(writer.revisionFloor, floor);
   }
 
   /** Nothing may be awaited until `endUnit`. Without a mark, the unit is a part of a snapshot. */
@@ -148,16 +149,16 @@ export class CommandSink {
 
   /** Whether the group has got the unit with this mark, perhaps from an earlier importer. */
   has(group: number, { source, offset }: Mark): boolean {
-    return offset <= (this.#lanes[group]!.markOf(source)?.offset ?? -1);
+    return offset <= (this.#writers[group]!.markOf(source)?.offset ?? -1);
   }
 
   add(group: number, args: Arguments, database: number): void {
-    const lane = this.#lanes[group]!;
-    if (!this.#open.includes(lane)) {
+    const writer = this.#writers[group]!;
+    if (!this.#open.includes(writer)) {
       if (this.#mark !== null && this.has(group, this.#mark)) return;
-      this.#open.push(lane);
+      this.#open.push(writer);
     }
-    lane.batcher.add(args, database);
+    writer.batcher.add(args, database);
   }
 
   /**
@@ -166,9 +167,9 @@ export class CommandSink {
    */
   endUnit(isWhole = true): void {
     const mark = this.#mark;
-    for (let lane = this.#open.pop(); lane !== undefined; lane = this.#open.pop()) {
-      lane.endUnit(mark);
-      this.isFull ||= lane.batcher.isFull;
+    for (let writer = this.#open.pop(); writer !== undefined; writer = this.#open.pop()) {
+      writer.endUnit(mark);
+      this.isFull ||= writer.batcher.isFull;
     }
     if (mark !== null && isWhole) this.reach(mark);
   }
@@ -187,30 +188,30 @@ export class CommandSink {
 
   /** Sends what has gathered. Throws if a write has failed. */
   flush(): void {
-    for (const { batcher } of this.#lanes) batcher.flush();
+    for (const { batcher } of this.#writers) batcher.flush();
   }
 
   /** Sends what has gathered, and makes groups without changes store the latest marks too. */
   advance(): void {
     assert(this.#open.length === 0, 'internal', 'a mark would be stored within a unit');
-    for (const lane of this.#lanes) {
+    for (const writer of this.#writers) {
       for (const mark of this.#reached.values()) {
-        const own = lane.markOf(mark.source);
+        const own = writer.markOf(mark.source);
         const isRenamed = own?.offset === mark.offset && own.history !== mark.history;
-        if (isRenamed || !this.has(lane.group, mark)) lane.endUnit(mark);
+        if (isRenamed || !this.has(writer.group, mark)) writer.endUnit(mark);
       }
     }
     this.flush();
   }
 
   async room(): Promise<void> {
-    await Promise.all(this.#lanes.map(({ batcher }) => batcher.room()));
+    await Promise.all(this.#writers.map(({ batcher }) => batcher.room()));
     this.isFull = false;
   }
 
   /** Waits until these groups, by default all, have stored every unit and the latest marks. */
   async drain(groups: readonly number[] = this.fence.groups): Promise<void> {
     this.advance();
-    await Promise.all(groups.map((group) => this.#lanes[group]!.batcher.drain()));
+    await Promise.all(groups.map((group) => this.#writers[group]!.batcher.drain()));
   }
 }

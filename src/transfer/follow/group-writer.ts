@@ -1,8 +1,12 @@
 /**
- * The gate of a group that follows. A unit is a command or a transaction of the source.
+ * Writes a source's changes to one group of the cluster that follows it (ADR 0073).
  *
- * Each batch stores the marks that it reaches. The group runs a batch only if its numbers follow those
- * of the last one, so a few may be in flight, and any may be sent again.
+ * 1. A *unit* is one command or one transaction of the source. Units are numbered, and are sent in
+ *    batches, each of which begins with FOLLOW APPLY.
+ * 2. A *mark* is a position in the source. A batch stores the marks that it reaches together with its
+ *    changes, so a later importer can resume from them.
+ * 3. The group runs a batch only if its numbers follow those of the last one. So a few batches may be
+ *    in flight, and any of them may be sent again.
  */
 import { assert } from '../../base/assert.ts';
 import { EXIT } from '../../base/exit.ts';
@@ -16,7 +20,7 @@ import { Overtaken, TransferFailure } from '../failure.ts';
 import type { Fence } from './fence.ts';
 import { commandText } from './units.ts';
 
-export class Lane implements BatchSender {
+export class GroupWriter implements BatchSender {
   readonly group: number;
   readonly batcher: Batcher = new Batcher(this);
   /** The marks that the group has stored. */
@@ -48,7 +52,7 @@ export class Lane implements BatchSender {
     return this.#marks.get(source);
   }
 
-  /** Forgets the marks. The lane's next unit removes them from the group too. */
+  /** Forgets the marks. The writer's next unit removes them from the group too. */
   forgetMarks(): void {
     assert(this.batcher.isIdle, 'internal', 'a batch in flight would bring forgotten marks back');
     this.#marks.clear();
@@ -92,7 +96,7 @@ export class Lane implements BatchSender {
   /** The marks after the first `units` units, or the stored ones if those are later. */
   #marksAt(units: number): Marks {
     const count = units - this.#storedUnits;
-    assert(count <= this.#unstored.length, 'internal', 'a unit has bypassed its lane');
+    assert(count <= this.#unstored.length, 'internal', 'a unit has bypassed its writer');
     const marks = new Map(this.stored);
     for (let unit = 0; unit < count; unit++) {
       const mark = this.#unstored[unit]!;

@@ -34,7 +34,7 @@ export interface Fork {
   /** For each group of the old cluster: the active one got all of its writes up to here. */
   readonly shared: readonly Revisions[];
   /** The groups of the old cluster that have another history than the standby copied, or cannot tell. */
-  readonly doubtful: readonly number[];
+  readonly unverified: readonly number[];
   /** All writes of the active cluster's own clients are above these revisions. */
   readonly opened: Revisions;
 }
@@ -63,7 +63,7 @@ const KEYS: Finder = {
       for (const item of itemsOf(state, state.logTime, isLost)) if (!item.isLeased) yield item;
     }
   },
-  *against({ old, opened, doubtful }, active) {
+  *against({ old, opened, unverified }, active) {
     const ring = ringOf(old[0]!.settings!);
     const isRemoved: KeyFilter = (database, bytes, from, to) => {
       const key = bytes.subarray(from, to);
@@ -71,8 +71,8 @@ const KEYS: Finder = {
       return recordAt(old[ring.ownerOf(key, 0, key.length)]!, database, key) === null;
     };
     for (const { database: db, key, isLeased } of itemsOf(active, active.logTime, isRemoved)) {
-      const isDoubtful = doubtful.includes(ring.ownerOf(key, 0, key.length));
-      if (!isLeased) yield lostLine(isDoubtful ? 'absent' : 'removal', { db, key });
+      const isUnverified = unverified.includes(ring.ownerOf(key, 0, key.length));
+      if (!isLeased) yield lostLine(isUnverified ? 'absent' : 'removal', { db, key });
     }
   },
 };
@@ -83,12 +83,12 @@ const ETCD: Finder = {
       if (mod > shared[0]!.etcdRevision && !isLeased) yield lostLine('etcd-key', { key, value });
     }
   },
-  *against({ old, opened, doubtful }, active) {
+  *against({ old, opened, unverified }, active) {
     if (active.config.group !== 0) return;
     const kept = new Set(Array.from(etcdItemsOf(old[0]!), ({ key }) => latin1(key)));
     for (const { key, mod, isLeased } of etcdItemsOf(active)) {
       if (isLeased || mod > opened.etcdRevision || kept.has(latin1(key))) continue;
-      yield lostLine(doubtful.includes(0) ? 'etcd-absent' : 'etcd-removal', { key });
+      yield lostLine(unverified.includes(0) ? 'etcd-absent' : 'etcd-removal', { key });
     }
   },
 };

@@ -132,17 +132,17 @@ async function forkOf(
 ): Promise<Fork> {
   const { groups, name } = old.fence;
   if (ofActive === null) {
-    return { shared: groups.map(() => NO_REVISIONS), doubtful: [], opened: NO_REVISIONS };
+    return { shared: groups.map(() => NO_REVISIONS), unverified: [], opened: NO_REVISIONS };
   }
   const verdicts = await old.origin.verdictsOn(ofActive);
   // A group of which the standby has no copy shares nothing with it, whatever its history.
   const verdictOf = (group: number) => verdicts.get(`${group}`) ?? 'same';
-  const doubtful = groups.filter((group) => verdictOf(group) !== 'same');
-  if (doubtful.length > 0) {
-    const cause = doubtful.some((group) => verdictOf(group) === 'other')
+  const unverified = groups.filter((group) => verdictOf(group) !== 'same');
+  if (unverified.length > 0) {
+    const cause = unverified.some((group) => verdictOf(group) === 'other')
       ? `${name} has gone back to an earlier state since ${active.fence.name} copied it`
       : `${name} cannot show that it still has the history that ${active.fence.name} copied`;
-    const which = doubtful.length === groups.length ? '' : ` of ${listText('group', doubtful)}`;
+    const which = unverified.length === groups.length ? '' : ` of ${listText('group', unverified)}`;
     progress.say(
       `note: ${cause}. So the file gets all keys${which}, also those that both sites have`,
     );
@@ -154,7 +154,7 @@ async function forkOf(
   const floor = highest([revision, ...facts.map(({ time }) => revisionAt(time))]) + REVISION_MARGIN;
   const { etcdRevision } = sharedRevisions(ofActive, '0', 'same');
   const opened = { etcdRevision, revision: ofActive.every(isOfPromotion) ? floor : revision };
-  return { shared, doubtful, opened };
+  return { shared, unverified, opened };
 }
 
 async function lostAt(old: Site, fork: Fork, progress: Progress): Promise<LostWrites> {

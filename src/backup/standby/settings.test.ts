@@ -95,6 +95,19 @@ test("a standby with its source's quota holds a full source, also when that uses
   expect((await allOfEtcd(stage.target)).kvs).toEqual((await allOfEtcd(source)).kvs);
 });
 
+test('a standby above its lower quota stops a switch-over, and a promotion says that it is full', async () => {
+  const { source, sides, progress, follow, ended } = await start(1, await LoneNode.boot(QUOTA));
+  await source.run(['SET', 'job', 'v'.repeat(QUOTA.quotaBytes)]);
+  await follow();
+  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+    /no cut-over: \S+ refuses new data .*`kv config set quota 1MiB /,
+  );
+  const importer = ended().catch(expectReplaced);
+  await promote({ ...sides, isForced: true }, progress);
+  await importer;
+  expect(progress.lines.join('\n')).toMatch(/^note: \S+ refuses new data/m);
+});
+
 test('a cache at its limit switches over to a standby with the same limit', async () => {
   const { source, target, sides, progress, follow } = await start(1, 1);
   await source.run(['SET', 'job', 'v'.repeat(100_000)]);

@@ -16,7 +16,7 @@ import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { etcdScanOf, keysOf } from '../../transfer/follow/scan.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
-import { noteEviction } from '../../transfer/safety/eviction.ts';
+import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
@@ -44,6 +44,7 @@ export async function cutOverFrom(
   const { origin, old, fence } = pair;
   const check = async (): Promise<void> => {
     await demandFitToOpen({ ...pair, catchUp: () => catchUp(pair, timeoutMs, 'no cut-over') }, old);
+    await demandRoom(fence, old, progress);
     await demandSafeSettings(pair, progress);
     await announceUsers(fence, 'cut-over', progress);
   };
@@ -102,7 +103,7 @@ export interface Promotion {
 export async function promote(promotion: Promotion, progress: Progress): Promise<void> {
   const { lookout, fence, connection, isForced } = promotion;
   const check = async (): Promise<void> => {
-    await noteEviction(fence, progress);
+    await noteLimits(fence, progress);
     await noteSettings(fence, progress);
     await announceUsers(fence, 'promotion', progress);
   };

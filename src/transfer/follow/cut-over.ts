@@ -11,7 +11,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
-import { noteEviction } from '../safety/eviction.ts';
+import { demandRoom, noteLimits } from '../safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../safety/second-check.ts';
 import { SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
@@ -50,10 +50,11 @@ export async function cutOver(
   progress: Progress,
   { timeoutMs, checkValues, isOwnKind }: CutOverOptions,
 ): Promise<void> {
-  if (origin === null) await noteEviction(fence, progress);
+  if (origin === null) await noteLimits(fence, progress);
   const check = async (): Promise<void> => {
     const sides = { origin: origin!, fence };
     await demandFitToOpen({ ...sides, catchUp: () => catchUp(sides, timeoutMs, 'no cut-over') });
+    await demandRoom(fence, null, progress);
     await checkValues();
   };
   const wording = { source: origin ?? SOME_SOURCE, target: fence };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { evictionOf } from './eviction.ts';
+import { evictionOf, evictsAlike } from './eviction.ts';
 
 const MIB = 1024 * 1024;
 
@@ -15,4 +15,12 @@ test.each([
 test('the advised quota is one that a cluster accepts', () => {
   const memory = { groups: 1, policy: 'allkeys-lru', maxmemory: 0, quota: 15_000 * MIB };
   expect(evictionOf('west', { ...memory, fullest: 15_000 * MIB })).toContain('quota 16384MiB');
+});
+
+test('equal room does not excuse a standby that is far fuller than its source', () => {
+  const cache = { groups: 4, policy: 'allkeys-lru', maxmemory: 300 * MIB, quota: 1024 * MIB };
+  const holding = (mebibytes: number) => ({ ...cache, fullest: mebibytes * MIB });
+  expect(evictsAlike(holding(100), holding(101))).toBe(true);
+  expect(evictsAlike(holding(150), holding(151))).toBe(true);
+  expect(evictsAlike(holding(90), holding(250))).toBe(false);
 });

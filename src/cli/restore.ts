@@ -64,7 +64,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly toPrefix?: string;
   readonly toDb?: number;
   readonly overwrite?: true;
-  readonly despiteQueues?: true;
+  readonly stopAtQueues?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
   readonly keepEtcdLeases?: true;
@@ -136,8 +136,8 @@ export function register(program: Command): void {
       'with --match or --prefix: replace existing keys that have another value',
     )
     .option(
-      '--despite-queues',
-      'with --before: restore the missing keys although queues have new jobs, without asking',
+      '--stop-at-queues',
+      'with --match or --prefix: write nothing if queues may have new jobs, and do not ask',
     )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
@@ -165,8 +165,8 @@ export function register(program: Command): void {
     if (match === undefined && flags.before !== undefined) {
       command.error('error: --before needs --match or --prefix');
     }
-    if (flags.despiteQueues && flags.before === undefined) {
-      command.error('error: --despite-queues needs --before');
+    if (flags.stopAtQueues && match === undefined) {
+      command.error('error: --stop-at-queues needs --match or --prefix');
     }
     if (toDb !== undefined && db === undefined) {
       command.error('error: --to-db needs --db, because two databases may have the same key');
@@ -261,10 +261,10 @@ async function restore(
         progress.say('note: without the right admin, this restore is not in the audit trail');
       }
       const stopsAtQueues = async () =>
-        before !== undefined &&
-        !overwrites &&
-        !flags.despiteQueues &&
-        (await askYesOrNo('Restore the other keys in place?')) !== true;
+        flags.stopAtQueues === true ||
+        (before !== undefined &&
+          !overwrites &&
+          (await askYesOrNo('Restore the other keys in place?')) === false);
       const choices = { pattern, database, overwrites, move: moveOf(flags), stopsAtQueues };
       const etcd = {
         target: etcdTarget,

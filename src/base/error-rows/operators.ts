@@ -280,7 +280,7 @@ export const BACKUPS = {
   RESTORE_QUEUES_IN_USE: notApplied(
     EXIT.PRECONDITION_FAILED,
     'Lists, sorted sets or streams were written again after the flush or delete. If they are queues, an undo in place loses jobs.',
-    'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, add `--despite-queues`.',
+    'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, leave out `--stop-at-queues`, and answer yes if the command asks.',
   ),
   RESTORE_CONFLICT: applied(
     EXIT.PRECONDITION_FAILED,

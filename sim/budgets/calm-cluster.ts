@@ -140,7 +140,7 @@ export class CalmCluster {
   /** A client's connection to `node`, open. */
   connect(node: NodeId, mayBeRefused = false): CalmClient {
     const client = new CalmClient(this, node, mayBeRefused);
-    this.runUntil(() => client.isConnected);
+    this.runUntil(() => client.connection.isConnected);
     return client;
   }
 
@@ -173,12 +173,11 @@ export const KEY_BYTES = 20;
 
 /** Sends batches and tracks their replies. */
 export class CalmClient {
-  isConnected = false;
   /** Codes of refusals, each once. */
   readonly refusals = new Set<string>();
   readonly #mayBeRefused: boolean;
   readonly #calm: CalmCluster;
-  readonly #connection: ClientConnection;
+  readonly connection: ClientConnection;
   readonly #reader = new ReplyReader();
   readonly #writer = new FrameWriter(0);
   #asked = 0;
@@ -187,10 +186,7 @@ export class CalmClient {
   constructor(calm: CalmCluster, node: NodeId, mayBeRefused: boolean) {
     this.#calm = calm;
     this.#mayBeRefused = mayBeRefused;
-    this.#connection = calm.cluster.world.net.connect(node, 'calm', {
-      connected: () => {
-        this.isConnected = true;
-      },
+    this.connection = calm.cluster.world.net.connect(node, 'calm', {
       received: (bytes) => this.#receive(bytes),
       closed: () => {
         throw new Error('a node closed a calm connection');
@@ -221,7 +217,7 @@ export class CalmClient {
       writeRequest(this.#writer, view);
     }
     this.#asked += count;
-    this.#connection.send(this.#writer.take());
+    this.connection.send(this.#writer.take());
   }
 
   #receive(bytes: Uint8Array): void {

@@ -119,18 +119,8 @@ async function openFake(): Promise<NetUnderTest> {
 
 async function connectFake(world: SimulatedNet, until: NetUnderTest['until']): Promise<TestClient> {
   const pieces: Uint8Array[] = [];
-  let isConnected = false;
-  let isClosed = false;
-  const connection = world.connect(ONE, 'client', {
-    connected: () => {
-      isConnected = true;
-    },
-    received: (bytes) => pieces.push(bytes),
-    closed: () => {
-      isClosed = true;
-    },
-  });
-  await until(() => isConnected);
+  const connection = world.connect(ONE, 'client', { received: (bytes) => pieces.push(bytes) });
+  await until(() => connection.isConnected);
   return {
     send: (bytes) => connection.send(bytes),
     read: (isReading) => connection.read(isReading),
@@ -138,7 +128,7 @@ async function connectFake(world: SimulatedNet, until: NetUnderTest['until']): P
     halfClose: () => connection.halfClose(),
     received: () => concatBytes(pieces),
     receivedBytes: () => sizeOf(pieces),
-    isClosed: () => isClosed,
+    isClosed: () => connection.closedFor !== null,
   };
 }
 

@@ -61,28 +61,21 @@ export function visit(scenario: Scenario, stream: Stream, node: NodeId, forMs: n
 /** Runs one conversation after another, each on a new connection. */
 function start({ world }: Scenario, stream: Stream, { node, meanMs, forMs, begin }: Habits): void {
   const endMs = world.elapsedMs() + forMs;
-  let open: { connection: ClientConnection; talk: Conversation; isUp: boolean } | null = null;
+  let open: { connection: ClientConnection; talk: Conversation } | null = null;
   const connect = (): void => {
     const talk = begin(stream);
     const connection = world.net.connect(node ?? stream.pick(world.nodes), 'borrower', {
-      connected: () => {
-        link.isUp = true;
-      },
       received: (bytes) => talk.received(bytes),
-      closed: () => {
-        if (open === link) open = null;
-      },
     });
-    const link = { connection, talk, isUp: false };
-    open = link;
+    open = { connection, talk };
   };
   recur({ scheduler: world.scheduler, kind: BORROWER_EVENT, stream, meanMs }, () => {
     if (world.elapsedMs() >= endMs) {
       open?.connection.close(false);
       return 'over';
     }
-    if (open === null) connect();
-    else if (open.isUp) {
+    if (open === null || open.connection.isClosed) connect();
+    else if (open.connection.isConnected) {
       const bytes = node === null && stream.permille(MOVE_PERMILLE) ? HANG_UP : open.talk.next();
       if (bytes === HANG_UP) {
         open.connection.close(false);

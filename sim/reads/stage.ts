@@ -23,8 +23,6 @@ export interface Stage {
 export function connect(scenario: Scenario, node: NodeId, ...lines: string[]): ClientConnection {
   const connection = scenario.world.net.connect(node, OPERATOR, {
     connected: () => connection.send(pipeline(...lines)),
-    received: () => {},
-    closed: () => {},
   });
   return connection;
 }

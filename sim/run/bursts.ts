@@ -24,14 +24,12 @@ import {
 import { STATUS } from '../../src/core/types.ts';
 import { violate } from '../check/online/violate.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import { BurstChecker, type Read, type Write } from './burst-checker.ts';
-
 import { recur } from './recur.ts';
-import { checkRefusal } from './reply-checks.ts';
+import { checkRefusal, readReplies } from './reply-checks.ts';
 
 const BURST_EVENT = eventKind('burst');
 const BURSTS_MAX = 40;
@@ -92,26 +90,32 @@ export class Bursts {
 
   #next(): void {
     const { world, nodes } = this.#options;
-    const { scheduler, net } = world;
     const node = this.#stream.pick(nodes);
-    const burst = new Burst(this.#stream, `b${this.#count++}`, node);
+    const burst = new Burst(world, this.#stream, { node, address: 'burst', name: `b${this.#count++}` });
     this.#servedBefore = this.served;
     this.#current = burst;
-    burst.connection = net.connect(node, 'burst', burst);
-    scheduler.after(TIMEOUT_MS * 1_000, BURST_EVENT, 0, () => burst.disconnect());
+    world.scheduler.after(TIMEOUT_MS * 1_000, BURST_EVENT, 0, () => burst.disconnect());
   }
 }
 
 /** Refusals that a healthy node may send too. */
 const LIMITS: ReadonlySet<string> = new Set<ErrorCode>(['QUOTA_EXCEEDED', 'OVERLOADED']);
 
+interface BurstPlan {
+  readonly node: NodeId;
+  /** The client's address, as the node sees it. */
+  readonly address: string;
+  /** The prefix of its keys. */
+  readonly name: string;
+  /** The number of requests. It is random by default. */
+  readonly size?: number;
+}
+
 /** One connection to one node. */
-export class Burst implements ClientSink {
-  connection: ClientConnection | null = null;
+export class Burst {
+  readonly #connection: ClientConnection;
   readonly #stream: Stream;
-  readonly #name: string;
-  readonly #node: NodeId;
-  readonly #size: number | null;
+  readonly #plan: BurstPlan;
   readonly #checker = new BurstChecker();
   readonly #reader = new ReplyReader();
   readonly #writer = new FrameWriter(7);
@@ -119,7 +123,6 @@ export class Burst implements ClientSink {
   /** Null: no HELLO. */
   readonly #features: number | null;
   #isWelcome = false;
-  #isOver = false;
   /** Writes and reads that were answered, and not refused. */
   served = 0;
   /** The first refusal that is not in LIMITS, or null. */
@@ -127,60 +130,51 @@ export class Burst implements ClientSink {
   /** Each such refusal was UNAVAILABLE, for a stale read or for a client that takes redirects. */
   isOnlySentElsewhere = true;
 
-  /** `size` is the number of requests. Null: random. */
-  constructor(stream: Stream, name: string, node: NodeId, size: number | null = null) {
+  constructor({ net }: World, stream: Stream, plan: BurstPlan) {
     this.#stream = stream;
-    this.#size = size;
-    this.#node = node;
-    this.#name = name;
+    this.#plan = plan;
     this.#features = stream.permille(600) ? stream.below(FEATURES_KNOWN + 1) : null;
+    this.#connection = net.connect(plan.node, plan.address, {
+      connected: () => this.#send(),
+      received: (bytes) => this.#receive(bytes),
+      closed: () => this.#checker.check(),
+    });
   }
 
   isOver(): boolean {
-    return this.#isOver;
+    return this.#connection.isClosed;
   }
 
   /** Nothing waits for a reply. */
   isAnswered(): boolean {
-    return this.#isOver && this.#asked.size === 0;
+    return this.isOver() && this.#asked.size === 0;
   }
 
   disconnect(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.connection?.close(this.#stream.permille(300));
+    if (this.isOver()) return;
+    this.#connection.close(this.#stream.permille(300));
     this.#checker.check();
   }
 
-  connected(): void {
+  #send(): void {
     if (this.#features !== null) {
       const hello = { versionMin: WIRE_VERSION, versionMax: WIRE_VERSION, name: asciiBytes('b') };
       writeHello(this.#writer, 0, { role: ROLE.CLIENT, features: this.#features, ...hello });
     }
-    const size = this.#size ?? this.#stream.pick(SIZES);
+    const size = this.#plan.size ?? this.#stream.pick(SIZES);
     for (let seq = 1; seq <= size; seq++) this.#ask(seq);
-    this.connection?.send(this.#writer.take());
+    this.#connection.send(this.#writer.take());
   }
 
-  received(bytes: Uint8Array): void {
-    if (this.#isOver) return;
-    const reader = this.#reader;
-    reader.clear();
-    reader.receive(bytes);
-    for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) wrong('a node sent a malformed reply');
+  #receive(bytes: Uint8Array): void {
+    readReplies(this.#reader, bytes, (row) => this.#take(row));
     if (this.#asked.size === 0) this.disconnect();
-  }
-
-  closed(): void {
-    this.connection = null;
-    this.disconnect();
   }
 
   #ask(seq: number): void {
     const view = newRequestView();
     view.seq = seq;
-    const key = `${this.#name}.${this.#stream.below(KEYS)}`;
+    const key = `${this.#plan.name}.${this.#stream.below(KEYS)}`;
     view.key = asciiBytes(key);
     if (this.#stream.permille(300)) view.flags |= FLAG.TYPED;
     switch (this.#stream.weighted([5, 4, 2, 1, 1, 1])) {
@@ -235,7 +229,7 @@ export class Burst implements ClientSink {
     if (!this.#hasFeature(FEATURE.REDIRECT)) wrong('redirected without the REDIRECT feature');
     // A node keeps its port when it moves.
     if (!/^(node|host\d+):[1-7]$/.test(address)) wrong(`redirected to ${address}`);
-    if (address.endsWith(`:${this.#node}`)) wrong('redirected to the same node');
+    if (address.endsWith(`:${this.#plan.node}`)) wrong('redirected to the same node');
   }
 
   #hasFeature(feature: number): boolean {

@@ -3,30 +3,31 @@ import { encodeCommands, RespReader, type RespReply } from '../../src/core/proto
 import { violate } from '../check/online/violate.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink, CloseReason } from '../world/net-connection.ts';
 
 /** A client gives a connection up if a reply takes this long. */
 const PATIENCE_MS = 8_000;
 
 /** A connection whose replies go to the handlers of their requests, in order. */
-export class Caller implements ClientSink {
-  isOver = false;
-  /** Null: it is open, or the client has closed it. */
-  closedFor: CloseReason | null = null;
+export class Caller {
   readonly connection: ClientConnection;
   onPush: (reply: RespReply) => boolean = () => false;
-  #isConnected = false;
   readonly #waiting: { readonly sentUs: number; handle(reply: RespReply): void }[] = [];
   readonly #reader = new RespReader();
   readonly #scenario: Scenario;
 
   constructor(scenario: Scenario, node: NodeId, name = 'pubsub') {
     this.#scenario = scenario;
-    this.connection = scenario.world.net.connect(node, name, this);
+    this.connection = scenario.world.net.connect(node, name, {
+ received: (bytes) => this.#receive(bytes),
+});
+  }
+
+  get isOver(): boolean {
+    return this.connection.isClosed;
   }
 
   get isIdle(): boolean {
-    return this.#isConnected && !this.isOver && this.#waiting.length === 0;
+    return this.connection.isOpen && this.#waiting.length === 0;
   }
 
   get isOverdue(): boolean {
@@ -39,26 +40,16 @@ export class Caller implements ClientSink {
     this.connection.send(encodeCommands([words]));
   }
 
-  connected(): void {
-    this.#isConnected = true;
+  disconnect(): void {
+    this.connection.close(false);
   }
 
-  received(bytes: Uint8Array): void {
+  #receive(bytes: Uint8Array): void {
     for (const reply of this.#reader.receive(bytes)) {
       if (this.isOver || this.onPush(reply)) continue;
       const request = this.#waiting.shift();
       if (request === undefined) violate('delivery', 'a reply comes without a request');
       request.handle(reply);
     }
-  }
-
-  closed(reason: CloseReason): void {
-    this.closedFor = reason;
-    this.isOver = true;
-  }
-
-  disconnect(): void {
-    if (!this.isOver) this.connection.close(false);
-    this.isOver = true;
   }
 }

@@ -28,7 +28,7 @@ import { ClientSession } from './client-session.ts';
 import type { WorkloadConfig } from './config.ts';
 import type { History, Pending } from './history.ts';
 import { ReadPauses } from './read-pauses.ts';
-import { checkFresh, checkNoLaterWrite, checkRefusal } from './reply-checks.ts';
+import { checkFresh, checkNoLaterWrite, checkRefusal, readReplies } from './reply-checks.ts';
 import { RequestNumbers } from './request-numbers.ts';
 import { Retries } from './retries.ts';
 
@@ -75,10 +75,8 @@ export class SimulatedClient {
   readonly #writer = new FrameWriter(7);
   #reader = new ReplyReader();
   #connection: ClientConnection | null = null;
-  #isConnected = false;
   #connectingSinceMs = 0;
   #connectionOrder = 0;
-  #epoch = 0;
   #asked: Asked[] = [];
   readonly #seqs: RequestNumbers;
   #serial = 0;
@@ -140,8 +138,8 @@ export class SimulatedClient {
     if (this.isDone() || (this.isStopped && this.isIdle)) return;
     if (this.#connection === null) this.#connect();
     else if (this.#isReadPaused(this.#connection)) this.#ask();
+    else if (!this.#connection.isConnected) this.#wait();
     else if (this.#hasTimedOut()) this.#drop(true);
-    else if (!this.#isConnected) this.#wait();
     else if (this.#probes !== null) this.#askProbe(this.#probes);
     else this.#askOn();
     // A probing client has no think time.
@@ -155,7 +153,7 @@ export class SimulatedClient {
   }
 
   #isReadPaused(connection: ClientConnection): boolean {
-    if (!this.#isConnected || this.#probes !== null) return false;
+    if (!connection.isConnected || this.#probes !== null) return false;
     if (!this.isStopped) return this.#readPauses.isPaused(connection, this.#nowMs());
     this.#readPauses.end(connection);
     return false;
@@ -169,33 +167,24 @@ export class SimulatedClient {
 
   #hasTimedOut(): boolean {
     const oldest = this.#asked[0];
-    if (oldest === undefined || !this.#isConnected) return false;
+    if (oldest === undefined) return false;
     return this.#nowMs() - oldest.askedAtMs > this.#options.workload.patienceMs;
   }
 
   #connect(): void {
     const { net, stream, nodes, name } = this.#options;
-    const epoch = ++this.#epoch;
-    const isCurrent = (): boolean => epoch === this.#epoch;
     this.#reader = new ReplyReader();
     this.#connectingSinceMs = this.#nowMs();
     this.#connectionOrder = this.#options.nextOrder();
     this.#connection = net.connect(stream.pick(nodes), name, {
-      connected: () => {
-        if (isCurrent()) this.#resume();
-      },
-      received: (bytes) => {
-        if (isCurrent()) this.#receive(bytes);
-      },
-      closed: () => {
-        if (isCurrent()) this.#drop(false);
-      },
+      connected: () => this.#resume(),
+      received: (bytes) => this.#receive(bytes),
+      closed: () => this.#drop(false),
     });
   }
 
   /** On a new connection, resends the session's requests in order, with the same sequences. */
   #resume(): void {
-    this.#isConnected = true;
     for (const asked of this.#asked) {
       asked.askedAtMs = this.#nowMs();
       asked.retry ??= this.#options.probes.retried(asked.view.key);
@@ -225,11 +214,9 @@ export class SimulatedClient {
   /** Ends the connection. Writes without a session now have an unknown outcome. */
   #drop(isOurs: boolean): void {
     const { history, stream } = this.#options;
-    this.#epoch++;
     this.#readPauses.reset();
     if (isOurs) this.#connection?.close(stream.permille(500));
     this.#connection = null;
-    this.#isConnected = false;
     const kept: Asked[] = [];
     for (const asked of this.#asked) {
       if (asked.sequence > 0 && asked.view.session === this.#session.id) kept.push(asked);
@@ -326,12 +313,8 @@ export class SimulatedClient {
   }
 
   #receive(bytes: Uint8Array): void {
-    const reader = this.#reader;
-    reader.clear();
-    reader.receive(bytes);
     this.#isRefused = false;
-    for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) violate('program-order', 'a node sent a malformed reply');
+    readReplies(this.#reader, bytes, (row) => this.#take(row));
     if (this.#isRefused && this.#isToMove()) this.#drop(true);
   }
 

@@ -10,7 +10,6 @@ import { latin1 } from '../../src/core/commands/arguments.ts';
 import { encodeCommands, RespReader } from '../../src/core/protocol/resp/client.ts';
 import { violate } from '../check/online/violate.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
@@ -95,7 +94,7 @@ export class HeavyClients {
   readonly #stream: Stream;
   #count = 0;
   #isOver = false;
-  #current: Pipeline | null = null;
+  #current: ClientConnection | null = null;
 
   constructor(world: World, nodes: readonly NodeId[]) {
     this.#world = world;
@@ -104,60 +103,42 @@ export class HeavyClients {
   }
 
   start(): void {
-    const { scheduler, net } = this.#world;
+    const { scheduler } = this.#world;
     const stream = this.#stream;
     recur({ scheduler, kind: HEAVY_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
       if (this.#isOver || this.#count === PIPELINES_MAX) return 'over';
-      if (this.#current?.isOver === false) return 'again';
+      if (this.#current?.isClosed === false) return 'again';
       // The tag puts all keys into one group.
       const commands = stream.pick([onLongValue, onManyKeys])(stream, `{h${this.#count++}}`);
-      const pipeline = new Pipeline(commands);
-      this.#current = pipeline;
-      pipeline.connection = net.connect(stream.pick(this.#nodes), 'heavy', pipeline);
-      scheduler.after(TIMEOUT_MS * 1_000, HEAVY_EVENT, 0, () => pipeline.disconnect());
+      const connection = this.#send(commands);
+      this.#current = connection;
+      scheduler.after(TIMEOUT_MS * 1_000, HEAVY_EVENT, 0, () => connection.close(false));
       return 'again';
     });
   }
 
   end(): void {
     this.#isOver = true;
-    this.#current?.disconnect();
-  }
-}
-
-class Pipeline implements ClientSink {
-  connection: ClientConnection | null = null;
-  isOver = false;
-  readonly #commands: Words[];
-  readonly #values = new Map<string, string>();
-  readonly #reader = new RespReader();
-
-  constructor(commands: Words[]) {
-    this.#commands = commands;
+    this.#current?.close(false);
   }
 
-  connected(): void {
-    this.connection?.send(encodeCommands(this.#commands));
-  }
-
-  received(bytes: Uint8Array): void {
-    for (const reply of this.#reader.receive(bytes)) {
-      if (this.isOver) return;
-      const words = this.#commands.shift()!;
-      const text = latin1(reply.bytes);
-      if (text.startsWith('-UNCERTAIN') || this.#commands.length === 0) this.disconnect();
-      if (reply.kind === '-' || text === predict(this.#values, words)) continue;
-      violate('program-order', `a heavy client got a wrong reply to ${words[0]} ${words[1]}`);
-    }
-  }
-
-  closed(): void {
-    this.connection = null;
-    this.isOver = true;
-  }
-
-  disconnect(): void {
-    if (!this.isOver) this.connection?.close(false);
-    this.isOver = true;
+  /** Sends the commands on a new connection, and checks their replies. */
+  #send(commands: Words[]): ClientConnection {
+    const values = new Map<string, string>();
+    const reader = new RespReader();
+    const connection = this.#world.net.connect(this.#stream.pick(this.#nodes), 'heavy', {
+      connected: () => connection.send(encodeCommands(commands)),
+      received: (bytes) => {
+        for (const reply of reader.receive(bytes)) {
+          if (connection.isClosed) return;
+          const words = commands.shift()!;
+          const text = latin1(reply.bytes);
+          if (text.startsWith('-UNCERTAIN') || commands.length === 0) connection.close(false);
+          if (reply.kind === '-' || text === predict(values, words)) continue;
+          violate('program-order', `a heavy client got a wrong reply to ${words[0]} ${words[1]}`);
+        }
+      },
+    });
+    return connection;
   }
 }

@@ -13,13 +13,12 @@ import { NO_STATUS, ReplyReader, readRefusal } from '../../src/core/protocol/rep
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { violate } from '../check/online/violate.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import { resultOf } from './actions.ts';
 import type { History, Pending } from './history.ts';
-import { checkRefusal } from './reply-checks.ts';
+import { checkRefusal, readReplies } from './reply-checks.ts';
 
 const WATCH_EVENT = eventKind('watch');
 const ROUNDS_MAX = 8;
@@ -38,14 +37,13 @@ export interface IsolatedReaderOptions {
   readonly order: number;
 }
 
-export class IsolatedReader implements ClientSink {
+export class IsolatedReader {
   readonly #options: IsolatedReaderOptions;
   readonly #reader = new ReplyReader();
   readonly #writer = new FrameWriter(7);
   /** In the order of their requests. */
   readonly #asked: Pending[] = [];
   #connection: ClientConnection | null = null;
-  #isConnected = false;
   #nextSeq = 1;
   #lastAnswered = 0;
 
@@ -56,30 +54,16 @@ export class IsolatedReader implements ClientSink {
   /** Reads from `node` at random times within `spanMs`, and disconnects later. */
   watch(node: NodeId, spanMs: number): void {
     const { world, stream, name } = this.#options;
-    this.#connection = world.net.connect(node, name, this);
+    this.#connection = world.net.connect(node, name, {
+      // After these reads the node lends the connection to its reader.
+      connected: () => this.#ask(),
+      received: (bytes) => readReplies(this.#reader, bytes, (row) => this.#take(row)),
+      closed: () => this.#disconnect(),
+    });
     for (let round = 0; round < ROUNDS_MAX; round++) {
       this.#after(stream.between(1, spanMs), () => this.#ask());
     }
     this.#after(2 * spanMs + stream.between(1, spanMs), () => this.#disconnect());
-  }
-
-  connected(): void {
-    this.#isConnected = true;
-    // After these reads the node lends the connection to its reader.
-    this.#ask();
-  }
-
-  received(bytes: Uint8Array): void {
-    const reader = this.#reader;
-    reader.clear();
-    reader.receive(bytes);
-    for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) violate('program-order', 'a node sent a malformed reply');
-  }
-
-  closed(): void {
-    this.#connection = null;
-    for (const pending of this.#asked.splice(0)) this.#options.history.lost(pending);
   }
 
   #after(delayMs: number, act: () => void): void {
@@ -88,7 +72,7 @@ export class IsolatedReader implements ClientSink {
 
   #ask(): void {
     const { history, name, keys, stream, order } = this.#options;
-    if (this.#connection === null || !this.#isConnected) return;
+    if (this.#connection?.isOpen !== true) return;
     for (let count = Math.min(keys, KEYS_MAX); count > 0; count--) {
       const key = `k${stream.below(keys)}`;
       const view = newRequestView();
@@ -114,7 +98,8 @@ export class IsolatedReader implements ClientSink {
   }
 
   #disconnect(): void {
-    this.#connection?.close(this.#options.stream.permille(300));
-    this.closed();
+    const { history, stream } = this.#options;
+    if (this.#connection?.isClosed === false) this.#connection.close(stream.permille(300));
+    for (const pending of this.#asked.splice(0)) history.lost(pending);
   }
 }

@@ -17,11 +17,11 @@ import { FLAG, REPLY, REQUEST, ROLE, WIRE_VERSION } from '../../src/core/protoco
 import { KEY_BYTES_MAX } from '../../src/core/types.ts';
 import { violate } from '../check/online/violate.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import { recur } from './recur.ts';
+import { readReplies } from './reply-checks.ts';
 
 const RUDE_EVENT = eventKind('rude');
 const CALLS_MAX = 40;
@@ -48,7 +48,7 @@ export interface MalformedOptions {
 export class MalformedClients {
   readonly #options: MalformedOptions;
   readonly #stream: Stream;
-  readonly #open: MalformedCall[] = [];
+  readonly #open: ClientConnection[] = [];
   #count = 0;
   #isOver = false;
 
@@ -73,15 +73,23 @@ export class MalformedClients {
   /** Also closes the open connections. */
   end(): void {
     this.#isOver = true;
-    for (const call of this.#open.splice(0)) call.disconnect();
+    for (const connection of this.#open.splice(0)) connection.close(true);
   }
 
   #call(node: NodeId, spanMs: number, makeScript: () => Script): void {
     const { scheduler, net } = this.#options.world;
-    const call = new MalformedCall(makeScript);
-    call.connection = net.connect(node, 'rude', call);
-    this.#open.push(call);
-    scheduler.after(spanMs * 1_000, RUDE_EVENT, 0, () => call.disconnect());
+    const reader = new ReplyReader();
+    const due: string[] = [];
+    const connection = net.connect(node, 'rude', {
+      connected: () => {
+        const { bytes, replies } = makeScript();
+        due.push(...replies);
+        connection.send(bytes);
+      },
+      received: (bytes) => readReplies(reader, bytes, (row) => checkReply(reader, row, due.shift())),
+    });
+    this.#open.push(connection);
+    scheduler.after(spanMs * 1_000, RUDE_EVENT, 0, () => connection.close(true));
   }
 
   /** The node closes excess connections at once, and answers on the others. */
@@ -96,46 +104,10 @@ interface Script {
   readonly replies: readonly string[];
 }
 
-class MalformedCall implements ClientSink {
-  connection: ClientConnection | null = null;
-  readonly #makeScript: () => Script;
-  readonly #reader = new ReplyReader();
-  #due: readonly string[] = [];
-  #received = 0;
-
-  constructor(makeScript: () => Script) {
-    this.#makeScript = makeScript;
-  }
-
-  disconnect(): void {
-    this.connection?.close(true);
-    this.connection = null;
-  }
-
-  connected(): void {
-    const { bytes, replies } = this.#makeScript();
-    this.#due = replies;
-    this.connection?.send(bytes);
-  }
-
-  received(bytes: Uint8Array): void {
-    const reader = this.#reader;
-    reader.clear();
-    reader.receive(bytes);
-    for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) wrong('a node sent a malformed reply');
-  }
-
-  closed(): void {
-    this.connection = null;
-  }
-
-  #take(row: number): void {
-    const command = this.#reader.command[row]!;
-    const actual = NAMES.get(command) ?? readRefusal(this.#reader, row).code;
-    const due = this.#due[this.#received++] ?? 'nothing';
-    if (actual !== due) wrong(`got ${actual}, expected ${due}`);
-  }
+function checkReply(reader: ReplyReader, row: number, due = 'nothing'): void {
+  const actual = NAMES.get(reader.command[row]!) ?? readRefusal(reader, row).code;
+  if (actual === due) return;
+  violate('program-order', `a client with malformed requests: got ${actual}, expected ${due}`);
 }
 
 function pingScript(): Script {
@@ -209,8 +181,4 @@ function fill(stream: Stream, writer: FrameWriter, from: number): void {
   for (let at = from; at < end && at < writer.bytes.length; at++) {
     writer.bytes[at] = stream.below(256);
   }
-}
-
-function wrong(what: string): never {
-  violate('program-order', `a client with malformed requests: ${what}`);
 }

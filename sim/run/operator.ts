@@ -156,20 +156,15 @@ export class Operator {
     if (this.#command === null || this.#attempt !== null) return;
     const reader = new RespReader();
     const bytes = encodeCommands([['MEMBER', ...this.#command.map(String)]]);
-    const isCurrent = (): boolean => this.#attempt?.connection === connection;
-    let wasSent = false;
     const connection = world.net.connect(this.#stream.pick(reachable), '127.0.0.1:1', {
-      connected: () => {
-        wasSent = isCurrent();
-        if (wasSent) connection.send(bytes);
-      },
+      connected: () => connection.send(bytes),
       received: (chunk) => {
-        for (const reply of reader.receive(chunk)) if (isCurrent()) this.#answered(textOf(reply));
+        const [reply] = reader.receive(chunk);
+        if (reply !== undefined) this.#answered(textOf(reply));
       },
       closed: () => {
-        if (!isCurrent()) return;
         this.#attempt = null;
-        if (wasSent) this.#answered(null);
+        if (connection.isConnected) this.#answered(null);
       },
     });
     this.#attempt = { connection, sentMs: world.elapsedMs() };

@@ -14,6 +14,7 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
 import { recur } from './recur.ts';
+import { readReplies } from './reply-checks.ts';
 
 const PIPELINE_EVENT = eventKind('transaction');
 const REQUESTS_MAX = 300;
@@ -54,7 +55,6 @@ export class Pipeline {
   readonly #next: () => Attempt;
   readonly #writer = new FrameWriter(7);
   #connection: ClientConnection | null = null;
-  #isConnected = false;
   #connectedUs = 0;
   #sent: { readonly attempt: Attempt; readonly sentUs: number }[] = [];
   #count = 0;
@@ -82,10 +82,11 @@ export class Pipeline {
   }
 
   #act(nowUs: number): void {
-    const waitingUs = this.#isConnected ? this.#sent[0]?.sentUs : this.#connectedUs;
+    const isConnected = this.#connection?.isConnected === true;
+    const waitingUs = isConnected ? this.#sent[0]?.sentUs : this.#connectedUs;
     if (this.#connection === null) this.#connect(nowUs);
     else if (nowUs - (waitingUs ?? nowUs) > TIMEOUT_US) this.#disconnect();
-    else if (this.#isConnected && this.#sent.length < IN_FLIGHT_MAX) {
+    else if (isConnected && this.#sent.length < IN_FLIGHT_MAX) {
       const count = this.#stream.between(1, IN_FLIGHT_MAX - this.#sent.length);
       for (let n = 0; n < count; n++) {
         const attempt = this.#next();
@@ -99,18 +100,10 @@ export class Pipeline {
   #connect(nowUs: number): void {
     const { cluster, nodes, name } = this.#options;
     const reader = new ReplyReader();
-    const whileOpen = (act: () => void): void => {
-      if (this.#connection === connection) act();
-    };
-    const connection = cluster.world.net.connect(this.#stream.pick(nodes), name, {
-      connected: () =>
-        whileOpen(() => {
-          this.#isConnected = true;
-        }),
-      received: (bytes) => whileOpen(() => this.#receive(reader, bytes)),
-      closed: () => whileOpen(() => this.#forget()),
+    this.#connection = cluster.world.net.connect(this.#stream.pick(nodes), name, {
+      received: (bytes) => this.#receive(reader, bytes),
+      closed: () => this.#forget(),
     });
-    this.#connection = connection;
     this.#connectedUs = nowUs;
   }
 
@@ -123,14 +116,11 @@ export class Pipeline {
   #forget(): void {
     for (const { attempt } of this.#sent.splice(0)) attempt.lost();
     this.#connection = null;
-    this.#isConnected = false;
   }
 
   #receive(reader: ReplyReader, bytes: Uint8Array): void {
-    reader.clear();
-    reader.receive(bytes);
     let isRefused = false;
-    for (let row = 0; row < reader.count; row++) {
+    readReplies(reader, bytes, (row) => {
       const { attempt } = this.#sent.shift()!;
       if (reader.status[row] === NO_STATUS) {
         const refusal = readRefusal(reader, row);
@@ -141,7 +131,7 @@ export class Pipeline {
         const value = textIn(reader.values, reader.valueAt[row]!, reader.valueBytes[row]!);
         attempt.answered({ status: reader.status[row]!, revision: reader.revision[row]!, value });
       }
-    }
+    });
     if (isRefused && this.#sent.length === 0 && this.#stream.permille(300)) this.#disconnect();
   }
 }

@@ -208,7 +208,8 @@ export class QueueClients {
       if (hasNode && open.state!.waiters.mayHoldElements) return true;
       const mayBeHidden = open.state?.groups.some(({ install }) => install.lastIndex > 0) === true;
       if (mayBeHidden) this.check.mayRepeat += TAKEN_MAX;
-      if (mayBeHidden || !hasNode || caller.closedFor !== 'closed') this.check.mayLose += TAKEN_MAX;
+      const { closedFor } = caller.connection;
+      if (mayBeHidden || !hasNode || closedFor !== 'closed') this.check.mayLose += TAKEN_MAX;
       return false;
     });
     return this.#gone.length;

@@ -41,8 +41,9 @@ export interface RedisClientOptions {
   readonly isReading: boolean;
 }
 
-interface Link {
-  connection: ClientConnection | null;
+/** What the client knows about its current connection. */
+interface Conversation {
+  readonly connection: ClientConnection;
   readonly reader: RespReader;
   readonly order: number;
   readonly asked: RedisRequest[];
@@ -50,7 +51,6 @@ interface Link {
   readonly ends: Map<RedisRequest, boolean>;
   /** The word of a refusal earlier in the current pipeline, if that was sent whole. */
   retriedWord: string | null;
-  isConnected: boolean;
   /** When the connection last made progress. */
   activeAtMs: number;
   /** The end of the last pipeline, which is held back for a moment. */
@@ -61,7 +61,7 @@ export class RedisClient {
   readonly #options: RedisClientOptions;
   readonly #stream: Stream;
   readonly #requests: RedisRequests;
-  #link: Link | null = null;
+  #conversation: Conversation | null = null;
   #requestsLeft = REQUESTS_MAX;
   #isOver = false;
 
@@ -70,7 +70,7 @@ export class RedisClient {
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`redis:${name}`);
     const { keys } = cluster.config.workload;
-    const order = (): number => this.#link!.order;
+    const order = (): number => this.#conversation!.order;
     this.#requests = new RedisRequests({ name, stream: this.#stream, history, keys, order });
   }
 
@@ -91,53 +91,43 @@ export class RedisClient {
 
   #act(): void {
     const { world, config } = this.#options.cluster;
-    const link = this.#link;
-    if (link === null) this.#connect();
-    else if (link.unsent !== '') this.#send(link, '');
-    else if (link.isConnected && link.asked.length < IN_FLIGHT_MAX && this.#requestsLeft > 0) {
-      this.#ask(link);
-    } else if (world.elapsedMs() - link.activeAtMs > config.workload.patienceMs) this.#drop();
+    const talk = this.#conversation;
+    if (talk === null) this.#connect();
+    else if (talk.unsent !== '') this.#send(talk, '');
+    else if (talk.connection.isConnected && talk.asked.length < IN_FLIGHT_MAX && this.#requestsLeft > 0) {
+      this.#ask(talk);
+    } else if (world.elapsedMs() - talk.activeAtMs > config.workload.patienceMs) this.#drop();
   }
 
   #connect(): void {
     if (this.#requestsLeft <= 0) return;
     const { cluster, nodes, name, nextOrder } = this.#options;
-    const link: Link = {
-      connection: null,
+    const talk: Conversation = {
+      connection: cluster.world.net.connect(this.#stream.pick(nodes), name, {
+        received: (bytes) => this.#receive(talk, bytes),
+        closed: () => this.#drop(),
+      }),
       reader: new RespReader(),
       order: nextOrder(),
       asked: [],
       ends: new Map(),
       retriedWord: null,
-      isConnected: false,
       activeAtMs: cluster.world.elapsedMs(),
       unsent: '',
     };
-    this.#link = link;
-    link.connection = cluster.world.net.connect(this.#stream.pick(nodes), name, {
-      connected: () => {
-        link.isConnected = true;
-      },
-      received: (bytes) => {
-        if (link === this.#link) this.#receive(link, bytes);
-      },
-      closed: () => {
-        link.connection = null;
-        if (link === this.#link) this.#drop();
-      },
-    });
+    this.#conversation = talk;
   }
 
   #drop(): void {
-    const link = this.#link;
-    if (link === null) return;
-    this.#link = null;
-    link.connection?.close(this.#stream.permille(500));
-    for (const { pending } of link.asked)
+    const talk = this.#conversation;
+    if (talk === null) return;
+    this.#conversation = null;
+    if (!talk.connection.isClosed) talk.connection.close(this.#stream.permille(500));
+    for (const { pending } of talk.asked)
       for (const call of pending) this.#options.history.lost(call);
   }
 
-  #ask(link: Link): void {
+  #ask(talk: Conversation): void {
     const stream = this.#stream;
     const { isReading } = this.#options;
     const requests: RedisRequest[] = [];
@@ -153,32 +143,32 @@ export class RedisClient {
       const { words } = request;
       const isInline = stream.permille(isReading ? 20 : 100);
       text += isInline ? `${words.join(' ')}\r\n` : latin1(encodeCommands([words]));
-      link.asked.push(request);
+      talk.asked.push(request);
     }
     this.#requestsLeft -= requests.length;
     const cut = stream.permille(isReading ? 150 : 300)
       ? stream.between(1, text.length)
       : text.length;
-    link.ends.set(requests.at(-1)!, cut === text.length);
-    link.unsent = text.slice(0, cut);
-    this.#send(link, text.slice(cut));
+    talk.ends.set(requests.at(-1)!, cut === text.length);
+    talk.unsent = text.slice(0, cut);
+    this.#send(talk, text.slice(cut));
   }
 
   /** Sends what is held back, and holds back `next`. */
-  #send(link: Link, next: string): void {
-    link.connection?.send(latin1Bytes(link.unsent));
-    link.unsent = next;
+  #send(talk: Conversation, next: string): void {
+    talk.connection.send(latin1Bytes(talk.unsent));
+    talk.unsent = next;
   }
 
-  #receive(link: Link, bytes: Uint8Array): void {
-    link.activeAtMs = this.#options.cluster.world.elapsedMs();
-    for (const reply of link.reader.receive(bytes)) {
-      const request = link.asked.shift() ?? wrong('a reply without a request');
-      checkRetries(link, request, reply);
+  #receive(talk: Conversation, bytes: Uint8Array): void {
+    talk.activeAtMs = this.#options.cluster.world.elapsedMs();
+    for (const reply of talk.reader.receive(bytes)) {
+      const request = talk.asked.shift() ?? wrong('a reply without a request');
+      checkRetries(talk, request, reply);
       if (reply.kind === '-') this.#failed(request, reply);
       else request.served(reply);
     }
-    if (link.reader.isBroken) wrong('a malformed reply');
+    if (talk.reader.isBroken) wrong('a malformed reply');
   }
 
   #failed({ words, pending }: RedisRequest, reply: RespReply): void {
@@ -195,14 +185,14 @@ export class RedisClient {
   }
 }
 
-function checkRetries(link: Link, request: RedisRequest, reply: RespReply): void {
+function checkRetries(talk: Conversation, request: RedisRequest, reply: RespReply): void {
   const text = textOf(reply) ?? '';
   const mayHaveRun = reply.kind === '-' ? text.startsWith('UNCERTAIN ') : text !== 'QUEUED';
-  if (link.retriedWord !== null && mayHaveRun && WRITES.test(request.words[0]!)) {
-    wrong(`${request.words.join(' ')} may have run after ${link.retriedWord} in its pipeline`);
+  if (talk.retriedWord !== null && mayHaveRun && WRITES.test(request.words[0]!)) {
+    wrong(`${request.words.join(' ')} may have run after ${talk.retriedWord} in its pipeline`);
   }
-  if (link.ends.delete(request)) link.retriedWord = null;
-  else if (reply.kind === '-' && link.ends.values().next().value === true) {
-    link.retriedWord ??= RETRIED.exec(text)?.[1] ?? null;
+  if (talk.ends.delete(request)) talk.retriedWord = null;
+  else if (reply.kind === '-' && talk.ends.values().next().value === true) {
+    talk.retriedWord ??= RETRIED.exec(text)?.[1] ?? null;
   }
 }

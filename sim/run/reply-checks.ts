@@ -4,6 +4,7 @@ import { equalBytes } from '../../src/base/bytes.ts';
 import type { Outcome } from '../../src/base/error-rows/row.ts';
 import { type ErrorCode, errorRow, isErrorCode } from '../../src/base/errors.ts';
 import type { RequestView } from '../../src/core/protocol/client.ts';
+import type { ReplyReader } from '../../src/core/protocol/replies.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { violate } from '../check/online/violate.ts';
 
@@ -22,6 +23,14 @@ const INVALID_REQUEST_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'SEQUENCE_BELOW_FLOOR',
   'SEQUENCE_BEYOND_WINDOW',
 ]);
+
+/** Calls `take` for each reply that `bytes` complete, with its row in `reader`. */
+export function readReplies(reader: ReplyReader, bytes: Uint8Array, take: (row: number) => void): void {
+  reader.clear();
+  reader.receive(bytes);
+  for (let row = 0; row < reader.count; row++) take(row);
+  if (reader.broken) violate('program-order', 'a node sent a malformed reply');
+}
 
 /** `outcome` is the one that the refusal reports. Null: it reports none. */
 export function checkRefusal(code: string | null, outcome: Outcome | null = null): void {

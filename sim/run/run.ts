@@ -193,7 +193,7 @@ class Run {
     this.#watches = new WatchClients(this.#scenario);
     this.#etcd = new EtcdClients(this.#scenario);
     this.#spanning = new SpanningClient(this.#scenario, 's0');
-    this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
+    this.#users = new UserClients(this.#scenario);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
       world,

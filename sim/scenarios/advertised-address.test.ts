@@ -19,7 +19,6 @@ function redirectAt(scenario: Scenario, id: number): string {
   const connection = scenario.world.net.connect(nodeId(id), 'redirected', {
     connected: () => connection.send(writer.take()),
     received: (bytes) => reader.receive(bytes),
-    closed: () => undefined,
   });
   scenario.wait(() => reader.count > 0);
   expect(reader.command[0]).toBe(REPLY.REDIRECT);

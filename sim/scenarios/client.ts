@@ -32,8 +32,6 @@ export class Client {
   readonly replies: Reply[] = [];
   /** The reply to the last request. Null until it arrives. */
   reply: Reply | null = null;
-  isConnected = false;
-  isClosed = false;
   sentBytes = 0;
   /** Gets each reply's bytes, which need not be text. */
   onValue: (value: Uint8Array) => void = () => {};
@@ -46,14 +44,18 @@ export class Client {
     this.#scenario = scenario;
     this.connection = scenario.world.net.connect(node, name, {
       connected: () => {
-        this.isConnected = true;
         if (this.#seq > 0) this.#flush();
       },
       received: (bytes) => this.#receive(bytes),
-      closed: () => {
-        this.isClosed = true;
-      },
     });
+  }
+
+  get isConnected(): boolean {
+    return this.connection.isConnected;
+  }
+
+  get isClosed(): boolean {
+    return this.connection.isClosed;
   }
 
   put(key: string, value: string): void {
@@ -118,8 +120,7 @@ export class Client {
   }
 
   close(): void {
-    if (!this.isClosed) this.connection.close(false);
-    this.isClosed = true;
+    this.connection.close(false);
   }
 
   #flush(): void {

@@ -92,18 +92,14 @@ export class ScriptedEtcdClient {
   readonly #calls = new Map<number, ScriptedCall<MethodName>>();
 
   constructor(scenario: Scenario, node: number) {
-    let isConnected = false;
     this.scenario = scenario;
     this.#connection = scenario.world.net.connect(node as NodeId, 'etcd', {
-      connected: () => {
-        isConnected = true;
-      },
       received: (received) => this.#receive(received),
       closed: () => {
         for (const call of this.#calls.values()) call.error ??= 'closed';
       },
     });
-    scenario.until(() => isConnected);
+    scenario.until(() => this.#connection.isConnected);
   }
 
   #receive(received: Uint8Array): void {

@@ -15,17 +15,14 @@ function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
   const leader = scenario.awaitLeader();
   /** Returns the status and the body. */
   const get = (path: string): string => {
-    let [text, isClosed] = ['', false];
+    let text = '';
     const connection = scenario.world.net.connect(leader as NodeId, 'probe', {
       connected: () => connection.send(bytes(`GET ${path} HTTP/1.0\r\n\r\n`)),
       received: (received) => {
         text += latin1(received);
       },
-      closed: () => {
-        isClosed = true;
-      },
     });
-    scenario.until(() => isClosed);
+    scenario.until(() => connection.isClosed);
     return `${text.split(' ')[1]} ${text.split('\r\n\r\n')[1]}`;
   };
   return { scenario, leader, get, client: new ScriptedEtcdClient(scenario, leader) };

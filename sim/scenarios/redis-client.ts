@@ -15,26 +15,22 @@ export type RedisCommand = string | readonly Word[];
 
 export class ScriptedRedisClient {
   readonly connection: ClientConnection;
-  isClosed = false;
   readonly #scenario: Scenario;
   readonly #replies: RespReply[] = [];
 
   constructor(scenario: Scenario, node: number, address = 'redis') {
     const reader = new RespReader();
-    let isConnected = false;
     this.#scenario = scenario;
     this.connection = scenario.world.net.connect(node as NodeId, address, {
-      connected: () => {
-        isConnected = true;
-      },
       received: (bytes) => {
         for (const reply of reader.receive(bytes)) this.#replies.push(reply);
       },
-      closed: () => {
-        this.isClosed = true;
-      },
     });
-    scenario.until(() => isConnected);
+    scenario.until(() => this.connection.isConnected);
+  }
+
+  get isClosed(): boolean {
+    return this.connection.isClosed;
   }
 
   sendRaw(text: string): void {

@@ -4,15 +4,27 @@ import type { NodeId } from '../../src/base/units.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
 import type { ClientKnobs } from './config.ts';
 import type { FaultLedger } from './faults.ts';
-import { type ClientSink, Connection, type ConnectionHost } from './net-connection.ts';
+import { type ClientSink, type CloseReason, Connection, type ConnectionHost } from './net-connection.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Stream, Streams } from './streams.ts';
 import { type EventKind, eventKind } from './trace.ts';
 
 const CONNECT_EVENT = eventKind('connect');
 
-/** A client's handle. Everything but `connect` may be called at any moment. */
+/**
+ * A client's end of a connection. Its functions may be called at any moment. Once it is closed,
+ * `send` and `close` do nothing and the sink gets no further event, so a client needs no guard
+ * against the events of an earlier connection.
+ */
 export interface ClientConnection {
+  /** The sink has got `connected`. This stays true after a close. */
+  readonly isConnected: boolean;
+  /** The client has called `close`, or the sink has got `closed`. */
+  readonly isClosed: boolean;
+  /** It is connected and not closed. */
+  readonly isOpen: boolean;
+  /** The reason that the sink got. Null: it is not closed, or the client has closed it. */
+  readonly closedFor: CloseReason | null;
   send(bytes: Uint8Array): void;
   close(reset: boolean): void;
   /** Sends a FIN after the queued bytes, and keeps reading. */
@@ -28,6 +40,8 @@ export interface ClientConnection {
   /** It may read as little as 50 bytes a second. */
   isSlowReader(): boolean;
 }
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 export interface ClientsOptions {
   readonly scheduler: Scheduler;
@@ -104,25 +118,44 @@ export class ClientNetwork {
   }
 
   /** Connects to a node. The sink gets `connected`, or `closed` if the node is not listening. */
-  connect(node: NodeId, address: string, sink: ClientSink): ClientConnection {
+  connect(node: NodeId, address: string, sink: Partial<ClientSink>): ClientConnection {
     const listener = this.listener(node);
     const stream = listener.stream.fork();
     let connection: Connection | null = null;
+    const client: ClientSink = {
+      connected: () => {
+        handle.isConnected = true;
+        sink.connected?.();
+      },
+      received: (bytes) => sink.received?.(bytes),
+      closed: (reason) => {
+        handle.isClosed = true;
+        handle.closedFor = reason;
+        sink.closed?.(reason);
+      },
+    };
     let isAbandoned = false;
     const delayUs = (): number => stream.delay(this.options.knobs.delay);
     this.route(node, delayUs(), CONNECT_EVENT, () => {
       if (isAbandoned) return;
-      connection = this.accept(node, address, sink, stream);
+      connection = this.accept(node, address, client, stream);
       this.route(node, delayUs(), CONNECT_EVENT, () => {
         if (isAbandoned) return;
-        if (connection === null) sink.closed('refused');
+        if (connection === null) client.closed('refused');
         else connection.notifyConnected();
       });
     });
-    return {
+    const handle: Writable<ClientConnection> = {
+      isConnected: false,
+      isClosed: false,
+      get isOpen() {
+        return handle.isConnected && !handle.isClosed;
+      },
+      closedFor: null,
       send: (bytes) => connection?.sendFromClient(bytes),
       close: (reset) => {
         isAbandoned = true;
+        handle.isClosed = true;
         connection?.closeFromClient(reset);
       },
       halfClose: () => connection?.halfCloseFromClient(),
@@ -132,6 +165,7 @@ export class ClientNetwork {
       isCutShort: () => connection?.isCutShort() ?? false,
       isSlowReader: () => connection?.isSlowReader ?? false,
     };
+    return handle;
   }
 
   private accept(

@@ -103,7 +103,7 @@ export class SimulatedNet {
     };
   }
 
-  connect(node: NodeId, address: string, sink: ClientSink): ClientConnection {
+  connect(node: NodeId, address: string, sink: Partial<ClientSink>): ClientConnection {
     return this.clients.connect(node, address, sink);
   }
 

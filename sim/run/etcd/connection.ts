@@ -11,7 +11,6 @@ import type { EtcdWatchCheck } from '../../check/etcd-watches.ts';
 import { violate } from '../../check/online/violate.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { ClientConnection } from '../../world/net-clients.ts';
-import type { ClientSink } from '../../world/net-connection.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { RandomRequests } from './random-requests.ts';
 
@@ -39,8 +38,7 @@ interface OpenCall {
   readonly sentUs: number;
 }
 
-export class EtcdConnection implements ClientSink {
-  isOver = false;
+export class EtcdConnection {
   readonly node: NodeId;
   /** The watchers that the node has created, by their ids. */
   readonly running = new Map<bigint, EtcdWatchCheck>();
@@ -49,7 +47,6 @@ export class EtcdConnection implements ClientSink {
   readonly #connection: ClientConnection;
   readonly #grpc: GrpcClient;
   readonly #calls = new Map<number, OpenCall>();
-  #isConnected = false;
   /** The newest revision in a reply to a write. */
   #written = 0;
   /** The call of Watch. 0: there is none. */
@@ -63,7 +60,13 @@ export class EtcdConnection implements ClientSink {
     this.#watchers = watchers;
     this.node = stream.pick(scenario.reachable);
     this.#grpc = new GrpcClient(stream.pick(WINDOWS_BYTES));
-    this.#connection = scenario.world.net.connect(this.node, 'etcd', this);
+    this.#connection = scenario.world.net.connect(this.node, 'etcd', {
+ received: (bytes) => this.#receive(bytes),
+});
+  }
+
+  get isOver(): boolean {
+    return this.#connection.isClosed;
   }
 
   get isSlow(): boolean {
@@ -75,7 +78,7 @@ export class EtcdConnection implements ClientSink {
     const [oldest] = this.#calls.values();
     const isOverdue = oldest !== undefined && scenario.nowUs() - oldest.sentUs > PATIENCE_US;
     if (isOverdue || this.#grpc.goAway !== null || stream.permille(15)) this.disconnect();
-    else if (!this.#isConnected) return;
+    else if (!this.#connection.isConnected) return;
     else if (stream.permille(250)) this.#stepWatchers();
     else if (this.#calls.size < CALLS_MAX) this.#call(requests.next());
     this.#flush();
@@ -88,20 +91,10 @@ export class EtcdConnection implements ClientSink {
   }
 
   disconnect(): void {
-    if (!this.isOver) this.#connection.close(false);
-    this.isOver = true;
+    this.#connection.close(false);
   }
 
-  connected(): void {
-    this.#isConnected = true;
-  }
-
-  closed(): void {
-    this.isOver = true;
-  }
-
-  received(bytes: Uint8Array): void {
-    if (this.isOver) return;
+  #receive(bytes: Uint8Array): void {
     for (const event of this.#grpc.receive(bytes)) {
       if (event.id === this.#watchCall) this.#takeWatch(event);
       else this.#takeReply(event);
@@ -110,7 +103,7 @@ export class EtcdConnection implements ClientSink {
   }
 
   #flush(): void {
-    if (this.isOver || !this.#isConnected) return;
+    if (!this.#connection.isOpen) return;
     const bytes = this.#grpc.take();
     if (bytes.length > 0) this.#connection.send(bytes);
   }

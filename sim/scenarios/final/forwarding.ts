@@ -56,8 +56,7 @@ export function sendBurst(
   const evictionsBefore = evictions();
   const before = progress(scenario);
   const installedBefore = scenario.replica(node)?.install.lastIndex;
-  const burst = new Burst(stream, name, node);
-  burst.connection = scenario.world.net.connect(node, 'calm', burst);
+  const burst = new Burst(scenario.world, stream, { node, address: 'calm', name });
   return () => {
     const backlogged = new Set<number>();
     scenario.wait(() => {

@@ -26,15 +26,10 @@ const SOON = { ms: 2_000, stepUs: 1_000 };
 export function greedyClient(scenario: Scenario, stream: Stream): void {
   const node = stream.pick(scenario.world.nodes);
   const reader = new ReplyReader();
-  let isConnected = false;
   const connection = scenario.world.net.connect(node, 'greedy', {
-    connected: () => {
-      isConnected = true;
-    },
     received: (bytes) => reader.receive(bytes),
-    closed: () => {},
   });
-  scenario.wait(() => isConnected, SOON);
+  scenario.wait(() => connection.isConnected, SOON);
   connection.send(hello());
   if (scenario.wait(() => reader.count > 0, SOON)) {
     const { features } = readWelcome(reader, 0);

@@ -36,8 +36,8 @@ export function lostFrames(scenario: Scenario, stream: Stream): void {
   if (leader === null || node === undefined) return;
   for (const [n, loss] of lossesBetween(node, leader, other ?? node).entries()) {
     const isServed = (name: string): boolean => {
-      const burst = new Burst(stream, name, node, loss.requests);
-      burst.connection = scenario.world.net.connect(node, name, burst);
+      const plan = { node, address: name, name, size: loss.requests };
+      const burst = new Burst(scenario.world, stream, plan);
       const rule = dropOne(scenario, loss);
       const ms = scenario.knobs.requestTimeoutMs + SLACK_MS;
       scenario.wait(() => burst.isOver(), { ms, stepUs: POLL_US });

@@ -36,5 +36,5 @@ export function missedEntry(scenario: Scenario, stream: Stream): void {
 
   const [reply] = client.texts(1);
   scenario.check(reply !== ':2\r\n', `node ${follower} runs an INCR twice`, 'linearizable');
-  if (!client.isClosed) client.connection.close(false);
+  client.connection.close(false);
 }

@@ -91,7 +91,11 @@ export class Bursts {
   #next(): void {
     const { world, nodes } = this.#options;
     const node = this.#stream.pick(nodes);
-    const burst = new Burst(world, this.#stream, { node, address: 'burst', name: `b${this.#count++}` });
+    const burst = new Burst(world, this.#stream, {
+      node,
+      address: 'burst',
+      name: `b${this.#count++}`,
+    });
     this.#servedBefore = this.served;
     this.#current = burst;
     world.scheduler.after(TIMEOUT_MS * 1_000, BURST_EVENT, 0, () => burst.disconnect());

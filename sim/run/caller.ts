@@ -18,8 +18,8 @@ export class Caller {
   constructor(scenario: Scenario, node: NodeId, name = 'pubsub') {
     this.#scenario = scenario;
     this.connection = scenario.world.net.connect(node, name, {
- received: (bytes) => this.#receive(bytes),
-});
+      received: (bytes) => this.#receive(bytes),
+    });
   }
 
   get isOver(): boolean {

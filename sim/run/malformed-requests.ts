@@ -86,7 +86,8 @@ export class MalformedClients {
         due.push(...replies);
         connection.send(bytes);
       },
-      received: (bytes) => readReplies(reader, bytes, (row) => checkReply(reader, row, due.shift())),
+      received: (bytes) =>
+        readReplies(reader, bytes, (row) => checkReply(reader, row, due.shift())),
     });
     this.#open.push(connection);
     scheduler.after(spanMs * 1_000, RUDE_EVENT, 0, () => connection.close(true));

@@ -94,7 +94,11 @@ export class RedisClient {
     const talk = this.#conversation;
     if (talk === null) this.#connect();
     else if (talk.unsent !== '') this.#send(talk, '');
-    else if (talk.connection.isConnected && talk.asked.length < IN_FLIGHT_MAX && this.#requestsLeft > 0) {
+    else if (
+      talk.connection.isConnected &&
+      talk.asked.length < IN_FLIGHT_MAX &&
+      this.#requestsLeft > 0
+    ) {
       this.#ask(talk);
     } else if (world.elapsedMs() - talk.activeAtMs > config.workload.patienceMs) this.#drop();
   }

@@ -25,7 +25,11 @@ const INVALID_REQUEST_CODES: ReadonlySet<string> = new Set<ErrorCode>([
 ]);
 
 /** Calls `take` for each reply that `bytes` complete, with its row in `reader`. */
-export function readReplies(reader: ReplyReader, bytes: Uint8Array, take: (row: number) => void): void {
+export function readReplies(
+  reader: ReplyReader,
+  bytes: Uint8Array,
+  take: (row: number) => void,
+): void {
   reader.clear();
   reader.receive(bytes);
   for (let row = 0; row < reader.count; row++) take(row);

@@ -5,20 +5,14 @@ import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { QueueClients } from '../run/queue-clients.ts';
-import { startScenario } from './directed.ts';
-import { ScriptedRedisClient } from './redis-client.ts';
+import { startThree } from './directed.ts';
 
 const bulk = (word: string): string => `$${word.length}\r\n${word}\r\n`;
 const array = (...words: string[]): string => `*${words.length}\r\n${words.map(bulk).join('')}`;
 const NIL = '*-1\r\n';
 
 function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
-  const leader = scenario.awaitLeader();
-  const [one, other] = scenario.others(leader) as unknown as [number, number];
-  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  const { scenario, leader, one, other, connect } = startThree(knobs);
   const waiters = (node: number) => scenario.state(node).waiters;
   const block = (node: number, command: string, client = connect(node)) => {
     const before = waiters(node).blocked;

@@ -9,7 +9,7 @@ import { groupCountFor } from '../../src/core/router/ring.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { bulk, LentClient, MISSING, PLACES, startLent } from './lent-client.ts';
 
 const OK = '+OK\r\n';
@@ -17,9 +17,7 @@ const OK = '+OK\r\n';
 /** `connect` goes to a follower, if there is one. */
 function start(nodes = 1, given: Partial<Settings> = {}) {
   const settings = { ...DEFAULT_SETTINGS, ...given };
-  const scenario = startScenario(nodes, { settings }, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(nodes, { settings });
   const node = nodes === 1 ? 1 : scenario.follower();
   const connect = (at: number = node) => new LentClient(scenario, at);
   return { scenario, node, connect, admin: connect(), client: connect() };

@@ -10,6 +10,7 @@ import {
 import { NO_OVERRIDES } from '../run/run.ts';
 import { calmWorldConfig, withTrail } from '../world/config.ts';
 import { Streams } from '../world/streams.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
 import { Scenario } from './scenario.ts';
 
 const CODE_OF_A = 97;
@@ -39,6 +40,57 @@ export function startWithTrail(nodes: number, knobs: Partial<NodeKnobs> = {}): S
   const config = configOf(nodes, knobs, { clients: 0 });
   return start({ ...config, world: withTrail(config.world) }, '1');
 }
+
+/** A cluster without random clients, in which every node has applied a first write. */
+export function startSettled(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+  const scenario = startScenario(nodes, knobs, { clients: 0 });
+  scenario.request((native) => native.remove('k'));
+  scenario.converge();
+  return scenario;
+}
+
+/** Three settled nodes. `one` and `other` are the followers, and `connect` gives a Redis client. */
+export function startThree(knobs: Partial<NodeKnobs> = {}) {
+  const scenario = startSettled(3, knobs);
+  const leader = scenario.awaitLeader();
+  const [one, other] = scenario.others(leader) as unknown as [number, number];
+  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  return { scenario, leader, one, other, connect };
+}
+
+/** A cluster in which every node has applied more than 30 entries. Its random clients go on. */
+export function startWorking(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+  const scenario = startScenario(nodes, knobs);
+  const hasWorked = (): boolean =>
+    scenario.leader() !== null &&
+    scenario.cluster
+      .running()
+      .every(({ state }) => (state.groups[0]?.store.appliedIndex ?? 0) > 30);
+  scenario.until(hasWorked);
+  return scenario;
+}
+
+/** Faults that the replicated state of three nodes must outlast, with their names. */
+export const NODE_FAULTS: [string, (scenario: Scenario) => void][] = [
+  [
+    'a new leader',
+    (scenario) => {
+      const old = scenario.awaitLeader();
+      scenario.kill(old);
+      scenario.awaitNewLeader(old);
+      scenario.start(old);
+    },
+  ],
+  [
+    'a power loss after a snapshot',
+    (scenario) => {
+      for (const id of [1, 2, 3]) scenario.snapshot(id);
+      scenario.until(() => [1, 2, 3].every((id) => scenario.snapshotIndex(id) > 0));
+      scenario.powerCycle([1, 2, 3]);
+    },
+  ],
+  ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
+];
 
 function start(config: RunConfig, seed: string): Scenario {
   const scenario = new Scenario(seed, config);

@@ -9,7 +9,7 @@ import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { DEFAULT_SETTINGS, encodeChanges, type SettingChange } from '../../src/core/settings.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -31,13 +31,7 @@ const column = (list: Plain, name: string): Plain[] =>
   (list as Plain[][]).map((fields) => fields[fields.indexOf(name) + 1]!);
 
 function start(given: Partial<Settings> = {}) {
-  const scenario = startScenario(
-    3,
-    { settings: { ...DEFAULT_SETTINGS, ...given } },
-    { clients: 0 },
-  );
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(3, { settings: { ...DEFAULT_SETTINGS, ...given } });
   scenario.pass(200);
   const leader = scenario.awaitLeader();
   const [one, other] = scenario.others(leader) as number[] as [number, number];

@@ -8,7 +8,7 @@ import { hotKeys } from '../../src/node/cache/hot-keys.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
 import { CacheClients } from '../run/cache-clients.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startScenario, startSettled } from './directed.ts';
 import { LentClient } from './lent-client.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
@@ -46,9 +46,7 @@ class CacheClient extends LentClient {
 }
 
 function start(settings: string, knobs: Partial<NodeKnobs> = {}, nodes = 3) {
-  const scenario = startScenario(nodes, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(nodes, knobs);
   const leader = scenario.awaitLeader();
   const connect = (node: number) => new CacheClient(scenario, node);
   const client = connect(scenario.others(leader)[0] ?? leader);

@@ -3,16 +3,14 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const NULL = '$-1\r\n';
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(nodes, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(nodes, knobs);
   const leader = scenario.awaitLeader();
   return { scenario, leader, client: new ScriptedRedisClient(scenario, leader) };
 }

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { HASH_START } from '../../src/core/access/rules.ts';
-import { startScenario, startWithTrail } from './directed.ts';
+import { NODE_FAULTS, startScenario, startWithTrail } from './directed.ts';
 import { bytes, ScriptedEtcdClient, under } from './etcd-client.ts';
 import { type RedisCommand, ScriptedRedisClient } from './redis-client.ts';
 
@@ -38,60 +38,44 @@ test('a takeover fails unless the group is still as its sender has read it', () 
   scenario.finish();
 });
 
-type Scenario = ReturnType<typeof start>['scenario'];
-
-const FAULTS: [string, (scenario: Scenario) => void][] = [
-  [
-    'a new leader',
-    (scenario) => {
-      const old = scenario.awaitLeader();
-      scenario.kill(old);
-      scenario.awaitNewLeader(old);
-      scenario.start(old);
-    },
-  ],
-  [
-    'a power loss after a snapshot',
-    (scenario) => {
-      for (const id of [1, 2, 3]) scenario.snapshot(id);
-      scenario.until(() => [1, 2, 3].every((id) => scenario.snapshotIndex(id) > 0));
-      scenario.powerCycle([1, 2, 3]);
-    },
-  ],
-  ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
-];
-
-test.each(FAULTS)('writers stay out, and keys stay beyond their time, through %s', (_, fault) => {
-  const { scenario, ask, apply } = start();
-  expect(ask('FOLLOW BEGIN 0 one')).toEqual([OK]);
-  const fields = ['HSET h f 1 g 2', 'HPEXPIREAT h 5 FIELDS 1 f'];
-  apply('one 0 1 here', 'SET renewed 1 PX 20', 'SET due 1 PXAT 5', ...fields);
-  fault(scenario);
-  scenario.converge();
-  scenario.pass(200);
-  for (const id of [1, 2, 3]) {
-    const client = new ScriptedRedisClient(scenario, id);
-    const writes = [
-      'SET b 2',
-      'SET b 2 EX 5',
-      'DEL due',
-      'LPUSH l 1',
-      'FLUSHALL',
-      'BACKUP BEGIN 0 a 1',
-    ];
-    expect(client.ask(...writes)).toEqual(writes.map(() => REFUSED));
-    expect(client.ask('GET due', 'DBSIZE', 'HLEN h')).toEqual(['$1\r\n1\r\n', ':3\r\n', ':2\r\n']);
-  }
-  expect(ask('FOLLOW STATUS 0')[0]).toMatch(/following.*one.*here/s);
-  expect(apply('one 1 2 there', 'INCR renewed', 'PEXPIRE renewed 60000')).toContain(':2\r\n:1');
-  expect(ask('FOLLOW END 0 one', 'MGET due renewed', 'HLEN h', 'SET b 2')).toEqual([
-    OK,
-    '*2\r\n$-1\r\n$1\r\n2\r\n',
-    ':1\r\n',
-    OK,
-  ]);
-  scenario.finish();
-});
+test.each(NODE_FAULTS)(
+  'writers stay out, and keys stay beyond their time, through %s',
+  (_, fault) => {
+    const { scenario, ask, apply } = start();
+    expect(ask('FOLLOW BEGIN 0 one')).toEqual([OK]);
+    const fields = ['HSET h f 1 g 2', 'HPEXPIREAT h 5 FIELDS 1 f'];
+    apply('one 0 1 here', 'SET renewed 1 PX 20', 'SET due 1 PXAT 5', ...fields);
+    fault(scenario);
+    scenario.converge();
+    scenario.pass(200);
+    for (const id of [1, 2, 3]) {
+      const client = new ScriptedRedisClient(scenario, id);
+      const writes = [
+        'SET b 2',
+        'SET b 2 EX 5',
+        'DEL due',
+        'LPUSH l 1',
+        'FLUSHALL',
+        'BACKUP BEGIN 0 a 1',
+      ];
+      expect(client.ask(...writes)).toEqual(writes.map(() => REFUSED));
+      expect(client.ask('GET due', 'DBSIZE', 'HLEN h')).toEqual([
+        '$1\r\n1\r\n',
+        ':3\r\n',
+        ':2\r\n',
+      ]);
+    }
+    expect(ask('FOLLOW STATUS 0')[0]).toMatch(/following.*one.*here/s);
+    expect(apply('one 1 2 there', 'INCR renewed', 'PEXPIRE renewed 60000')).toContain(':2\r\n:1');
+    expect(ask('FOLLOW END 0 one', 'MGET due renewed', 'HLEN h', 'SET b 2')).toEqual([
+      OK,
+      '*2\r\n$-1\r\n$1\r\n2\r\n',
+      ':1\r\n',
+      OK,
+    ]);
+    scenario.finish();
+  },
+);
 
 test('changes run once and in order, and only those of the latest attempt', () => {
   const { scenario, ask, apply } = start();
@@ -197,7 +181,7 @@ test("a standby keeps the source's tokens, and its promotion raises them and set
   scenario.finish();
 });
 
-test.each(FAULTS)(
+test.each(NODE_FAULTS)(
   "etcd's keys keep their numbers, and no lease ends early, through %s",
   (_, fault) => {
     const { scenario, ask, apply } = start(
@@ -237,7 +221,7 @@ test.each(FAULTS)(
   },
 );
 
-test.each(FAULTS)(
+test.each(NODE_FAULTS)(
   "a copy of an etcd has that etcd's revision and leases through %s",
   (_, fault) => {
     const { scenario, ask } = start(startScenario(3, { turnWorkMax: 20_000 }, { clients: 0 }));

@@ -6,23 +6,16 @@ import { nodeId } from '../../src/base/units.ts';
 import { heldBytes } from '../../src/core/raft/testing/inspect.ts';
 import { NOT_FOUND, OK } from '../check/linearizable/store.ts';
 import { putUntil } from '../run/raw-commands.ts';
-import { startScenario } from './directed.ts';
+import { startScenario, startWorking } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
 const RESERVE_BYTES = 1_048_576;
 
 function working(nodes: number): Scenario {
-  const scenario = startScenario(nodes, {
+  return startWorking(nodes, {
     diskReserveBytes: RESERVE_BYTES,
     snapshotLogBytes: 50_000,
   });
-  const hasWorked = (): boolean =>
-    scenario.leader() !== null &&
-    scenario.cluster
-      .running()
-      .every(({ state }) => (state.groups[0]?.store.appliedIndex ?? 0) > 30);
-  scenario.until(hasWorked);
-  return scenario;
 }
 
 function fill(scenario: Scenario, id: number, leftBytes: number): void {

@@ -7,8 +7,7 @@ import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { PubSubClients } from '../run/pubsub-clients.ts';
 import { within } from './client.ts';
-import { startScenario } from './directed.ts';
-import { ScriptedRedisClient } from './redis-client.ts';
+import { startThree } from './directed.ts';
 
 const bulks = (...words: string[]): string =>
   words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
@@ -19,12 +18,7 @@ const confirmation = (command: string, name: string, count: number): string =>
 const numsub = (name: string, count: number): string => `*2\r\n${bulks(name)}:${count}\r\n`;
 
 function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
-  const leader = scenario.awaitLeader();
-  const [one, other] = scenario.others(leader) as unknown as [number, number];
-  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  const { scenario, leader, one, other, connect } = startThree(knobs);
   const subscribe = (node: number, command = 'SUBSCRIBE c') => {
     const client = connect(node);
     expect(client.ask(command)[0]).toMatch(/subscribe\r\n/);

@@ -3,16 +3,14 @@ import { expect, test } from 'vitest';
 import { getU32 } from '../../src/base/bytes.ts';
 import { CHANNEL, PEER_HEADER_BYTES } from '../../src/core/protocol/peer-frame.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${start}`));
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(3, knobs);
   const leader = scenario.awaitLeader();
   const near = scenario.others(leader)[0]!;
   const far = scenario.others(leader)[1]!;

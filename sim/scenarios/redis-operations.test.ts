@@ -5,16 +5,14 @@ import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Client } from './client.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
 
 function start(featureLevel = 3) {
   const settings = { ...DEFAULT_SETTINGS, featureLevel };
-  const scenario = startScenario(3, { settings }, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(3, { settings });
   const node = scenario.follower();
   const connect = (at = node) => new ScriptedRedisClient(scenario, at);
   return { scenario, node, connect, client: connect() };

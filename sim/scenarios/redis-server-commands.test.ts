@@ -3,15 +3,8 @@ import { expect, test } from 'vitest';
 import { isInternal } from '../../src/core/commands/row.ts';
 import { COMMANDS } from '../../src/core/protocol/resp/table.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import { startScenario } from './directed.ts';
+import { startScenario, startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
-
-function start(nodes: number) {
-  const scenario = startScenario(nodes, {}, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
-  return scenario;
-}
 
 const roleAt = (client: ScriptedRedisClient): string | undefined =>
   /role:(\w+)/.exec(client.ask('INFO replication')[0]!)?.[1];
@@ -19,7 +12,7 @@ const roleAt = (client: ScriptedRedisClient): string | undefined =>
 test.each(['leader', 'follower'] as const)(
   'a %s that loses its quorum is no master until it has one again, and still answers PING',
   (role) => {
-    const scenario = start(3);
+    const scenario = startSettled(3);
     const node = scenario[role]()!;
     const client = new ScriptedRedisClient(scenario, node);
     expect(roleAt(client)).toBe('master');
@@ -41,7 +34,7 @@ test.each(['leader', 'follower'] as const)(
 );
 
 test('a refused INFO keyspace leaves a WATCH intact', () => {
-  const scenario = start(3);
+  const scenario = startSettled(3);
   const node = scenario.follower();
   const client = new ScriptedRedisClient(scenario, node);
   client.ask('SET k 1', 'WATCH k');
@@ -54,7 +47,7 @@ test('a refused INFO keyspace leaves a WATCH intact', () => {
 });
 
 test('a node stays a master throughout an election', () => {
-  const scenario = start(3);
+  const scenario = startSettled(3);
   const client = new ScriptedRedisClient(scenario, scenario.follower());
   scenario.isolate(scenario.leader()!);
   for (let step = 0; step < 60; step++) {
@@ -64,7 +57,7 @@ test('a node stays a master throughout an election', () => {
 });
 
 test('HELP lists the subcommands with their arguments, and internal ones only among their like', () => {
-  const client = new ScriptedRedisClient(start(1), 1);
+  const client = new ScriptedRedisClient(startSettled(1), 1);
   expect(client.ask('object help', 'OBJECT HELP me')).toEqual([
     '*11\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
       "+ENCODING key\r\n+    Names the encoding that Redis would use for a key's value.\r\n" +
@@ -87,7 +80,7 @@ test('HELP lists the subcommands with their arguments, and internal ones only am
 });
 
 test('ROLE agrees with INFO', () => {
-  const scenario = start(3);
+  const scenario = startSettled(3);
   const node = scenario.follower();
   const client = new ScriptedRedisClient(scenario, node);
   const { appliedIndex } = scenario.replica(node)!.store;
@@ -111,7 +104,7 @@ test.each([
 });
 
 test('MEMORY STATS counts what MEMORY USAGE does', () => {
-  const client = new ScriptedRedisClient(start(1), 1);
+  const client = new ScriptedRedisClient(startSettled(1), 1);
   const numbers = (): number[] =>
     [...client.ask('MEMORY STATS')[0]!.matchAll(/:(\d+)/g)].map(([, it]) => Number(it));
   const [before] = numbers();
@@ -121,7 +114,7 @@ test('MEMORY STATS counts what MEMORY USAGE does', () => {
 });
 
 test('LATENCY reports a slow disk once it is turned on', () => {
-  const scenario = start(1);
+  const scenario = startSettled(1);
   const client = new ScriptedRedisClient(scenario, 1);
   const slowWrite = (ms: number): void => {
     scenario.stallDisk(1, ms);

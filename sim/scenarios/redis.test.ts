@@ -5,7 +5,7 @@ import { LISTING_PAGE_KEYS } from '../../src/core/protocol/resp/commands/keys-in
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startSettled } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -17,9 +17,7 @@ const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${
 
 /** A client at a follower, or at the only node. */
 function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(nodes, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
+  const scenario = startSettled(nodes, knobs);
   const node = nodes === 1 ? 1 : scenario.follower();
   return { scenario, node, client: new ScriptedRedisClient(scenario, node) };
 }

@@ -1,6 +1,6 @@
 /** A group that is being restored refuses its clients, whatever happens to its nodes. */
 import { expect, test } from 'vitest';
-import { startScenario } from './directed.ts';
+import { NODE_FAULTS, startScenario } from './directed.ts';
 import { ScriptedEtcdClient } from './etcd-client.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
@@ -19,46 +19,26 @@ function start() {
   return { scenario, ask, fill, revisions };
 }
 
-type Scenario = ReturnType<typeof start>['scenario'];
+test.each(NODE_FAULTS)(
+  'a restore keeps clients out, and its revisions high, through %s',
+  (_, fault) => {
+    const { scenario, ask, fill, revisions } = start();
+    expect(ask(`BACKUP BEGIN 0 one ${FLOOR}`)).toEqual([OK]);
+    expect(fill('one', 'SET a 1')).toBe(`*2\r\n${OK}${OK}`);
+    fault(scenario);
+    scenario.converge();
+    for (const id of [1, 2, 3]) {
+      const client = new ScriptedRedisClient(scenario, id);
+      expect(client.ask('GET a', 'SET b 2', 'DBSIZE', 'FLUSHALL')).toEqual(Array(4).fill(CLOSED));
+    }
+    expect(ask('BACKUP END 0 one', 'MGET a b')).toEqual([OK, '*2\r\n$1\r\n1\r\n$-1\r\n']);
+    scenario.converge();
+    expect(revisions()).toEqual(Array(3).fill(FLOOR + 3));
+    scenario.finish();
+  },
+);
 
-const FAULTS: [string, (scenario: Scenario) => void][] = [
-  [
-    'a new leader',
-    (scenario) => {
-      const old = scenario.awaitLeader();
-      scenario.kill(old);
-      scenario.awaitNewLeader(old);
-      scenario.start(old);
-    },
-  ],
-  [
-    'a power loss after a snapshot',
-    (scenario) => {
-      for (const id of [1, 2, 3]) scenario.snapshot(id);
-      scenario.until(() => [1, 2, 3].every((id) => scenario.snapshotIndex(id) > 0));
-      scenario.powerCycle([1, 2, 3]);
-    },
-  ],
-  ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
-];
-
-test.each(FAULTS)('a restore keeps clients out, and its revisions high, through %s', (_, fault) => {
-  const { scenario, ask, fill, revisions } = start();
-  expect(ask(`BACKUP BEGIN 0 one ${FLOOR}`)).toEqual([OK]);
-  expect(fill('one', 'SET a 1')).toBe(`*2\r\n${OK}${OK}`);
-  fault(scenario);
-  scenario.converge();
-  for (const id of [1, 2, 3]) {
-    const client = new ScriptedRedisClient(scenario, id);
-    expect(client.ask('GET a', 'SET b 2', 'DBSIZE', 'FLUSHALL')).toEqual(Array(4).fill(CLOSED));
-  }
-  expect(ask('BACKUP END 0 one', 'MGET a b')).toEqual([OK, '*2\r\n$1\r\n1\r\n$-1\r\n']);
-  scenario.converge();
-  expect(revisions()).toEqual(Array(3).fill(FLOOR + 3));
-  scenario.finish();
-});
-
-test.each(FAULTS)(
+test.each(NODE_FAULTS)(
   "etcd's restored leases last for their TTL, and no longer, after %s",
   (_, fault) => {
     const { scenario, ask } = start();

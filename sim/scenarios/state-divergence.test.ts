@@ -3,18 +3,11 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { isRenaming } from '../../src/core/snapshots/state.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startScenario, startWorking } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
 function working(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
-  const scenario = startScenario(nodes, { hashMs: 50, ...knobs });
-  const hasWorked = (): boolean =>
-    scenario.leader() !== null &&
-    scenario.cluster
-      .running()
-      .every(({ state }) => (state.groups[0]?.store.appliedIndex ?? 0) > 30);
-  scenario.until(hasWorked);
-  return scenario;
+  return startWorking(nodes, { hashMs: 50, ...knobs });
 }
 
 /** Changes the node's hash chain, as a flipped bit in memory would. */

@@ -6,7 +6,7 @@ import { CLIENT_IDS_PER_NODE } from '../../src/core/protocol/resp/directory.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
 import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { startThree } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -16,12 +16,7 @@ const shown = (reply: RespReply): string =>
 const next = (client: ScriptedRedisClient, count = 1): string[] => client.read(count).map(shown);
 
 function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
-  const leader = scenario.awaitLeader();
-  const [one, other] = scenario.others(leader) as unknown as [number, number];
-  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  const { scenario, leader, one, other, connect } = startThree(knobs);
   const track = (options = '', ...first: string[]) => {
     const client = connect(one);
     const replies = client.ask(...first, 'HELLO 3', `CLIENT TRACKING ON ${options}`.trim());

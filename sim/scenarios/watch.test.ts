@@ -10,7 +10,7 @@ import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { WatchClients } from '../run/watch-clients.ts';
-import { startScenario } from './directed.ts';
+import { startScenario, startThree } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 function textOf(news: WatchNews): string {
@@ -61,12 +61,7 @@ class Watch {
 }
 
 function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((native) => native.remove('k'));
-  scenario.converge();
-  const leader = scenario.awaitLeader();
-  const [one, other] = scenario.others(leader) as unknown as [number, number];
-  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  const { scenario, leader, one, other, connect } = startThree(knobs);
   const open = (node: number, words: string) => new Watch(connect(node), words);
   const watch = (node: number, words: string) => {
     const opened = open(node, words);

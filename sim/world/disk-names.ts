@@ -138,11 +138,6 @@ export class Directory {
     return used;
   }
 
-  /** Whether a name was changed and not synced since. */
-  hasUnsynced(): boolean {
-    return this.unsynced.length > 0;
-  }
-
   private change(change: NameChange): void {
     apply(this.visible, change);
     this.unsynced.push(change);

@@ -189,10 +189,6 @@ export class SimulatedDisk implements DiskPort {
     return this.effects.directory.isBroken;
   }
 
-  hasUnsyncedNames(): boolean {
-    return this.effects.directory.hasUnsynced();
-  }
-
   /** The files with this prefix as they would survive the worst crash, sorted by name. */
   durableFiles(prefix: string): { readonly name: string; readonly bytes: Uint8Array }[] {
     const { directory } = this.effects;

@@ -50,5 +50,3 @@ export interface Failure {
   readonly message: string;
   readonly stack: string;
 }
-
-export type FailureSink = (failure: Failure) => void;

@@ -156,9 +156,24 @@ describe('ends', () => {
   test('a connection is refused if the node is not listening or is down', () => {
     const fixture = new Fixture({});
     fixture.clients.down(NODE);
-    fixture.connect();
+    const client = fixture.connect();
     fixture.go();
     expect(fixture.atClient).toEqual(['refused']);
+    expect(client).toMatchObject({ isConnected: false, isClosed: true, closedFor: 'refused' });
+  });
+
+  test('a client gets no event after it has closed its connection', () => {
+    const fixture = new Fixture({});
+    const client = fixture.connect();
+    expect(client.isOpen).toBe(false);
+    fixture.go();
+    expect(client.isOpen).toBe(true);
+    fixture.nodeSide().sendFromNode(filled(10, 1));
+    fixture.nodeSide().closeFromNode(false);
+    client.close(false);
+    fixture.go();
+    expect([fixture.atClient, fixture.clientBytes]).toEqual([['connected'], []]);
+    expect(client).toMatchObject({ isOpen: false, isClosed: true, closedFor: null });
   });
 
   test('a client’s close arrives after what it had sent', () => {

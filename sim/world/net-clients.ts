@@ -4,7 +4,12 @@ import type { NodeId } from '../../src/base/units.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
 import type { ClientKnobs } from './config.ts';
 import type { FaultLedger } from './faults.ts';
-import { type ClientSink, type CloseReason, Connection, type ConnectionHost } from './net-connection.ts';
+import {
+  type ClientSink,
+  type CloseReason,
+  Connection,
+  type ConnectionHost,
+} from './net-connection.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Stream, Streams } from './streams.ts';
 import { type EventKind, eventKind } from './trace.ts';

@@ -66,7 +66,7 @@ interface Transit extends Bound {
 
 interface Path {
   readonly stream: Stream;
-  knobs: PathKnobs;
+  readonly knobs: PathKnobs;
   isCut: boolean;
   isClogged: boolean;
   /** Counts resets. A reset drops the messages in flight. */
@@ -221,11 +221,6 @@ export class PeerNetwork {
     this.path('frame', source, target).epoch++;
     this.path('express', source, target).epoch++;
     this.options.faults.count('net-reset', target);
-  }
-
-  setKnobs(channel: Channel, source: NodeId, target: NodeId, knobs: PathKnobs): void {
-    this.path(channel, source, target).knobs = knobs;
-    if (channel === 'frame') this.path('express', source, target).knobs = knobs;
   }
 
   addRule(action: Rule['action'], matches: (message: Message) => boolean): Rule {

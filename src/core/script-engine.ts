@@ -69,6 +69,24 @@ export interface ScriptRun {
   seed: number;
 }
 
+/** By default a run is of a plain script that no record holds, and has neither keys nor fuel. */
+export function newScriptRun(
+  fields: Pick<ScriptRun, 'script' | 'args'> & Partial<ScriptRun>,
+): ScriptRun {
+  return {
+    table: null,
+    revision: 0,
+    libraryName: '',
+    functionName: null,
+    isVersion74: false,
+    firstKey: 0,
+    keys: 0,
+    fuel: 0,
+    seed: 0,
+    ...fields,
+  };
+}
+
 /** A script, as its host sees it during a call. */
 export interface RunningScript {
   /** What it has left. */

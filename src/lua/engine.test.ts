@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Arguments } from '../core/commands/arguments.ts';
 import { RespWriter } from '../core/commands/writer.ts';
-import { SCRIPT_OUTCOME, type ScriptHost } from '../core/script-engine.ts';
+import { newScriptRun, SCRIPT_OUTCOME, type ScriptHost } from '../core/script-engine.ts';
 import { LuaEngine } from './engine.ts';
 import { luaEngine } from './index.ts';
 import { readModule } from './module-file.ts';
@@ -54,19 +54,7 @@ describe('a run', () => {
     };
     const host: ScriptHost = { call: fail, pass: fail, mayCall: fail, log: fail };
     const script = scriptOf('pcall(redis.call, "x")');
-    const run = {
-      script,
-      table: null,
-      revision: 0,
-      libraryName: '',
-      functionName: null,
-      isVersion74: false,
-      args: new Arguments(),
-      firstKey: 0,
-      keys: 0,
-      fuel: 1e6,
-      seed: 0,
-    };
+    const run = newScriptRun({ script, args: new Arguments(), fuel: 1e6 });
     expect(() => luaEngine().run(run, host, new RespWriter())).toThrow('of the host');
   });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { equalRanges } from '../base/copy.ts';
 import { Arguments } from '../core/commands/arguments.ts';
 import { RespWriter } from '../core/commands/writer.ts';
-import type { ScriptHost } from '../core/script-engine.ts';
+import { newScriptRun, type ScriptHost } from '../core/script-engine.ts';
 import { SCRATCH, SCRATCH_BYTES } from './lua.ts';
 import { Machine } from './machine.ts';
 import { readModule } from './module-file.ts';
@@ -26,19 +26,7 @@ test('an image restores every byte that Lua can read, also after a trap', () => 
     'local function f() return ("a"):gsub("a", f) end pcall(f) while true do end',
   ]) {
     const script = scriptOf(text);
-    const run = {
-      script,
-      table: null,
-      revision: 0,
-      libraryName: '',
-      functionName: null,
-      isVersion74: false,
-      args: new Arguments(),
-      firstKey: 0,
-      keys: 0,
-      fuel: 0,
-      seed: 0,
-    };
+    const run = newScriptRun({ script, args: new Arguments() });
     machine.begin(1_000_000);
     sandbox.compile(script);
     expect(() => sandbox.call(run, null, HOST, new RespWriter())).toThrow('unreachable');

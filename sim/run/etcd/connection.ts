@@ -61,8 +61,8 @@ export class EtcdConnection {
     this.node = stream.pick(scenario.reachable);
     this.#grpc = new GrpcClient(stream.pick(WINDOWS_BYTES));
     this.#connection = scenario.world.net.connect(this.node, 'etcd', {
- received: (bytes) => this.#receive(bytes),
-});
+      received: (bytes) => this.#receive(bytes),
+    });
   }
 
   get isOver(): boolean {

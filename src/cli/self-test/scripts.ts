@@ -6,7 +6,7 @@ import { sha1Hex } from '../../base/sha1.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import type { ScriptHost } from '../../core/script-engine.ts';
+import { newScriptRun, type ScriptHost } from '../../core/script-engine.ts';
 import { luaEngine } from '../../lua/index.ts';
 import { type Check, same } from './check.ts';
 
@@ -65,19 +65,7 @@ export const scriptChecks: readonly Check[] = [
       const found = VECTORS.map(([text]) => {
         const source = asciiBytes(text);
         const script = { sha: sha1Hex(source), source };
-        const run = {
-          script,
-          table: null,
-          revision: 0,
-          libraryName: '',
-          functionName: null,
-          isVersion74: false,
-          args: new Arguments(),
-          firstKey: 0,
-          keys: 0,
-          fuel: 1e7,
-          seed: 1,
-        };
+        const run = newScriptRun({ script, args: new Arguments(), fuel: 1e7, seed: 1 });
         const out = new RespWriter();
         engine.run(run, HOST, out);
         return [sha1Hex(out.arena.take()).slice(0, 16), engine.fuelUsed];

@@ -85,12 +85,6 @@ export interface KeyOwners {
   ownerOf(bytes: Uint8Array, from: number, to: number): number;
 }
 
-export const STORE_DEFAULTS = {
-  regionBytes: 1024 * 1024 * 1024,
-  expiredPerEntryMax: 256,
-  preimageBytesMax: 64 * 1024 * 1024,
-} as const;
-
 /** Reads as commands (command.ts), back to back from byte 0. */
 export interface ReadBatch {
   readonly bytes: Uint8Array;

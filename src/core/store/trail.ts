@@ -22,13 +22,9 @@ import { isNamedKey, NAMED_SETTINGS } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
 import { plainText } from '../setting-kinds.ts';
 import type { SettingChange } from '../settings.ts';
-import { CATALOG } from '../types.ts';
-import { readCatalog } from './catalog.ts';
-import { storeRecord } from './changes.ts';
-import { select } from './databases.ts';
+import { readCatalog, writeCatalog } from './catalog.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
 import type { StoreState } from './state.ts';
-import { NO_DEADLINE } from './table/record.ts';
 import type { TxContext } from './transactions/context.ts';
 
 const NONE = new Uint8Array(0);
@@ -87,26 +83,7 @@ export function recordActions(state: StoreState, entry: Uint8Array, lane: Result
 function append(state: StoreState, record: TrailRecord): void {
   const counter = counterName(record.kind);
   const number = Number(latin1(readCatalog(state, counter)?.value ?? NONE));
-  put(state, slotName(record.kind, number), encodeRecord(record));
-  put(state, counter, latin1Bytes(`${number + 1}`));
+  writeCatalog(state, slotName(record.kind, number), encodeRecord(record), state.revision);
+  writeCatalog(state, counter, latin1Bytes(`${number + 1}`), state.revision);
   state.config.audited?.(state.config.group, record);
-}
-
-function put(state: StoreState, name: Uint8Array, value: Uint8Array): void {
-  const { write } = state.scratch;
-  select(state, CATALOG);
-  state.table.locate(name, 0, name.length);
-  write.key = name;
-  write.keyAt = 0;
-  write.keyBytes = name.length;
-  write.head = value;
-  write.headAt = 0;
-  write.headBytes = value.length;
-  write.tail = NONE;
-  write.tailBytes = 0;
-  write.deadline = NO_DEADLINE;
-  write.revision = state.revision;
-  write.isTyped = false;
-  storeRecord(state);
-  select(state, 0);
 }

@@ -4,6 +4,7 @@ import { Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts
 import { RespWriter } from '../../core/commands/writer.ts';
 import {
   ABORT_SCRIPT,
+  newScriptRun,
   PAUSE_SCRIPT,
   type RunningScript,
   type Script,
@@ -62,19 +63,14 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   const out = new RespWriter();
   out.isResp3 = options.isResp3 ?? false;
   const words = Arguments.of([...keys, ...args].map(latin1Bytes));
-  const run = {
+  const run = newScriptRun({
     script: scriptOf(text),
-    table: null,
-    revision: 0,
-    libraryName: '',
     functionName: options.functionName ?? null,
-    isVersion74: false,
     args: words,
-    firstKey: 0,
     keys: keys.length,
     fuel,
     seed,
-  };
+  });
   let outcome = engine.run(run, host, out);
   while (typeof outcome !== 'number') {
     options.inPause!();

@@ -37,20 +37,12 @@ function bench(...ids: number[]) {
     close: (id: number) => void closed.push(id),
   };
   const local = {
+    ...NO_SERVER,
     server: 'test',
     metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
     addressOf: () => null,
     ring: () => ({}),
-    members: () => [],
-    secretWord: null,
-    status: NO_SERVER.status,
-    level: () => 0,
     offeredLevel: () => 4,
-    leastLevel: () => 0,
-    takesWords: () => false,
-    directory: NO_SERVER.directory,
-    pubsub: NO_SERVER.pubsub,
-    watching: NO_SERVER.watching,
   };
   const connections = new Connections({
     nodeId: 1,

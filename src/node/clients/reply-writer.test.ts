@@ -46,20 +46,13 @@ class Fixture {
       close: () => {},
     };
     const local = {
+      ...NO_SERVER,
       server: 'test',
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
       addressOf: () => null,
       ring: () => ({}),
-      members: () => [],
-      secretWord: null,
       status: () => expect.unreachable(),
-      level: () => 0,
       offeredLevel: () => 4,
-      leastLevel: () => 0,
-      takesWords: () => false,
-      directory: NO_SERVER.directory,
-      pubsub: NO_SERVER.pubsub,
-      watching: NO_SERVER.watching,
     };
     this.connections = new Connections({
       access: NO_ACCESS,

@@ -17,15 +17,14 @@ import {
   startsWith,
   writeDeclared,
 } from '../../commands/ranges/declared.ts';
-import { CATALOG } from '../../types.ts';
-import { readCatalog } from '../catalog.ts';
-import { nextRevision, storeRecord } from '../changes.ts';
+import { readCatalog, writeCatalog } from '../catalog.ts';
+import { nextRevision } from '../changes.ts';
 import { newPart } from '../collections/cursor.ts';
 import { storedSpace } from '../collections/stored-space.ts';
-import { select, tableOf } from '../databases.ts';
+import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
-import { NO_DEADLINE, recordKeyAt, recordKeyBytes } from '../table/record.ts';
+import { recordKeyAt, recordKeyBytes } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { NameTree } from './name-tree.ts';
 
@@ -139,22 +138,6 @@ export class KeyIndexes {
 
   #write(): void {
     const state = this.#state;
-    const { write } = state.scratch;
-    const value = writeDeclared(this.declared);
-    select(state, CATALOG);
-    state.table.locate(INDEXES_RECORD, 0, INDEXES_RECORD.length);
-    write.key = INDEXES_RECORD;
-    write.keyAt = 0;
-    write.keyBytes = INDEXES_RECORD.length;
-    write.head = value;
-    write.headAt = 0;
-    write.headBytes = value.length;
-    write.tail = NONE;
-    write.tailBytes = 0;
-    write.deadline = NO_DEADLINE;
-    write.revision = nextRevision(state);
-    write.isTyped = false;
-    storeRecord(state);
-    select(state, 0);
+    writeCatalog(state, INDEXES_RECORD, writeDeclared(this.declared), nextRevision(state));
   }
 }

@@ -28,6 +28,7 @@ import type { RespWriter } from '../../commands/writer.ts';
 import {
   ABORT_SCRIPT,
   type LibraryFunction,
+  newScriptRun,
   type PAUSE_SCRIPT,
   type PausedScript,
   SCRIPT_OUTCOME,
@@ -80,19 +81,7 @@ export class ScriptRunner implements Scripts {
     this.library = new Library(this.#context.draft);
     this.#host = new Host(state);
     const { args } = this.#context.list;
-    this.#run = {
-      script: NOTHING,
-      table: null,
-      revision: 0,
-      libraryName: '',
-      functionName: null,
-      isVersion74: false,
-      args,
-      firstKey: 3,
-      keys: 0,
-      fuel: 0,
-      seed: 0,
-    };
+    this.#run = newScriptRun({ script: NOTHING, args, firstKey: 3 });
   }
 
   get isPaused(): boolean {

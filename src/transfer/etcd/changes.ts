@@ -7,14 +7,31 @@
 import { EXIT } from '../../base/exit.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
+import { stampOf } from '../../core/store/etcd/copy.ts';
 import { TransferFailure } from '../failure.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
 import { GrpcStatus, type Responses } from './grpc-channel.ts';
-import { ALL_KEYS } from './keys.ts';
+import { ALL_KEYS, fieldsOf } from './keys.ts';
 
 export type Event = Message<'Event'>;
 
 export const isDelete = ({ type }: Event): boolean => type !== 0;
+
+const gapAt = ({ name }: EtcdClient, revision: number): OutOfRange =>
+  new OutOfRange(`${name} has compacted changes after revision ${revision}.`);
+
+/** Whether the etcd's history has this event. It throws OutOfRange if that revision is compacted. */
+export async function hasEvent(client: EtcdClient, event: Event): Promise<boolean> {
+  const fields = fieldsOf(event.kv!);
+  const keyAt = (revision: number) =>
+    client.call('Range', { key: fields.key, revision }).then(
+      ({ kvs }) => kvs[0],
+      (error) => Promise.reject(error instanceof OutOfRange ? gapAt(client, revision) : error),
+    );
+  const found = await keyAt(fields.mod);
+  if (isDelete(event)) return found === undefined && (await keyAt(fields.mod - 1)) !== undefined;
+  return found !== undefined && stampOf(fieldsOf(found)) === stampOf(fields);
+}
 
 interface Start {
   /** The changes after this revision are wanted. */
@@ -27,6 +44,8 @@ interface Start {
 export class Changes {
   /** All events up to this revision have been taken. */
   revision: number;
+  /** The latest event that has been taken. */
+  last: Event | null = null;
   readonly #after: number;
   readonly #client: EtcdClient;
   readonly #responses: Responses;
@@ -66,20 +85,15 @@ export class Changes {
 
   #eventsIn(bytes: Uint8Array): Event[] {
     const response = this.#client.decode('WatchResponse', bytes);
-    if (response.compactRevision > 0) throw this.#gap();
+    if (response.compactRevision > 0) throw gapAt(this.#client, this.revision);
     if (response.canceled) throw new GrpcStatus(GRPC.CANCELLED, response.cancelReason);
     const events = response.events.filter(({ kv }) => kv!.modRevision > this.#after);
     for (const { kv } of events) {
       const step = kv!.modRevision - this.revision;
-      if (step !== 0 && step !== 1) throw this.#gap();
+      if (step !== 0 && step !== 1) throw gapAt(this.#client, this.revision);
       this.revision += step;
     }
+    this.last = events.at(-1) ?? this.last;
     return events;
-  }
-
-  #gap(): OutOfRange {
-    return new OutOfRange(
-      `${this.#client.name} has compacted changes after revision ${this.revision}.`,
-    );
   }
 }

@@ -4,6 +4,8 @@
  * 1. Changes are stored before their mark. Each names a key's whole state, so it may be repeated.
  * 2. An importer begins with a copy, which writes only the differences. After an outage it resumes
  *    at the mark, and after a gap it copies again.
+ * 3. An etcd that is restored from a snapshot keeps its id, and gives out revisions again. So an importer
+ *    resumes only if etcd still has the last event that it took.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
@@ -16,7 +18,7 @@ import type { Attempt, Feed, Occasion, Setback } from '../follow/loop.ts';
 import type { Followed } from '../follow/origin.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { whyNotDelete } from '../safety/guard.ts';
-import { Changes } from './changes.ts';
+import { Changes, type Event, hasEvent } from './changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
 import { copyKeys, writeChanges } from './copy.ts';
 import { atOrNear, countOf, revisionOf } from './keys.ts';
@@ -35,6 +37,9 @@ export class EtcdFeed implements Feed {
   #isForced: boolean;
   #hasCleared = false;
   #hasCopied = false;
+  /** The current watch, and the last event of an earlier one since the copy. */
+  #changes: Changes | null = null;
+  #lastEvent: Event | null = null;
 
   constructor(client: EtcdClient, fence: Fence, isForced: boolean, progress: Progress) {
     this.origin = originOf(client);
@@ -51,6 +56,7 @@ export class EtcdFeed implements Feed {
     await countOf(this.#client);
     if (!this.#isForced) {
       await demandSameEtcd(this.#client, this.#fence, statuses);
+      this.#hasCopied &&= await this.#mayResume();
       if (!this.#hasCopied) await this.#guardKeys(statuses);
     }
     return (sink) => ({
@@ -59,6 +65,17 @@ export class EtcdFeed implements Feed {
       tips: () =>
         this.origin.tips().catch((error) => (isPassing(error) ? null : Promise.reject(error))),
     });
+  }
+
+  /** Rule 3. Without an event since the copy, only another copy can tell. */
+  async #mayResume(): Promise<boolean> {
+    const event = this.#changes?.last ?? this.#lastEvent;
+    this.#lastEvent = event;
+    if (event === null) return false;
+    if (await hasEvent(this.#client, event)) return true;
+    const cause = `${this.#client.name} has other writes at revision ${event.kv!.modRevision} than before, as after a restore`;
+    this.#progress.say(`warning: ${cause}. Reading all keys again`);
+    return false;
   }
 
   setbackOf(error: unknown): Setback | null {
@@ -92,6 +109,8 @@ export class EtcdFeed implements Feed {
       span === null
         ? await this.#copy(sink, ofKeys)
         : await Changes.open(this.#client, { after: span.highest.offset, overlaps: true });
+    this.#changes = changes;
+    if (span === null) this.#lastEvent = null;
     signal.addEventListener('abort', () => changes.close());
     const leases = await followLeases(ofLeases);
     return [this.#streamKeys(sink, ofKeys.writer, changes), pollLeases(ofLeases, leases, signal)];

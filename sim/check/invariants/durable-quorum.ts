@@ -3,7 +3,8 @@
  *
  * 1. When a node first commits an index, a quorum of its configuration holds the entry durably.
  * 2. A match index never exceeds what the follower holds, or what it acknowledged in this term.
- *    It does not decrease within a term (monotonic). A store whose disk was put back is exempt.
+ *    It does not decrease within a term (monotonic). A store whose disk was put back may lack what it
+ *    had acknowledged, but only in the terms that it had reached by then.
  * 3. Every entry that a store claimed to be durable survives a restart.
  */
 import type { LogIndex } from '../../../src/base/units.ts';
@@ -142,8 +143,8 @@ export function checkMatches({ group, store, stores, raft }: Replica): void {
     const known = matches.get(name) ?? 0;
     if (matchIndex === known) continue;
     const other = stores.get(name);
-    const wasPutBack = other?.wasPutBack === true;
-    const isForgotten = (matchIndex === 0 && store.wasUnsafe) || wasPutBack;
+    const wasPutBack = raft.currentTerm <= (other?.putBackInTerm ?? 0);
+    const isForgotten = matchIndex === 0 && (store.wasUnsafe || wasPutBack);
     if (matchIndex < known && !isForgotten)
       violate('monotonic', `the match index of node ${member.id} decreased`);
     matches.set(name, matchIndex);

@@ -153,7 +153,9 @@ export class OnlineCheck {
       for (const record of stores.values()) {
         if (record.raft !== null && !exists(record.raft.config.self)) record.raft = null;
       }
-      stores.set(name, { ...newStoreRecord(name), wasPutBack: true });
+      const before = stores.get(name);
+      const putBackInTerm = Math.max(before?.term ?? 0, before?.putBackInTerm ?? 0);
+      stores.set(name, { ...newStoreRecord(name), putBackInTerm });
     }
   }
 

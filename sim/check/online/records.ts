@@ -108,8 +108,8 @@ export interface StoreRecord {
   isUnsafe: boolean;
   /** It has counted unsafe acknowledgements, so its match indices may be reset. */
   wasUnsafe: boolean;
-  /** Its disk was put back to an earlier copy, so it may lack what it has acknowledged. */
-  wasPutBack: boolean;
+  /** The highest term that it had reached when its disk was put back to an earlier copy, or 0. */
+  putBackInTerm: number;
 }
 
 export interface GroupRecord {
@@ -169,7 +169,7 @@ export function newStoreRecord(name: string): StoreRecord {
     addedAt: { index: 0, term: 0 },
     isUnsafe: false,
     wasUnsafe: false,
-    wasPutBack: false,
+    putBackInTerm: 0,
   };
 }
 

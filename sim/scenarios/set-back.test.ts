@@ -4,11 +4,12 @@ import { type NodeId, nodeId } from '../../src/base/units.ts';
 import { allMembers, isJoint } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, LEVEL_6 } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, LEVEL_6, LEVEL_7 } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import type { NodeCopy } from '../run/set-backs.ts';
-import { startScenario } from './directed.ts';
+import { startGrowing, startScenario } from './directed.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
 const POSITIONS_MS = 50;
@@ -159,6 +160,26 @@ describe('a store that was set back is replaced', () => {
     expectReplaced(scenario, copy);
   });
 
+  test('if the copy is from a time when it knew no peer', () => {
+    const scenario = startGrowing(1, 3, { positionsMs: POSITIONS_MS });
+    for (const client of scenario.workload) client.isStopped = true;
+    const votersOf = (id: number) => currentConfiguration(scenario.replica(id)!.raft).voters;
+    scenario.awaitLeader();
+    scenario.pass(200);
+    const copy = scenario.cluster.copy(nodeId(1), 'synced');
+    new ScriptedRedisClient(scenario, 1, '127.0.0.1:1').ask('MEMBER ADD 2 node:2 3 node:3');
+    scenario.until(() => votersOf(1).length === 3, LIMIT);
+    write(scenario, 'later');
+    scenario.cluster.allowDataLoss();
+    scenario.cluster.putBack(copy);
+    scenario.awaitNewLeader(1);
+    scenario.start(1);
+    scenario.until(() => stopsOf(scenario) === 1, { stepUs: 50 });
+    // The proof has arrived before the record of members was saved.
+    scenario.cluster.sites.putBack(nodeId(1), copy.members);
+    expectReplaced(scenario, copy);
+  });
+
   test('only once the others have a quorum, although all nodes restart meanwhile', () => {
     const scenario = start(3);
     const leader = scenario.awaitLeader();
@@ -191,8 +212,12 @@ test('a copy of a store that has since been replaced joins again', () => {
   scenario.finish();
 });
 
-test.each(['leader', 'follower'])('the %s of two voters keeps its store and catches up', (role) => {
-  const scenario = start(2);
+test.each([
+  ['leader', LEVEL_7],
+  ['follower', LEVEL_7],
+  ['follower', LEVEL_6],
+])('the %s of two voters keeps its store and catches up, at level %i', (role, featureLevel) => {
+  const scenario = start(2, { featureLevel });
   const id = role === 'leader' ? scenario.awaitLeader() : scenario.follower();
   const copy = copyThenWrite(scenario, id);
   putBack(scenario, copy);

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { putAndGet, removeDirectory, temporaryDirectory } from '../runtime/testing/cluster.ts';
+import { markSetBack } from '../runtime/testing/set-back.ts';
 import { startNode } from './node.ts';
 
 async function folder(): Promise<string> {
@@ -39,4 +40,12 @@ test('a start that fails names the cause and releases its folder', async () => {
     code: 'PORT_TAKEN',
   });
   await (await startNode({ walDir: other })).stop();
+});
+
+test('a folder that is marked as an older copy is refused', async () => {
+  const walDir = await folder();
+  const node = await startNode({ walDir });
+  await node.stop();
+  markSetBack(node.dataDir);
+  await expect(startNode({ walDir })).rejects.toMatchObject({ code: 'STORE_SET_BACK' });
 });

@@ -120,6 +120,10 @@ function newDaemon(listeners: Listeners, directory: string, { log, groups }: Nod
 
 async function untilReady(daemon: Daemon): Promise<void> {
   while (!isLeading(daemon)) {
+    // Only peers can approve the discard of such a store, and this node has none.
+    if (daemon.node.state.storedIdentity?.isSetBack === true) {
+      throw errorOf(failure('STORE_SET_BACK', 'only `kv serve` can replace this store'));
+    }
     const end = await Promise.race([daemon.ended, sleep(POLL_MS, null)]);
     if (end !== null) throwIfFailed(end);
   }

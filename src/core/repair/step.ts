@@ -8,6 +8,7 @@
  * 3. It may discard the store once every group's leader has approved recently. All are needed: a
  *    leader decides only for its own group, and the store holds all groups.
  * 4. Without progress before the timeout, the node fails with an error code and a remedy.
+ *    Without a timeout it waits even if it knows no peer, because the record of members may arrive.
  */
 import { unreachable } from '../../base/assert.ts';
 import { failure } from '../../base/errors.ts';
@@ -65,7 +66,8 @@ function step(state: RepairState, event: RepairEvent, now: Millis, out: RepairOu
 function ask(state: RepairState, now: Millis, out: RepairOut): void {
   const { peers, askMs, timeoutMs, isRepairable } = state.config;
   if (state.failAt === NEVER) state.failAt = (now + timeoutMs) as Millis;
-  if (peers.length === 0 || now >= state.failAt) {
+  const isAlone = peers.length === 0 && timeoutMs !== NEVER;
+  if (isAlone || now >= state.failAt) {
     fail(state, out);
     return;
   }

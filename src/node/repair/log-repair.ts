@@ -35,7 +35,8 @@ export function beginRepair(node: NodeState, { missing, isRepairable }: WalDamag
 /** Like an empty store, it waits for the leaders without a limit. A restart would change nothing. */
 export function beginDiscard(node: NodeState): void {
   startMachine(node, { missing: [], isRepairable: false, timeoutMs: NEVER });
-  noteFinding(node, 'this store is an older copy, so an empty one replaces it');
+  const condition = 'once every group has a quorum without this node';
+  noteFinding(node, `this store is an older copy, so an empty one replaces it ${condition}`);
 }
 
 function startMachine(

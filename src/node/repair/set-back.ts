@@ -12,8 +12,8 @@
  *    that no log reaches. That covers the writes since the follower's last report.
  * 5. The node then takes no more Raft messages, records the fact in its identity, and fails. Its next
  *    boot asks to discard the store (log-repair.ts).
- * 6. One of two voters keeps its store, because no leader could approve the discard. That is safe:
- *    every quorum includes the other voter, which has forgotten nothing.
+ * 6. One of two voters keeps its store, because no leader could approve the discard. That is safe
+ *    for that group: every quorum includes the other voter, which has forgotten nothing.
  * 7. A leader of a version before level 7 takes the rejections of rule 4 for late ones, and repeats
  *    its append without end. That proves nothing, so the follower only warns.
  */
@@ -142,6 +142,7 @@ export function receivePositions(node: NodeState, from: Member, positions: Posit
   if (node.groups.some(isOneOfTwoVoters)) {
     // The peers then forget the position, and this run ignores their reports of it.
     setBack.found = seen;
+    report(node, from);
     const outcome = 'As one of two voters it cannot be replaced, so it only catches up';
     noteFinding(node, `this store is an older copy: ${fact}. ${outcome}`);
     return;

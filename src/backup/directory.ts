@@ -41,6 +41,8 @@ export interface Directory {
   readonly store: string;
   readonly cluster: string | null;
   readonly isDamaged: boolean;
+  /** A peer has proved that it is an older copy, which lacks what its node had synced later. */
+  readonly isSetBack: boolean;
   readonly groups: readonly Survivor[];
 }
 
@@ -61,7 +63,7 @@ function namesIn(path: string): string[] | null {
 }
 
 export function readDirectory(path: string): Directory {
-  const { nodeId: node, storeId, clusterId: cluster, hasLog } = identityIn(path);
+  const { nodeId: node, storeId, clusterId: cluster, hasLog, isSetBack } = identityIn(path);
   const state = wal.init({ ...defaultWalConfig(storeId), hasBegun: hasLog });
   const out = newWalOut();
   wal.step(state, { kind: 'open' }, 0 as Millis, out);
@@ -79,7 +81,8 @@ export function readDirectory(path: string): Directory {
   // Of a group that has moved away, only a position is left.
   const rows = [...state.ledger.groups.values()].filter(({ isDropped }) => !isDropped);
   const groups = rows.map((row) => survivorOf(path, row));
-  return { path, node, store: storeId, cluster, isDamaged: out.recovered.damage !== null, groups };
+  const isDamaged = out.recovered.damage !== null;
+  return { path, node, store: storeId, cluster, isDamaged, isSetBack, groups };
 }
 
 function identityIn(path: string): Identity {

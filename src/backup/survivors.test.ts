@@ -1,5 +1,5 @@
 /** What `kv recover` tells an operator about a real node's directory, and about wrong paths. */
-import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import * as inspect from '../cli/inspect/command.ts';
@@ -9,7 +9,8 @@ import { RespConnection } from '../client/resp-connection.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
-import { LoneNode } from './testing/backup-stage.ts';
+import { markSetBack } from '../runtime/testing/set-back.ts';
+import { LoneNode, QUICK_ELECTIONS } from './testing/backup-stage.ts';
 
 const kv = (...args: string[]) => runToExit([recover, inspect], args);
 
@@ -81,4 +82,35 @@ test('a symbolic link does not let the backup go into the data directory', async
     expect(await kv('recover', directory, '--to', to)).toEqual(refusal('--to is inside'));
   }
   expect(readdirSync(node.path)).toEqual(before);
+});
+
+test('an older copy is named, and needs the flag unless intact directories make up for it', async () => {
+  const node = await stoppedAfter(1, 'SET a 1');
+  const [copy, file] = [join(node.directory, 'copy'), join(node.directory, 'recovered.apexkv')];
+  cpSync(node.path, copy, { recursive: true });
+  markSetBack(copy);
+  expect((await kv('inspect', copy)).text).toContain('is an older copy');
+  const refused = await kv('recover', copy, '--to', file);
+  expect(refused.status).not.toBe(0);
+  expect(refused.text).toMatch(/SOURCE_INCOMPLETE .* older copy.*--allow-incomplete/);
+  const allowed = await kv('recover', copy, '--to', file, '--allow-incomplete');
+  expect(allowed).toEqual({ status: 0, text: expect.stringMatching(/; incomplete.* older copy/) });
+  const both = await kv('recover', copy, node.path, '--to', file, '--force');
+  expect(both).toEqual({ status: 0, text: expect.stringContaining(`note: ${copy} was put back`) });
+  expect(both.text).not.toContain('incomplete');
+});
+
+test('a warning names a longer log that the later term of an older copy hides', async () => {
+  const node = await LoneNode.boot();
+  const putBack = await node.copy();
+  await node.run(...Array.from({ length: 20 }, (_, key) => `SET ${key} 1`));
+  const intact = join(node.directory, 'intact');
+  cpSync(node.path, intact, { recursive: true });
+  await putBack();
+  await node.start({}, QUICK_ELECTIONS);
+  await node.run('SET other 1');
+  await node.stop();
+  markSetBack(node.path);
+  const { text } = await kv('recover', intact, node.path);
+  expect(text).toMatch(/warning: that older copy has a later term, but \S+intact has the log/);
 });

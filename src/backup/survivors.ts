@@ -160,8 +160,14 @@ function usableIn(paths: readonly string[], progress: Progress): Directory[] {
   for (const { path } of known.filter(({ isDamaged }) => isDamaged)) {
     progress.say(`note: the log in ${path} is damaged; using it up to the damage`);
   }
+  for (const { path } of known.filter(({ isSetBack }) => isSetBack)) {
+    progress.say(`note: ${olderCopyText(path)}`);
+  }
   return known;
 }
+
+const olderCopyText = (path: string): string =>
+  `${path} was put back to an older copy, and lacks what its node had synced since`;
 
 /** The logs of a group, the most recent first by Raft's rule: the last term, then the length. */
 function survivorsOf({ directories, selection }: Sources, group: number): Survivor[] {
@@ -192,6 +198,7 @@ async function bestOf(sources: Sources, group: number, progress: Progress): Prom
       const rest =
         unused > 0 ? `; leaving out the last ${countText(unused, 'entry', 'entries')}` : '';
       progress.say(`group ${group}: ${path} has the log through entry ${lastIndex}${rest}`);
+      noteLongerLog(sources, survivor, progress);
       return replica;
     }
     if (survivor === survivors.at(-1)) throw replica;
@@ -220,8 +227,10 @@ async function selectedOf(survivor: Survivor, selection: Selection, progress: Pr
 function mayLackWrites({ directories, passedOver }: Sources, { state }: Replica): boolean {
   const { voters } = state.configuration!;
   const holders = directories.filter(
-    ({ isDamaged, groups }) =>
-      !isDamaged && groups.some((it) => it.group === state.config.group && !passedOver.has(it)),
+    ({ isDamaged, isSetBack, groups }) =>
+      !isDamaged &&
+      !isSetBack &&
+      groups.some((it) => it.group === state.config.group && !passedOver.has(it)),
   );
   const absent = voters.filter((voter) => !holders.some(({ store }) => store === voter.store));
   return 2 * absent.length > voters.length;
@@ -236,7 +245,23 @@ function lossIn(sources: Sources, { state }: Replica): string | undefined {
     return `the most recent log of group ${group}, in ${best.path}, has a damaged snapshot`;
   }
   const path = sources.directories.find(({ isDamaged }) => isDamaged)?.path;
-  return path && `the log in ${path} is damaged, and the writes after the damage are missing`;
+  if (path !== undefined) {
+    return `the log in ${path} is damaged, and the writes after the damage are missing`;
+  }
+  const copy = sources.directories.find(({ isSetBack }) => isSetBack);
+  return copy && olderCopyText(copy.path);
+}
+
+/** Older copies may have elected a leader before they were told. Its term then hides a longer log. */
+function noteLongerLog(sources: Sources, used: Survivor, progress: Progress): void {
+  const isCopy = ({ path }: Survivor): boolean =>
+    sources.directories.some((it) => it.path === path && it.isSetBack);
+  const longer = survivorsOf(sources, used.group).find(
+    (it) => it.lastIndex > used.lastIndex && !isCopy(it) && !sources.passedOver.has(it),
+  );
+  if (longer === undefined || !isCopy(used)) return;
+  const cause = `that older copy has a later term, but ${longer.path} has the log through entry ${longer.lastIndex}`;
+  progress.say(`warning: ${cause}. To recover that log instead, leave out the older copies`);
 }
 
 const QUIET = new Progress({ write() {} });

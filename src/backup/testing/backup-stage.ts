@@ -23,7 +23,7 @@ import { Source } from '../source.ts';
 import { type Plan, planLatest } from '../timeline.ts';
 
 /** A node that restarts waits for one election timeout, even if it is alone. */
-const QUICK_ELECTIONS = { electionTimeoutMs: 100, heartbeatMs: 20 };
+export const QUICK_ELECTIONS = { electionTimeoutMs: 100, heartbeatMs: 20 };
 
 export class MemoryPlace implements Place {
   readonly files = new Map<string, Buffer>();

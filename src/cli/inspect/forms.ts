@@ -18,10 +18,13 @@ export const JSON_FORM: Form = {
 };
 
 export const TEXT_FORM: Form = {
-  node({ path, node, store, cluster, isDamaged }) {
+  node({ path, node, store, cluster, isDamaged, isSetBack }) {
     const membership = cluster === null ? 'in no cluster yet' : `cluster ${cluster}`;
     const line = `${escapeControls(path)}: node ${node}, store ${store}, ${membership}`;
-    return isDamaged ? [line, 'the log is damaged, and is shown up to the damage'] : [line];
+    const lines = [line];
+    if (isSetBack) lines.push('the directory is an older copy, which its node waits to discard');
+    if (isDamaged) lines.push('the log is damaged, and is shown up to the damage');
+    return lines;
   },
 
   group({ group, term, votedFor, snapshotIndex, lastIndex, snapshots }) {

@@ -16,8 +16,8 @@ export type NodeReport = ReturnType<typeof nodeReport>;
 export type GroupReport = ReturnType<typeof groupReport>;
 export type EntryReport = ReturnType<typeof entryReport>;
 
-export function nodeReport({ path, node, store, cluster, isDamaged }: Directory) {
-  return { type: 'node', path, node, store, cluster, isDamaged } as const;
+export function nodeReport({ path, node, store, cluster, isDamaged, isSetBack }: Directory) {
+  return { type: 'node', path, node, store, cluster, isDamaged, isSetBack } as const;
 }
 
 export function groupReport(survivor: Survivor) {

@@ -1,7 +1,7 @@
 /** An archive and a restore never join two histories of one cluster (ADR 0104). */
 import { expect, test } from 'vitest';
 import { LEVEL_6, LEVEL_7 } from '../core/settings.ts';
-import { Archiver } from './archiver.ts';
+import { Archiver } from './archiving/archiver.ts';
 import { takeFull } from './full.ts';
 import { laterOf } from './joining.ts';
 import type { GroupState } from './manifest.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Archive, type Full, newArchive } from './archive.ts';
-import { GroupTail } from './group-tail.ts';
+import { GroupTail } from './archiving/group-tail.ts';
 import type { Gap } from './manifest.ts';
 import { MemoryPlace } from './testing/backup-stage.ts';
 import { faultsOf, periodsOf, planAt, planLatest } from './timeline.ts';

@@ -2,7 +2,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
-import { Archiver } from '../backup/archiver.ts';
+import { Archiver } from '../backup/archiving/archiver.ts';
+import { serveMetrics } from '../backup/archiving/metrics.ts';
 import { openFullFile } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
 import { demandRecipients } from '../backup/encryption/plain-guard.ts';
@@ -13,7 +14,6 @@ import { historyOf, type KeyEvent } from '../backup/history.ts';
 import { demandSuccessor } from '../backup/incomplete.ts';
 import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { type FullManifest, fullName, headName, shortId } from '../backup/manifest.ts';
-import { serveMetrics } from '../backup/metrics.ts';
 import { type Location, locate, type PlaceFlags } from '../backup/places/place.ts';
 import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';

@@ -1,7 +1,7 @@
 /** Reads a group's log ahead, because nodes keep none for a reader that is busy with a snapshot. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readEntryHeader } from '../../core/entry.ts';
-import { chunksOf } from '../archiver.ts';
+import { chunksOf } from '../archiving/archiver.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { ReadEntry } from '../manifest.ts';
 import { entriesIn, plain } from '../replica.ts';

@@ -12,7 +12,7 @@ import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { Archive } from '../archive.ts';
-import { Archiver, type FollowOptions } from '../archiver.ts';
+import { Archiver, type FollowOptions } from '../archiving/archiver.ts';
 import { BackupError } from '../failure.ts';
 import { findArchives } from '../finding.ts';
 import { takeFull } from '../full.ts';

@@ -6,14 +6,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { type GroupId, logIndex } from '../../base/units.ts';
 import { ENTRY_KIND, encodeEntry } from '../../core/entry.ts';
-import { ArchiveWriter } from '../archive-writer.ts';
+import { ArchiveWriter } from '../archiving/archive-writer.ts';
+import { GroupTail } from '../archiving/group-tail.ts';
+import { startOf } from '../archiving/start.ts';
+import { Upkeep, type UpkeepOptions } from '../archiving/upkeep.ts';
 import { writeFull } from '../full.ts';
-import { GroupTail } from '../group-tail.ts';
 import { fullName, type Mark } from '../manifest.ts';
 import { type Replica, replicaAt } from '../replica.ts';
-import { startOf } from '../start.ts';
 import { planLatest } from '../timeline.ts';
-import { Upkeep, type UpkeepOptions } from '../upkeep.ts';
 import { archiveIn, MemoryPlace, Transcript } from './backup-stage.ts';
 
 const RELEASED = new URL('../testdata/9fba6f63/', import.meta.url);

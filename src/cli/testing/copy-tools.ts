@@ -1,7 +1,7 @@
 /** The tools that copy data, as copies.test.ts runs them. Each checks its result if it reports success. */
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { Archiver } from '../../backup/archiver.ts';
+import { Archiver } from '../../backup/archiving/archiver.ts';
 import { findArchives } from '../../backup/finding.ts';
 import { locate } from '../../backup/places/place.ts';
 import { replicaAt } from '../../backup/replica.ts';

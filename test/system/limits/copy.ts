@@ -1,7 +1,7 @@
 /** A backup of the node, loaded into stores of this process. They can then follow the node's log. */
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { chunksOf } from '../../../src/backup/archiver.ts';
+import { chunksOf } from '../../../src/backup/archiving/archiver.ts';
 import { BackupError, expecting } from '../../../src/backup/failure.ts';
 import { findArchives } from '../../../src/backup/finding.ts';
 import { takeFull } from '../../../src/backup/full.ts';

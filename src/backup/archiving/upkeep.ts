@@ -8,7 +8,7 @@
  * 3. A store may list a merged file of which it has kept only the start. So that file must open first.
  */
 
-import { countText, type Progress } from '../terminal/progress.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
 import {
   type Archive,
   type Full,
@@ -17,10 +17,9 @@ import {
   type LogFile,
   readFulls,
   readHead,
-} from './archive.ts';
-import type { ArchiveWriter } from './archive-writer.ts';
-import { BackupError, expecting } from './failure.ts';
-import { isWithin, listLogs, openLog, outermost } from './log-file.ts';
+} from '../archive.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { isWithin, listLogs, openLog, outermost } from '../log-file.ts';
 import {
   clockOf,
   type GroupHead,
@@ -29,9 +28,10 @@ import {
   type LogRange,
   outlineName,
   timeInName,
-} from './manifest.ts';
+} from '../manifest.ts';
+import { isSuperseded, stateIn } from '../timeline.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
 import { KeyChange, merge, mergesOf, rangeOf } from './merge.ts';
-import { isSuperseded, stateIn } from './timeline.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
 

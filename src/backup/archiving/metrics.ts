@@ -3,10 +3,10 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import type { Registry } from 'prom-client';
-import { type Address, addressText } from '../client/address.ts';
-import { newSeries } from '../runtime/metrics/series.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { newSeries } from '../../runtime/metrics/series.ts';
+import { BackupError } from '../failure.ts';
 import type { Archiver } from './archiver.ts';
-import { BackupError } from './failure.ts';
 
 function registryOf(follower: Archiver): Registry {
   const { registry, counter, gauge } = newSeries();

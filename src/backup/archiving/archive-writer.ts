@@ -7,12 +7,11 @@
  * 3. It is read before each write, and what a second archiver has put there is kept.
  */
 import { buffer } from 'node:stream/consumers';
-import { entryStamp } from '../core/entry.ts';
-import { type Archive, type Full, readFulls, readHead } from './archive.ts';
-import { areSameKeys } from './encryption/keys.ts';
-import { manifestFile, payloadsOf } from './file.ts';
-import type { Piece } from './group-tail.ts';
-import { logBytes } from './log-file.ts';
+import { entryStamp } from '../../core/entry.ts';
+import { type Archive, type Full, readFulls, readHead } from '../archive.ts';
+import { areSameKeys } from '../encryption/keys.ts';
+import { manifestFile, payloadsOf } from '../file.ts';
+import { logBytes } from '../log-file.ts';
 import {
   type GroupHead,
   type HeadManifest,
@@ -20,9 +19,10 @@ import {
   isBaseName,
   logName,
   type Manifest,
-} from './manifest.ts';
+} from '../manifest.ts';
+import { stateIn } from '../timeline.ts';
+import type { Piece } from './group-tail.ts';
 import type { Start } from './start.ts';
-import { stateIn } from './timeline.ts';
 
 interface Queued extends Omit<Piece, 'file'> {
   readonly file: { readonly name: string; readonly packed: Promise<Buffer> } | null;

@@ -9,23 +9,23 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CommandError } from '../client/access.ts';
-import { type Verdict, verdictOn } from '../core/lineage.ts';
-import type { Incompleteness } from '../core/store/completeness.ts';
-import { CHUNK_HEAD_BYTES } from '../runtime/backup/types.ts';
-import { type Progress, sizeText } from '../terminal/progress.ts';
-import { timeText } from '../terminal/time.ts';
-import { stateText } from '../transfer/safety/complete-source.ts';
+import { CommandError } from '../../client/access.ts';
+import { type Verdict, verdictOn } from '../../core/lineage.ts';
+import type { Incompleteness } from '../../core/store/completeness.ts';
+import { CHUNK_HEAD_BYTES } from '../../runtime/backup/types.ts';
+import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { timeText } from '../../terminal/time.ts';
+import { stateText } from '../../transfer/safety/complete-source.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { takeFull } from '../full.ts';
+import { boundsOfMark, clockOf, fullName, type ReadEntry } from '../manifest.ts';
+import type { Place } from '../places/place.ts';
+import { entriesIn, plain, useHelper } from '../replica.ts';
+import type { Source } from '../source.ts';
+import { stateIn } from '../timeline.ts';
 import { ArchiveWriter } from './archive-writer.ts';
-import { BackupError, expecting } from './failure.ts';
-import { takeFull } from './full.ts';
 import { GroupTail } from './group-tail.ts';
-import { boundsOfMark, clockOf, fullName, type ReadEntry } from './manifest.ts';
-import type { Place } from './places/place.ts';
-import { entriesIn, plain, useHelper } from './replica.ts';
-import type { Source } from './source.ts';
 import { type Start, startOf } from './start.ts';
-import { stateIn } from './timeline.ts';
 import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
 const LOOK_EVERY_MS = 20;

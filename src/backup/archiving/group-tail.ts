@@ -5,11 +5,11 @@
  *    the clocks changes. So all of a file has one offset.
  * 2. A position without new entries makes no file. It only moves the mark, which the head stores.
  */
-import { getU64 } from '../base/bytes.ts';
-import { newCommandView, readCommand } from '../core/command.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind, readEntryHeader } from '../core/entry.ts';
-import { OPERATION } from '../core/types.ts';
-import type { Gap, GroupLog, Mark } from './manifest.ts';
+import { getU64 } from '../../base/bytes.ts';
+import { newCommandView, readCommand } from '../../core/command.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind, readEntryHeader } from '../../core/entry.ts';
+import { OPERATION } from '../../core/types.ts';
+import type { Gap, GroupLog, Mark } from '../manifest.ts';
 
 const FILE_BYTES_MAX = 16 * 1024 * 1024;
 

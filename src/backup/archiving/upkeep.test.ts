@@ -1,17 +1,17 @@
 /** Merging and pruning in virtual time. Each test continues an archive of release 9fba6f63. */
 import { randomBytes } from 'node:crypto';
 import { expect, test, vi } from 'vitest';
-import { NODE_DEFAULTS } from '../node/config.ts';
-import type { LogFile } from './archive.ts';
-import { isWithin, listLogs, logBytes, openLog } from './log-file.ts';
-import { logName } from './manifest.ts';
+import { NODE_DEFAULTS } from '../../node/config.ts';
+import type { LogFile } from '../archive.ts';
+import { isWithin, listLogs, logBytes, openLog } from '../log-file.ts';
+import { logName } from '../manifest.ts';
+import type { Chunks } from '../places/place.ts';
+import { replicaAt } from '../replica.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
+import { type Archiver, releasedArchive, VirtualCluster } from '../testing/virtual-archive.ts';
+import { holesOf, periodsOf, planAt, planLatest } from '../timeline.ts';
+import { verifyArchive } from '../verify.ts';
 import { mergesOf } from './merge.ts';
-import type { Chunks } from './places/place.ts';
-import { replicaAt } from './replica.ts';
-import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
-import { type Archiver, releasedArchive, VirtualCluster } from './testing/virtual-archive.ts';
-import { holesOf, periodsOf, planAt, planLatest } from './timeline.ts';
-import { verifyArchive } from './verify.ts';
 
 const SMALL = { intervalMs: 1000, snapshotEveryMs: 16_000, keepMs: 32_000 };
 const HOUR_MS = 3_600_000;

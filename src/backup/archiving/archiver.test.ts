@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { until } from '../runtime/testing/cluster.ts';
-import { historyOf } from './history.ts';
-import { Target } from './restore/target.ts';
-import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
-import { holesOf, periodsOf, planAt, planLatest } from './timeline.ts';
-import { verifyArchive } from './verify.ts';
+import { until } from '../../runtime/testing/cluster.ts';
+import { historyOf } from '../history.ts';
+import { Target } from '../restore/target.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
+import { holesOf, periodsOf, planAt, planLatest } from '../timeline.ts';
+import { verifyArchive } from '../verify.ts';
 
 const faultsIn = async (place: MemoryPlace) =>
   verifyArchive(await archiveIn(place), new Transcript());

@@ -1,12 +1,12 @@
 /** Where `kv backup follow` goes on. It holds the names of only one group's log files at a time. */
-import { type Archive, newArchive, readFulls, readHead } from './archive.ts';
-import { labelsText } from './encryption/keys.ts';
-import { BackupError } from './failure.ts';
-import { listLogs, openLog } from './log-file.ts';
-import { clockOf, type GroupHead, shortId } from './manifest.ts';
-import type { Place } from './places/place.ts';
-import type { Source } from './source.ts';
-import { runsOf, stretchesOf } from './timeline.ts';
+import { type Archive, newArchive, readFulls, readHead } from '../archive.ts';
+import { labelsText } from '../encryption/keys.ts';
+import { BackupError } from '../failure.ts';
+import { listLogs, openLog } from '../log-file.ts';
+import { clockOf, type GroupHead, shortId } from '../manifest.ts';
+import type { Place } from '../places/place.ts';
+import type { Source } from '../source.ts';
+import { runsOf, stretchesOf } from '../timeline.ts';
 
 export interface Start {
   /** Without its log files. */

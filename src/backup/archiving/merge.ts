@@ -6,14 +6,14 @@
  * 3. No file spans a hole or a change of the offset to the clocks, and a large file stays as it is.
  * 4. Encrypted chunks are copied as they are, and no file spans a change of the keys (ADR 0035).
  */
-import { entryIndex, entryStamp } from '../core/entry.ts';
-import { type Archive, inOrder, type LogFile } from './archive.ts';
-import { areSameKeys } from './encryption/keys.ts';
-import { damaged } from './failure.ts';
-import { payloadsOf } from './file.ts';
-import { logBytes, openLog, timesIn } from './log-file.ts';
-import { type GroupLog, type LogRange, logName, type Mark } from './manifest.ts';
-import { entriesIn, plain } from './replica.ts';
+import { entryIndex, entryStamp } from '../../core/entry.ts';
+import { type Archive, inOrder, type LogFile } from '../archive.ts';
+import { areSameKeys } from '../encryption/keys.ts';
+import { damaged } from '../failure.ts';
+import { payloadsOf } from '../file.ts';
+import { logBytes, openLog, timesIn } from '../log-file.ts';
+import { type GroupLog, type LogRange, logName, type Mark } from '../manifest.ts';
+import { entriesIn, plain } from '../replica.ts';
 
 const MERGED_BYTES = 512 * 1024 * 1024;
 /** Below MERGED_BYTES, because a merged file is smaller than its parts. */

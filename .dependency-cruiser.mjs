@@ -19,6 +19,8 @@ const ENGINES = '^src/(backup|transfer)/';
 const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
+/** The files beside the folders that every folder may import. */
+const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.ts$';
 
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
@@ -32,7 +34,7 @@ const folders = (...names) => `^src/(${names.join('|')})/`;
 /** @param {string[]} names */
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
-/** The folders of src/node. Each imports values only from those before it. */
+/** The folders of src/node. Each imports only those before it, even types. */
 export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
@@ -134,25 +136,28 @@ export default {
     ...NODE_ORDER.slice(0, -1).map((folder, place) =>
       mustNotImport(
         'node-folders-in-order',
-        'A folder of src/node imports values only from the folders before it in NODE_ORDER.',
+        'A folder of src/node imports only the folders before it in NODE_ORDER. Its view.ts says what it needs of others.',
         { path: nodeFolders(folder), pathNot: TEST },
-        {
-          path: nodeFolders(...NODE_ORDER.slice(place + 1)),
-          dependencyTypesNot: ['type-only'],
-        },
+        { path: nodeFolders(...NODE_ORDER.slice(place + 1)) },
       ),
     ),
     mustNotImport(
+      'node-folders-see-their-views',
+      'Only the files beside the folders see the whole state. A folder takes the type of its view.ts.',
+      { path: [NODE_FOLDER, NODE_SHARED], pathNot: [TEST, '/testing/'] },
+      { path: '^src/node/state\\.ts$' },
+    ),
+    mustNotImport(
       'node-shared-files-are-leaves',
-      'All folders import group, route, config and contract, so these import only their types.',
-      { path: '^src/node/(group|route|config|contract)\\.ts$' },
+      'All folders import the shared files, so these import only types from the folders.',
+      { path: NODE_SHARED, pathNot: '^src/node/common\\.ts$' },
       { path: NODE_FOLDER, dependencyTypesNot: ['type-only'] },
     ),
     mustNotImport(
       'node-turn-is-the-top',
-      'The turn calls into the folders. They share only state, group, route, config and contract with it.',
+      'The turn calls into the folders. They import only the shared files beside it.',
       { path: NODE_FOLDER, pathNot: TEST },
-      { path: NODE, pathNot: [NODE_FOLDER, '^src/node/(state|group|route|config|contract)\\.ts$'] },
+      { path: NODE, pathNot: [NODE_FOLDER, NODE_SHARED] },
     ),
     mustNotImport(
       'node-clients-stand-alone',
@@ -160,7 +165,7 @@ export default {
       { path: nodeFolders('clients'), pathNot: TEST },
       {
         path: NODE,
-        pathNot: [nodeFolders('clients', 'metrics'), '^src/node/(config|requests/requester)\\.ts$'],
+        pathNot: [nodeFolders('clients', 'metrics'), '^src/node/(config|requester)\\.ts$'],
       },
     ),
     mustNotImport(

@@ -15,7 +15,8 @@
 import type { NodeId } from '../../src/base/units.ts';
 import { isVoter } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
-import { findGroup, type NodeState } from '../../src/node/state.ts';
+import { findGroup } from '../../src/node/common.ts';
+import type { NodeState } from '../../src/node/state.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';

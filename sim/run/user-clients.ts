@@ -11,7 +11,7 @@ import { latin1 } from '../../src/core/commands/arguments.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { readCatalog } from '../../src/core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../src/core/types.ts';
-import { findGroup } from '../../src/node/state.ts';
+import { findGroup } from '../../src/node/common.ts';
 import { violate } from '../check/online/violate.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { Stream } from '../world/streams.ts';

@@ -4,6 +4,7 @@ import { unreachable } from '../base/assert.ts';
 import { ZERO_INDEX } from '../base/units.ts';
 import { ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
+import { findGroup, wake } from './common.ts';
 import type { AdminRequest } from './contract.ts';
 import { readForArchive } from './entries/reads.ts';
 import { type Group, isLeading } from './group.ts';
@@ -13,7 +14,7 @@ import { checkLevel, levelSetBy } from './replication/feature-level.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { entryOf } from './requests/batch.ts';
 import { pinSnapshot } from './snapshots/snapshots.ts';
-import { findGroup, type NodeState, wake } from './state.ts';
+import type { NodeState } from './state.ts';
 
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
   if (request.kind === 'stop') {

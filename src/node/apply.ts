@@ -19,6 +19,7 @@ import { takeFirst } from '../base/lists.ts';
 import type { LogIndex } from '../base/units.ts';
 import { entryIndex, entryTerm } from '../core/entry.ts';
 import { entryAt } from '../core/raft/log.ts';
+import { failNode } from './common.ts';
 import { nextFromDisk } from './entries/read-ahead.ts';
 import { beginReports } from './feeds/entries.ts';
 import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.ts';
@@ -36,10 +37,10 @@ import {
 import { noteApplied } from './repair/hash-checks.ts';
 import { rebuildIfQuarantined } from './repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
-import type { Answering } from './requests/requester.ts';
-import { answerAll, refuse } from './requests/requester.ts';
+import type { Answering } from './requests/replies.ts';
+import { answerAll, refuse } from './requests/replies.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
-import { failNode, type NodeState } from './state.ts';
+import type { NodeState } from './state.ts';
 import { addWork, readWork } from './storage/replay-work.ts';
 
 /** Rule 7 applies once the stores have spent this many times the turn's budget. */

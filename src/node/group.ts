@@ -21,8 +21,8 @@ import type { PendingDiscard } from './repair/discard-requests.ts';
 import type { Freshness } from './replication/freshness.ts';
 import type { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
+import type { Requester } from './requester.ts';
 import type { ReadBatchBuilder, ReadRows, Rows, WriteBatchBuilder } from './requests/batch.ts';
-import type { Requester } from './requests/requester.ts';
 import type { Route, Routing } from './route.ts';
 
 export interface Group {

@@ -8,11 +8,11 @@ import { isVoter } from '../core/members.ts';
 import type { Announcement } from '../core/placement/codec.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../core/types.ts';
+import type { CommonView } from './common.ts';
 import type { Feed, Journal } from './feeds/state.ts';
 import type { KeptResults } from './forwarding/kept-results.ts';
 import type { ForwardStream } from './forwarding/stream.ts';
 import type { Group, Parked } from './group.ts';
-import type { NodeState } from './state.ts';
 
 export interface Route {
   readonly id: GroupId;
@@ -60,7 +60,7 @@ export function servingReplica({ id, replica, heard }: Route): Group | null {
 
 /** The announcement of a leader that still seems to lead. */
 export function freshWord(
-  { now, config }: Pick<NodeState, 'now' | 'config'>,
+  { now, config }: Pick<CommonView, 'now' | 'config'>,
   { heard, replica }: Route,
 ): Heard | null {
   if (heard === null || now > millis(heard.at + config.electionTimeoutMs)) return null;
@@ -70,7 +70,7 @@ export function freshWord(
 }
 
 /** It may be this node. Null: none is known. */
-export function leaderOf(node: Pick<NodeState, 'now' | 'config'>, route: Route): Member | null {
+export function leaderOf(node: Pick<CommonView, 'now' | 'config'>, route: Route): Member | null {
   const raft = servingReplica(route)?.raft;
   if (raft === undefined) return freshWord(node, route)?.leader ?? null;
   return raft.role === 'leader' ? raft.config.self : raft.leaderMember;

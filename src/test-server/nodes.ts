@@ -18,11 +18,12 @@ import { lastIndex } from '../core/raft/log.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import type { Connection } from '../node/clients/connection.ts';
+import { findGroup } from '../node/common.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../node/config.ts';
 import type { NodePorts } from '../node/contract.ts';
 import { type Group, isLeading } from '../node/group.ts';
 import { Node } from '../node/node.ts';
-import { findGroup, type NodeState } from '../node/state.ts';
+import type { NodeState } from '../node/state.ts';
 import { isTokenSigned, signToken } from '../runtime/access/tokens.ts';
 import { answerTo } from './passwords.ts';
 

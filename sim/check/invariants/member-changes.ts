@@ -6,8 +6,9 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { isJoint } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import type { ConfigurationAt } from '../../../src/core/raft/state.ts';
+import { findGroup } from '../../../src/node/common.ts';
 import { isReturning } from '../../../src/node/group.ts';
-import { findGroup, type NodeState } from '../../../src/node/state.ts';
+import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
 export class PromotionCheck {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { newDirectory } from '../../../src/node/directory/state.ts';
+import type { Requester } from '../../../src/node/requester.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
 import { RequestTimeout } from '../../../src/node/requests/request-timeout.ts';
-import type { Requester } from '../../../src/node/requests/requester.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkRequestsTracked, checkRequestTimeouts } from './request-completion.ts';
 

@@ -14,11 +14,13 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
+import { findGroup } from '../../../src/node/common.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
+import type { Requester } from '../../../src/node/requester.ts';
 import type { Rows } from '../../../src/node/requests/batch.ts';
-import { ERRAND_ID, type Requester, wholeOf } from '../../../src/node/requests/requester.ts';
+import { ERRAND_ID, wholeOf } from '../../../src/node/requests/replies.ts';
 import type { Route } from '../../../src/node/route.ts';
-import { findGroup, type NodeState } from '../../../src/node/state.ts';
+import type { NodeState } from '../../../src/node/state.ts';
 import { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
 

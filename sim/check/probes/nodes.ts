@@ -7,8 +7,9 @@ import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
 import { PHASE } from '../../../src/core/store/transactions/progress.ts';
 import type { HardState } from '../../../src/core/types.ts';
+import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';
-import type { NodeState, Phase } from '../../../src/node/state.ts';
+import type { NodeState } from '../../../src/node/state.ts';
 import type { ProbeLedger } from './ledger.ts';
 
 /** A node's state after its last turn. */

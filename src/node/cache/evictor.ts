@@ -25,10 +25,10 @@ import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { logicalBytesOf } from '../../core/store/table/table.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { Evictor, type InFlight } from './state.ts';
+import type { CacheView } from './view.ts';
 
 const EXTRA_SHARE = 128;
 const EXTRA_BYTES_MAX = 256 * 1024;
@@ -47,11 +47,11 @@ const KEYS_PER_BACK_OFF_MS = 500;
 const NONE: readonly number[] = [];
 
 /** Returns how many more keys this turn may visit. */
-export const visitsLeft = ({ config, cache }: NodeState): number =>
+export const visitsLeft = ({ config, cache }: CacheView): number =>
   config.turnWorkMax / VISIT_WORK - cache.visitedKeys;
 
 /** Evicts to make space for `entry`. Call it just before `entry` is proposed, if the store evicts. */
-export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): void {
+export function evictAhead(node: CacheView, group: Group, entry: Uint8Array): void {
   const evictor = evictorOf(group);
   if (evictor === null) return;
   const { bytes, written } = foresee(node, group, evictor, entry);
@@ -63,7 +63,7 @@ export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): vo
  * Estimates what the entry adds. A forecast looks up every key, so it is skipped while counting all
  * keys as new can do little harm.
  */
-function foresee({ summary }: NodeState, group: Group, evictor: Evictor, entry: Uint8Array) {
+function foresee({ summary }: CacheView, group: Group, evictor: Evictor, entry: Uint8Array) {
   const bytes = summary.growthOf(entry, false);
   const ceiling = ceilingUnder(unreservedQuotaBytes(group.store));
   const harmless = Math.max((ceiling - logicalBytes(group.store)) / 2, ceiling / EXTRA_SHARE);
@@ -72,7 +72,7 @@ function foresee({ summary }: NodeState, group: Group, evictor: Evictor, entry: 
 }
 
 /** Evicts what exceeds the target. Call it after apply. Returns when to call it again. */
-export function evictExcess(node: NodeState, group: Group): number {
+export function evictExcess(node: CacheView, group: Group): number {
   const evictor = evictorOf(group);
   if (evictor === null || evictor.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
   makeRoom(node, group, evictor, { bytes: 0, entryBytes: 0 });
@@ -119,7 +119,7 @@ interface Coming {
   readonly entryBytes: number;
 }
 
-function makeRoom(node: NodeState, group: Group, evictor: Evictor, coming: Coming): void {
+function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Coming): void {
   const { store } = group;
   const eviction = store.eviction!;
   const quotaBytes = unreservedQuotaBytes(store);
@@ -164,7 +164,7 @@ interface Choice {
   readonly victims: Victims;
 }
 
-function isBackingOff({ now }: NodeState, { store }: Group, evictor: Evictor): boolean {
+function isBackingOff({ now }: CacheView, { store }: Group, evictor: Evictor): boolean {
   const { backOff } = evictor;
   if (backOff === null) return false;
   const isSame = backOff.isFinal
@@ -181,7 +181,7 @@ function endBackOff(evictor: Evictor): void {
 }
 
 function choose(
-  node: NodeState,
+  node: CacheView,
   { store }: Group,
   { evictor, victims }: Choice,
   { wanted, urgent }: { readonly wanted: number; readonly urgent: number },
@@ -213,7 +213,7 @@ function choose(
 }
 
 function propose(
-  node: NodeState,
+  node: CacheView,
   group: Group,
   { evictor, victims }: Choice,
   { isExhausted, entryBytes }: { readonly isExhausted: boolean; readonly entryBytes: number },
@@ -232,5 +232,5 @@ function propose(
   } else for (const id of victims.ids) evictor.sweep.chosen.delete(id);
 }
 
-const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
+const hasSpaceFor = (node: CacheView, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);

@@ -4,8 +4,8 @@ import { renewUses } from '../../core/store/cache/uses.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { recordKeyAt, recordKeyBytes } from '../../core/store/table/record.ts';
 import { shardOf } from '../../core/store/table/shard.ts';
-import type { NodeState } from '../state.ts';
 import { takeDirectReads } from './step.ts';
+import type { CacheView } from './view.ts';
 
 const COUNTING_MS = 30_000;
 const WINDOW_MS = 10_000;
@@ -26,7 +26,7 @@ export interface HotKey {
  * Returns the most used keys, hottest first. Call it between turns. The first call only starts the
  * counting, which goes on for 30 s after the last. Keys that do not exist are left out.
  */
-export function hotKeys(node: NodeState, most: number): HotKey[] {
+export function hotKeys(node: CacheView, most: number): HotKey[] {
   const { cache, groups, now } = node;
   cache.hot ??= { since: now, until: 0 };
   cache.hot.until = now + COUNTING_MS;

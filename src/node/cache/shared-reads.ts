@@ -11,12 +11,12 @@ import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { UNSHARED_READS_MAX } from '../../core/store/cache/uses.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { CacheView } from './view.ts';
 
 const READS = 1;
 const ID_BYTES = 4;
 
-export function shareReads(node: NodeState, group: Group, ids: number[]): void {
+export function shareReads(node: CacheView, group: Group, ids: number[]): void {
   const members = allMembers(currentConfiguration(group.raft));
   const others = members.filter((member) => !sameMember(member, node.self!));
   if (others.length > 0) {
@@ -28,7 +28,7 @@ export function shareReads(node: NodeState, group: Group, ids: number[]): void {
   clearList(ids);
 }
 
-export function receiveReads(node: NodeState, { store }: Group, view: PeerFrameView): void {
+export function receiveReads(node: CacheView, { store }: Group, view: PeerFrameView): void {
   const { type, bytes, bodyAt, bodyBytes } = view;
   if (type !== READS || bodyBytes % ID_BYTES !== 0 || bodyBytes > ID_BYTES * UNSHARED_READS_MAX) {
     node.counters.badFrames++;

@@ -2,10 +2,11 @@
 import { renewUses } from '../../core/store/cache/uses.ts';
 import { clientKeys } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
+import type { CacheView } from './view.ts';
 
 /** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
 const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
@@ -16,7 +17,7 @@ const KEYS_PER_SURVEY_MS = 100;
 const CENSUS_SHARE = 32;
 
 /** Collects reads, and advances eviction, surveys and the census. Call it after apply. */
-export function serveCache(node: NodeState): void {
+export function serveCache(node: CacheView): void {
   const { cache, now } = node;
   cache.dueAt = Number.POSITIVE_INFINITY;
   if (node.phase !== 'serving') return;
@@ -34,7 +35,7 @@ export function serveCache(node: NodeState): void {
 }
 
 /** Counts the keys that direct reads have found as used. The reader serves only a cluster with one group. */
-export function takeDirectReads(node: NodeState): void {
+export function takeDirectReads(node: CacheView): void {
   const { cache, direct } = node;
   const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
   if (cache.isReaderNoting !== (uses !== null)) direct.port?.noteFoundKeys(uses !== null);
@@ -44,7 +45,7 @@ export function takeDirectReads(node: NodeState): void {
   for (let at = 0; at < found.length; at += 2) uses.read(found[at + 1]!, found[at]!);
 }
 
-function visitGroups(node: NodeState): void {
+function visitGroups(node: CacheView): void {
   const { cache, groups, now } = node;
   if (cache.hot !== null && now >= cache.hot.until) {
     cache.hot = null;
@@ -64,7 +65,7 @@ function visitGroups(node: NodeState): void {
   cache.isOn = cache.hot !== null || groups.some(({ store }) => store.uses !== null);
 }
 
-function beginSurveys({ cache, groups, now }: NodeState): void {
+function beginSurveys({ cache, groups, now }: CacheView): void {
   let keys = 0;
   for (const { store } of groups) {
     const leased = store.eviction?.leased ?? null;
@@ -76,7 +77,7 @@ function beginSurveys({ cache, groups, now }: NodeState): void {
 }
 
 /** Does one group's background work, and returns when the group has more to do. */
-function serveGroup(node: NodeState, group: Group): number {
+function serveGroup(node: CacheView, group: Group): number {
   const { eviction, paused } = group.store;
   if (eviction === null) return Number.POSITIVE_INFINITY;
   const { counts, leased, census } = eviction;

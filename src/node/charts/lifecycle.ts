@@ -12,7 +12,18 @@
  * 5. Stopped and failed are final. A restart creates a new node.
  */
 import { setup } from 'xstate';
-import type { Phase } from '../state.ts';
+
+/** The top-level states of the chart. */
+export type Phase =
+  | 'identifying'
+  | 'recovering'
+  | 'repairing'
+  | 'loading'
+  | 'serving'
+  | 'withdrawing'
+  | 'stopped'
+  | 'failed';
+
 import { ChartActor } from './actor.ts';
 
 export type LifecycleState =

@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
-import type { Requester } from '../requests/requester.ts';
+import type { Requester } from '../requester.ts';
 import type { Connections } from './connection-table.ts';
 
 export class ClientRequester implements Requester {

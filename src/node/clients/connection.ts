@@ -5,7 +5,7 @@ import { isResumable, type ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
-import type { Requester } from '../requests/requester.ts';
+import type { Requester } from '../requester.ts';
 import { Charges } from './charges.ts';
 import type { Borrower } from './loans.ts';
 import { Slots } from './slots.ts';

@@ -1,11 +1,12 @@
 /** Invariants of direct reads. They hold between turns. */
 import { assert } from '../../base/assert.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup } from '../common.ts';
 import { PERMIT_MS_MAX } from './permit.ts';
 import { isInsideEntry } from './state.ts';
+import type { DirectView } from './view.ts';
 
-export function checkDirectReads(node: NodeState): void {
+export function checkDirectReads(node: DirectView): void {
   const { source, permit, isGateOpen, waits } = node.direct;
   const isUnused = !isGateOpen && waits.length === 0;
   assert(source !== null || isUnused, 'linearizable', 'the reader goes on without the core');

@@ -17,21 +17,22 @@ import { majorityOf } from '../../core/raft/quorum.ts';
 import { configurationIndex, currentConfiguration, type RaftState } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import type { Quorum } from '../../ports/mandate.ts';
+import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading, isTied, usesLeases } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
 import { HORIZON_MARGIN_MS, PERMIT_MS_MAX } from './permit.ts';
+import type { DirectView } from './view.ts';
 
 /** With up to this many voters, the leader and one other voter are a quorum. */
 const PAIR_VOTERS_MAX = 3;
 
 /** Notes that the reader had no mandate to answer a peer. That peer uses tickets, and asks again. */
-export function wantMandate({ direct }: NodeState): void {
+export function wantMandate({ direct }: DirectView): void {
   direct.mandate.isWanted = direct.port !== null;
 }
 
-export function renewMandate(node: NodeState): void {
+export function renewMandate(node: DirectView): void {
   const { direct, now } = node;
   const { mandate } = direct;
   const { published } = mandate;
@@ -58,7 +59,7 @@ export function renewMandate(node: NodeState): void {
   direct.port!.setMandate(published);
 }
 
-function isFit(node: NodeState, group: Group): boolean {
+function isFit(node: DirectView, group: Group): boolean {
   if (node.phase !== 'serving' || node.stopping !== null || hasSeveralGroups(node)) return false;
   return node.roster.standing === 'member' && group.rebuild === null && !isTied(group);
 }
@@ -72,7 +73,7 @@ function isSettled(raft: RaftState): boolean {
   return leading.transfer === null && commitIndex >= leading.noopIndex;
 }
 
-function quorumOf({ nonce, cluster, config }: NodeState, raft: RaftState): Quorum {
+function quorumOf({ nonce, cluster, config }: DirectView, raft: RaftState): Quorum {
   const { self } = raft.config;
   const configuration = currentConfiguration(raft);
   const isLeader = raft.leading !== null;
@@ -92,7 +93,7 @@ function quorumOf({ nonce, cluster, config }: NodeState, raft: RaftState): Quoru
   };
 }
 
-function mayFollowerAsk({ direct }: NodeState, group: Group): boolean {
+function mayFollowerAsk({ direct }: DirectView, group: Group): boolean {
   const { stream } = group.routing;
   if (stream === null || stream !== direct.source) return false;
   // A question must not overtake a forwarded write whose outcome is unknown (rule 4).
@@ -109,7 +110,7 @@ function mayFollowerAsk({ direct }: NodeState, group: Group): boolean {
  * Sends the commit index to a follower whose reads wait for it. The follower would otherwise learn
  * it only with the next append.
  */
-export function tellCommit(node: NodeState, peer: number): void {
+export function tellCommit(node: DirectView, peer: number): void {
   const group = findGroup(node, CATALOG_GROUP);
   if (node.phase !== 'serving' || group === null) return;
   for (const { member } of group.raft.leading?.progress ?? []) {
@@ -121,7 +122,7 @@ export function tellCommit(node: NodeState, peer: number): void {
  * Counts the reads that readers have confirmed. A group's reads count at its leader, as they do
  * under tickets.
  */
-export function countConfirmed({ direct, now, config }: NodeState, group: Group): void {
+export function countConfirmed({ direct, now, config }: DirectView, group: Group): void {
   direct.mandate.countAt = now + config.heartbeatMs;
   const counts = direct.port!.takeConfirmed();
   if (counts === null) return;

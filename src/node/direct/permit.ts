@@ -13,14 +13,14 @@ import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { type Group, usesLeases } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
-import type { NodeState } from '../state.ts';
+import type { DirectView } from './view.ts';
 
 export const PERMIT_MS_MAX = 500;
 /** The wall clock may run ahead of the monotonic one by twice the reader's tolerance. */
 export const HORIZON_MARGIN_MS = 11;
 
 /** Sets the permit's end, wall offset and horizon. */
-export function renewPermit(node: NodeState, group: Group): void {
+export function renewPermit(node: DirectView, group: Group): void {
   const { direct, now } = node;
   const { permit } = direct;
   permit.end = 0;
@@ -46,7 +46,7 @@ function isCurrent({ raft: { leading, commitIndex }, store }: Group): boolean {
 }
 
 /** Whether this node alone is a quorum. It also records the configuration that the permit depends on. */
-function isOnlyVoter({ direct }: NodeState, { raft }: Group): boolean {
+function isOnlyVoter({ direct }: DirectView, { raft }: Group): boolean {
   const configuration = currentConfiguration(raft);
   if (configuration !== direct.configuration) {
     direct.configuration = configuration;

@@ -5,13 +5,14 @@ import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Permit } from '../../ports/reader.ts';
 import type { TurnReason } from '../clients/loans.ts';
+import { findGroup, hasSeveralGroups } from '../common.ts';
 import { hasUnorderedRequest, mayReadHere } from '../forwarding/follower-reads.ts';
 import { type Group, isLeading, isTied, usesLeases } from '../group.ts';
-import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
 import { countConfirmed } from './mandate.ts';
 import { renewPermit } from './permit.ts';
 import { isInsideEntry } from './state.ts';
 import { askForTickets, issueTickets } from './tickets.ts';
+import type { DirectView } from './view.ts';
 
 /** After a failed ticket, reads stay with the core for this many election timeouts. */
 const REST_TIMEOUTS = 2;
@@ -19,14 +20,14 @@ const REST_TIMEOUTS = 2;
 const SLOW_MICROS_MIN = 1000;
 
 /** Asks for tickets. Call it after routing, so that a ticket shares the turn's read round. */
-export function askForReader(node: NodeState): void {
+export function askForReader(node: DirectView): void {
   if (node.direct.source === null) return;
   const group = followSource(node);
   if (group !== null && node.direct.waits.length > 0) askForTickets(node, group);
 }
 
 /** Issues tickets and publishes the permit. Call it after apply, once changes of users are in effect. */
-export function permitReads(node: NodeState): void {
+export function permitReads(node: DirectView): void {
   const { direct, connections } = node;
   if (direct.source === null && connections.loans.borrowers === 0) return;
   const group = followSource(node);
@@ -46,14 +47,14 @@ export function permitReads(node: NodeState): void {
  * Reopens the gate, as the turn's last step. The steps since `permitReads` may have closed the
  * gate, or ended the source.
  */
-export function reopenGate(node: NodeState): void {
+export function reopenGate(node: DirectView): void {
   const { direct } = node;
   if (direct.source === null) return;
   const group = followSource(node);
   if (group !== null && !direct.isGateOpen) publish(node, group);
 }
 
-function publish(node: NodeState, group: Group): void {
+function publish(node: DirectView, group: Group): void {
   const { direct } = node;
   if (isInsideEntry(group.store)) return;
   renewPermit(node, group);
@@ -71,7 +72,7 @@ function listTables(store: StoreState, { tables }: Permit): void {
 }
 
 /** Ends all loans if what they rest on has changed. Returns the group if the reader may answer. */
-function followSource(node: NodeState): Group | null {
+function followSource(node: DirectView): Group | null {
   const { direct } = node;
   const { loans, logins } = node.connections;
   const group = findGroup(node, CATALOG_GROUP);
@@ -85,7 +86,7 @@ function followSource(node: NodeState): Group | null {
   return isOn ? group : null;
 }
 
-function refusalOf(node: NodeState, group: Group | null): TurnReason | null {
+function refusalOf(node: DirectView, group: Group | null): TurnReason | null {
   if (hasSeveralGroups(node)) return 'groups';
   const { monitors, slowLog, pause } = node.connections.out.call.activity;
   if (pause.mode === 'ALL') return 'node';
@@ -94,12 +95,12 @@ function refusalOf(node: NodeState, group: Group | null): TurnReason | null {
   return group !== null && isServing(node) && isFit(node, group) ? null : 'node';
 }
 
-function isServing({ phase, stopping, ring, roster, connections }: NodeState): boolean {
+function isServing({ phase, stopping, ring, roster, connections }: DirectView): boolean {
   if (phase !== 'serving' || stopping !== null || ring === null) return false;
   return roster.standing === 'member' && connections.logins.users.isKnown;
 }
 
-function isFit(node: NodeState, group: Group): boolean {
+function isFit(node: DirectView, group: Group): boolean {
   const { store } = group;
   if (node.now < node.direct.restUntil || group.rebuild !== null || isTied(group)) return false;
   if (!isAtCommandsLevel(store)) return false;
@@ -108,7 +109,7 @@ function isFit(node: NodeState, group: Group): boolean {
   return isLeading(group) || mayReadHere(node, group.route);
 }
 
-function revoke({ direct, feeds, connections: { loans } }: NodeState): void {
+function revoke({ direct, feeds, connections: { loans } }: DirectView): void {
   if (direct.source === null) return;
   direct.port!.revoke();
   loans.count();
@@ -123,7 +124,7 @@ function revoke({ direct, feeds, connections: { loans } }: NodeState): void {
 }
 
 /** Adds the reader's replies to the node's counters. */
-export function countDirectReads(node: NodeState, reads: number, ticketed: number): void {
+export function countDirectReads(node: DirectView, reads: number, ticketed: number): void {
   const { counters, direct } = node;
   const group = findGroup(node, CATALOG_GROUP)!;
   counters.gets += reads;

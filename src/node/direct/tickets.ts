@@ -12,14 +12,14 @@ import { askLeader, newRound } from '../feeds/barrier.ts';
 import type { Asker } from '../feeds/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { resolveReadRounds } from '../reads/leader-reads.ts';
-import type { NodeState } from '../state.ts';
+import type { DirectView } from './view.ts';
 
 /** How long a read waits in the reader. */
 export const waitMsOf = ({ heartbeatMs }: NodeConfig): number => 2 * heartbeatMs;
 
 /** Reads that no question covers yet share one item, so the list grows only by one for each question. */
 export function noteWaitingReads(
-  node: NodeState,
+  node: DirectView,
   { number, reads }: Extract<ReaderEvent, { kind: 'reads-waiting' }>,
 ): void {
   const { direct, now } = node;
@@ -37,11 +37,11 @@ export function noteWaitingReads(
   }
 }
 
-const askerOf = ({ direct }: NodeState, group: Group): Asker =>
+const askerOf = ({ direct }: DirectView, group: Group): Asker =>
   isLeading(group) ? direct.asker : group.routing.stream!.held.asker;
 
 /** Asks the leader for a read index for the waiting reads that have none yet. */
-export function askForTickets(node: NodeState, group: Group): void {
+export function askForTickets(node: DirectView, group: Group): void {
   const { direct } = node;
   // An asker has one question open. This turn's frames may have confirmed it.
   if (group.readRounds.confirmed.length > 0) resolveReadRounds(node, group);
@@ -54,7 +54,7 @@ export function askForTickets(node: NodeState, group: Group): void {
 }
 
 /** A wait keeps the first answer that serves it. A busy group's newest index is always ahead. */
-function takeAnswer({ direct }: NodeState, { answer }: Asker): void {
+function takeAnswer({ direct }: DirectView, { answer }: Asker): void {
   for (const wait of direct.waits) {
     if (wait.index !== 0 || wait.round > answer.round) continue;
     wait.index = answer.index;
@@ -66,7 +66,7 @@ function takeAnswer({ direct }: NodeState, { answer }: Asker): void {
  * Raises the permit's ticket as far as the store allows. Returns false if the leader's answer is
  * refused or late (rule 4).
  */
-export function issueTickets(node: NodeState, group: Group): boolean {
+export function issueTickets(node: DirectView, group: Group): boolean {
   const { direct, now, config } = node;
   const { waits } = direct;
   const asker = askerOf(node, group);

@@ -7,9 +7,9 @@
 import type { NodeId } from '../../base/units.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { knownLevel } from '../replication/feature-level.ts';
-import type { NodeState } from '../state.ts';
 import { DIRECTORY_TYPE, otherMembers, send } from './messages.ts';
 import type { DirectoryState } from './state.ts';
+import type { DirectoryView } from './view.ts';
 
 const CARD_EVERY_MS = 1000;
 const ADDRESS_KEPT_MS = 5 * CARD_EVERY_MS;
@@ -33,7 +33,7 @@ export function noteService(directory: DirectoryState, name: string): void {
   remember(directory.services, name, SERVICES_MAX);
 }
 
-export function sendCards(node: NodeState): void {
+export function sendCards(node: DirectoryView): void {
   const { directory, config, now } = node;
   if (config.advertised === null && directory.ownServices.size === 0) return;
   if (now < directory.nextCardAt || knownLevel(node) < LEVEL_5) return;
@@ -44,7 +44,7 @@ export function sendCards(node: NodeState): void {
   }
 }
 
-export function receiveCard({ directory, now }: NodeState, from: NodeId, text: string): void {
+export function receiveCard({ directory, now }: DirectoryView, from: NodeId, text: string): void {
   const [address = '', ...names] = text.split('\n', 1 + OWN_SERVICES_MAX);
   if (ADDRESS.test(address)) directory.addresses.set(from, { address, at: now });
   else directory.addresses.delete(from);
@@ -53,7 +53,7 @@ export function receiveCard({ directory, now }: NodeState, from: NodeId, text: s
 }
 
 /** A node may have restarted without its flag. One that is down keeps its address. */
-export function forgetAddresses({ directory, memberWatch, roster, now }: NodeState): void {
+export function forgetAddresses({ directory, memberWatch, roster, now }: DirectoryView): void {
   for (const [id, known] of directory.addresses) {
     if (!memberWatch.linksUp.has(id) && roster.ids.includes(id)) known.at = now;
     else if (now - known.at > ADDRESS_KEPT_MS) directory.addresses.delete(id);

@@ -5,7 +5,8 @@ import { allMembers } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup } from '../common.ts';
+import type { DirectoryView } from './view.ts';
 
 export const DIRECTORY_TYPE = { CARD: 1, LIST: 2, KILL: 3, ANSWER: 4, FAILOVER: 5 } as const;
 const HEAD_BYTES = 8;
@@ -18,7 +19,7 @@ export interface Message {
   readonly text: string;
 }
 
-export function send(node: NodeState, to: Member, { type, number, text }: Message): void {
+export function send(node: DirectoryView, to: Member, { type, number, text }: Message): void {
   const body = new Uint8Array(HEAD_BYTES + align8(text.length));
   putU32(body, 0, number);
   putU32(body, 4, text.length);
@@ -35,7 +36,7 @@ export function readMessage(type: number, body: Uint8Array): Message | null {
 }
 
 /** Group 0 is on every node. */
-export function otherMembers(node: NodeState): Member[] {
+export function otherMembers(node: DirectoryView): Member[] {
   const group = findGroup(node, CATALOG_GROUP);
   const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
   return members.filter(({ id }) => id !== node.config.id);

@@ -16,10 +16,10 @@ import {
 } from '../../core/protocol/resp/directory.ts';
 import type { Member } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { NodeState } from '../state.ts';
 import { requestFailover } from './failover.ts';
 import { DIRECTORY_TYPE, type Message, otherMembers, send } from './messages.ts';
 import type { Poll } from './state.ts';
+import type { DirectoryView } from './view.ts';
 
 const PATIENCE_TIMEOUTS = 2;
 const HELD_MAX = 1024;
@@ -30,7 +30,7 @@ const isSame = (left: Question, right: Question): boolean =>
   left.node === right.node && left.kind === right.kind && left.text === right.text;
 
 export function hold(
-  node: NodeState,
+  node: DirectoryView,
   { id: connection }: Connection,
   slot: number,
   { question, reply }: NonNullable<AskingReply['asks']>,
@@ -50,7 +50,7 @@ export function hold(
   }
 }
 
-function start(node: NodeState, poll: Poll): void {
+function start(node: DirectoryView, poll: Poll): void {
   const { directory, config, now } = node;
   const { question, answers } = poll;
   // The nonce keeps answers to an earlier process apart.
@@ -66,14 +66,14 @@ function start(node: NodeState, poll: Poll): void {
   }
 }
 
-function isOver({ memberWatch, now }: NodeState, { sent, answers }: Poll): boolean {
+function isOver({ memberWatch, now }: DirectoryView, { sent, answers }: Poll): boolean {
   const isSettled = ([id, text]: [number, string | null]): boolean =>
     text !== null || !memberWatch.linksUp.has(id as Member['id']);
   return now >= sent!.until || [...answers].every(isSettled);
 }
 
 /** Ends the polls that are over, and starts those that waited for them. */
-export function advancePolls(node: NodeState): void {
+export function advancePolls(node: DirectoryView): void {
   const { directory } = node;
   const open: Poll[] = [];
   for (const poll of directory.polls) {
@@ -86,7 +86,7 @@ export function advancePolls(node: NodeState): void {
   release(node);
 }
 
-function release({ directory: { answered }, connections }: NodeState): void {
+function release({ directory: { answered }, connections }: DirectoryView): void {
   for (let bytes = 0; bytes < LIST_BYTES_MAX && answered.length > 0; ) {
     const { held, answers } = answered.shift()!;
     const connection = connections.find(held.connection);
@@ -97,7 +97,7 @@ function release({ directory: { answered }, connections }: NodeState): void {
   }
 }
 
-export function receiveAnswer(node: NodeState, from: Member, { number, text }: Message): void {
+export function receiveAnswer(node: DirectoryView, from: Member, { number, text }: Message): void {
   const poll = node.directory.polls.find(({ sent }) => sent?.number === number);
   if (poll?.answers.get(from.id) !== null) return;
   poll.answers.set(from.id, text);
@@ -105,7 +105,7 @@ export function receiveAnswer(node: NodeState, from: Member, { number, text }: M
 }
 
 /** The oldest clients, as far as their lines fit. */
-export function ownList({ connections }: NodeState): string {
+export function ownList({ connections }: DirectoryView): string {
   let text = '';
   for (const line of clientLines(connections.out.call.activity, [])) {
     if (text.length + line.length >= LIST_BYTES_MAX) break;
@@ -115,7 +115,7 @@ export function ownList({ connections }: NodeState): string {
 }
 
 /** Closes those of the clients that are this node's, and returns their number. */
-export function killOwn({ connections, config }: NodeState, ids: string): number {
+export function killOwn({ connections, config }: DirectoryView, ids: string): number {
   let count = 0;
   for (const victim of ids.split(' ').map(Number)) {
     const connection = connections.find(victim % CLIENT_IDS_PER_NODE);

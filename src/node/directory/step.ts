@@ -6,7 +6,6 @@ import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Directory } from '../../core/protocol/resp/directory.ts';
 import type { Member } from '../../core/types.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
-import type { NodeState } from '../state.ts';
 import { forgetAddresses, noteService, receiveCard, sendCards } from './cards.ts';
 import { requestFailover, startFailover } from './failover.ts';
 import { DIRECTORY_TYPE, readMessage, send } from './messages.ts';
@@ -19,11 +18,12 @@ import {
   storesOf,
   topologyOf,
 } from './topology.ts';
+import type { DirectoryView } from './view.ts';
 
 const SWITCH_MASTER = latin1Bytes('+switch-master');
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
-export const directoryServer = (getNode: () => NodeState): Directory => ({
+export const directoryServer = (getNode: () => DirectoryView): Directory => ({
   named: () => namedOf(getNode()),
   stores: () => storesOf(getNode()),
   topology: () => topologyOf(getNode()),
@@ -31,7 +31,7 @@ export const directoryServer = (getNode: () => NodeState): Directory => ({
   noteService: (name) => noteService(getNode().directory, name),
 });
 
-export function receiveDirectory(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receiveDirectory(node: DirectoryView, view: PeerFrameView, from: Member): void {
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const message = readMessage(view.type, body);
   const answer = (text: string): void =>
@@ -45,7 +45,7 @@ export function receiveDirectory(node: NodeState, view: PeerFrameView, from: Mem
 }
 
 /** It runs with the sweep of timeouts: ten times a second on a node with clients. */
-export function sweepDirectory(node: NodeState): void {
+export function sweepDirectory(node: DirectoryView): void {
   const { directory } = node;
   if (directory.polls.length + directory.answered.length > 0) advancePolls(node);
   if (directory.addresses.size > 0) forgetAddresses(node);
@@ -56,13 +56,13 @@ export function sweepDirectory(node: NodeState): void {
 }
 
 /** Empty unless clients of Sentinel use the cluster. So no other subscriber gets a new message. */
-function servicesOf(node: NodeState): Set<string> {
+function servicesOf(node: DirectoryView): Set<string> {
   const listed = namedOf(node).sentinelNames.map((name) => latin1(encodeUtf8(name)));
   return new Set([...listed, ...node.directory.services]);
 }
 
 /** Each node tells only its own subscribers, as a Sentinel does. */
-function announceLeader(node: NodeState): void {
+function announceLeader(node: DirectoryView): void {
   const { directory, pubsub } = node;
   const [before, leader] = [directory.announced, reachableLeader(node)];
   if (leader === NOBODY || leader === before?.id) return;
@@ -84,7 +84,7 @@ function announceLeader(node: NodeState): void {
 }
 
 /** Most clients of Sentinel and of Redis Cluster look for another node only when a connection ends. */
-function dismissIfCutOff(node: NodeState): void {
+function dismissIfCutOff(node: DirectoryView): void {
   const { directory, connections } = node;
   const { wasCutOff } = directory;
   directory.wasCutOff = isCutOff(node);

@@ -17,17 +17,18 @@ import { clientAddressOf } from '../../core/roster/record.ts';
 import type { Stores } from '../../core/setting-stores.ts';
 import { isLive } from '../../core/swim/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { listMembers } from '../membership/changes.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { redirectAddress } from '../requests/redirect-address.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { DirectoryView } from './view.ts';
 
-export const namedOf = (node: NodeState): NamedSettings =>
+export const namedOf = (node: DirectoryView): NamedSettings =>
   findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
 
 /** The stores of the cluster's settings, as this node has applied them. Null: it has none yet. */
-export function storesOf(node: NodeState): Stores | null {
+export function storesOf(node: DirectoryView): Stores | null {
   const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
   if (settings === null) return null;
   const notifications = classesText(notificationClasses(node));
@@ -35,23 +36,23 @@ export function storesOf(node: NodeState): Stores | null {
 }
 
 /** NOBODY also if its link has broken, which shows a crash long before an election does. */
-export function reachableLeader(node: NodeState): NodeId {
+export function reachableLeader(node: DirectoryView): NodeId {
   const leader = findGroup(node, CATALOG_GROUP)?.raft.leader ?? NOBODY;
   return leader === node.config.id || node.memberWatch.linksUp.has(leader) ? leader : NOBODY;
 }
 
-function addressOf(node: NodeState, id: NodeId): string {
+function addressOf(node: DirectoryView, id: NodeId): string {
   const { config, roster, directory } = node;
   if (id === config.id) return config.advertised ?? clientAddressOf(roster.addressOf(id) ?? '');
   return directory.addresses.get(id)?.address ?? redirectAddress(node, id) ?? '';
 }
 
-export function isUp(node: NodeState, id: NodeId): boolean {
+export function isUp(node: DirectoryView, id: NodeId): boolean {
   if (id === node.config.id || id === reachableLeader(node)) return true;
   return node.memberWatch.linksUp.has(id) && isLive(node.swim?.members.get(id)?.state ?? 'alive');
 }
 
-export const reachesQuorums = (node: NodeState): boolean =>
+export const reachesQuorums = (node: DirectoryView): boolean =>
   !isCutOff(node) &&
   node.routes.every(({ replica, heard }) => {
     const own = replica === null ? null : currentConfiguration(replica.raft);
@@ -59,27 +60,27 @@ export const reachesQuorums = (node: NodeState): boolean =>
     return configuration !== undefined && hasQuorum(configuration, ({ id }) => isUp(node, id));
   });
 
-function offsetOf(node: NodeState, id: NodeId): number {
+function offsetOf(node: DirectoryView, id: NodeId): number {
   const group = findGroup(node, CATALOG_GROUP);
   const applied = group?.store.appliedIndex ?? 0;
   const progress = group?.raft.leading?.progress.find(({ member }) => member.id === id);
   return id === node.config.id ? applied : Math.min(applied, progress?.matchIndex ?? applied);
 }
 
-export function placeOf(node: NodeState, id: NodeId): Place {
+export function placeOf(node: DirectoryView, id: NodeId): Place {
   const [, host = '', port = 0] = /^\[?(.*?)\]?:(\d+)$/.exec(addressOf(node, id)) ?? [];
   const name = `${node.cluster ?? ''}${id.toString(16).padStart(8, '0')}`.padStart(40, '0');
   return { id, host, port: Number(port), name, isUp: isUp(node, id), offset: offsetOf(node, id) };
 }
 
-function masterOf(node: NodeState): NodeId {
+function masterOf(node: DirectoryView): NodeId {
   if (isCutOff(node)) return NOBODY;
   const leader = reachableLeader(node);
   const mayStandIn = node.stopping === null && node.directory.announced?.id !== node.config.id;
   return leader === NOBODY && mayStandIn ? node.config.id : leader;
 }
 
-export function topologyOf(node: NodeState): Topology {
+export function topologyOf(node: DirectoryView): Topology {
   const group = findGroup(node, CATALOG_GROUP);
   const master = masterOf(node);
   const others = listMembers(node).filter(({ id, state }) => state === 'active' && id !== master);

@@ -9,9 +9,10 @@
 import { assert } from '../../base/assert.ts';
 import { logIndex } from '../../base/units.ts';
 import { bytesBetween, isInLog } from '../../core/raft/log.ts';
+import { findGroup, wake } from '../common.ts';
 import type { Group } from '../group.ts';
-import { findGroup, type NodeState, wake } from '../state.ts';
 import { readUnloaded } from './reads.ts';
+import type { EntriesView } from './view.ts';
 
 /** The entries that wait, and the reads that run, take about as much as this many full reads. */
 const READS_AHEAD = 4;
@@ -31,7 +32,7 @@ export const aheadBytes = ({ logReads: reads }: Group): number =>
   reads.ahead.reduce((sum, { bytes }) => sum + bytes, reads.awaitedBytes);
 
 /** Starts a read for each group that needs one, beginning with another group each time. */
-export function readAhead(node: NodeState): void {
+export function readAhead(node: EntriesView): void {
   const { awake, config, entries } = node;
   let freeBytes = READS_AHEAD * config.entryReadBytesMax;
   for (const group of awake) {
@@ -55,7 +56,7 @@ const lastToRead = ({ applyThrough, raft }: Group): number =>
 const isBehind = (group: Group): boolean =>
   group.rebuild === null && group.store.appliedIndex < lastToRead(group);
 
-function readNext(node: NodeState, group: Group, bytes: number): void {
+function readNext(node: EntriesView, group: Group, bytes: number): void {
   const { logReads: reads, store, raft } = group;
   const [batch] = reads.ahead;
   const after =

@@ -9,15 +9,20 @@ import { failure } from '../../base/errors.ts';
 import { type LogIndex, millis } from '../../base/units.ts';
 import { isInLog, type LogSize } from '../../core/raft/log.ts';
 import type { ReadRequest, ReadResult } from '../../core/wal/reads.ts';
+import { failNode, findGroup, wake } from '../common.ts';
 import type { AdminRequest } from '../contract.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { failNode, findGroup, type NodeState, wake } from '../state.ts';
 import type { OnRead } from './state.ts';
+import type { EntriesView } from './view.ts';
 
 /** `onRead` runs later, from `deliverReads`. */
-export function readFromWal(node: NodeState, range: Omit<ReadRequest, 'id'>, onRead: OnRead): void {
+export function readFromWal(
+  node: EntriesView,
+  range: Omit<ReadRequest, 'id'>,
+  onRead: OnRead,
+): void {
   const id = node.entries.nextReadId++;
   node.entries.readers.set(id, onRead);
   stepWal(node, { kind: 'read', request: { id, ...range } });
@@ -25,7 +30,7 @@ export function readFromWal(node: NodeState, range: Omit<ReadRequest, 'id'>, onR
 
 /** Reads unloaded entries. They may have left the log by the time that `onRead` gets them. */
 export function readUnloaded(
-  node: NodeState,
+  node: EntriesView,
   group: Group,
   { first, entries, bytes }: LogSize & { readonly first: LogIndex },
   onRead: OnRead,
@@ -37,7 +42,7 @@ export function readUnloaded(
 
 /** Reads for an archive, which gets only entries that are still in the log. */
 export function readForArchive(
-  node: NodeState,
+  node: EntriesView,
   { group: id, range, onRead }: Extract<AdminRequest, { kind: 'read-log' }>,
 ): void {
   const group = findGroup(node, id);
@@ -50,7 +55,7 @@ export function readForArchive(
   });
 }
 
-export function deliverReads(node: NodeState): void {
+export function deliverReads(node: EntriesView): void {
   const { results, readers } = node.entries;
   while (results.length > 0 && node.failure === null && node.phase !== 'stopped') {
     const result = results.shift()!;
@@ -61,7 +66,7 @@ export function deliverReads(node: NodeState): void {
   }
 }
 
-function noteMissing(node: NodeState, { request, fault }: ReadResult): void {
+function noteMissing(node: EntriesView, { request, fault }: ReadResult): void {
   if (fault !== null) node.entries.lastFault = fault;
   const group = findGroup(node, request.group);
   if (group === null) return;

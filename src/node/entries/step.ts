@@ -9,23 +9,24 @@
  */
 import { wantedFromDisk } from '../../core/raft/replicate.ts';
 import type { Progress } from '../../core/raft/state.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { readAhead } from './read-ahead.ts';
 import { deliverReads, readUnloaded } from './reads.ts';
 import { unloadEntries } from './unload.ts';
+import type { EntriesView } from './view.ts';
 
 /** Entries are unloaded each time that this fraction of their limit has been appended. */
 const UNLOADS_PER_LIMIT = 8;
 
 /** Hands out what the disk has read. The next reads then run while the turn applies these entries. */
-export function takeReads(node: NodeState): void {
+export function takeReads(node: EntriesView): void {
   deliverReads(node);
   if (node.phase === 'serving') readAhead(node);
 }
 
-export function moveEntries(node: NodeState): void {
+export function moveEntries(node: EntriesView): void {
   if (node.phase !== 'serving') return;
   const { entries, config } = node;
   const hasGrown = entries.addedBytes * UNLOADS_PER_LIMIT > config.entryMemoryBytes;
@@ -47,7 +48,7 @@ export function moveEntries(node: NodeState): void {
   if (isAnyBehind) readAhead(node);
 }
 
-function readForMember(node: NodeState, group: Group, progress: Progress): void {
+function readForMember(node: EntriesView, group: Group, progress: Progress): void {
   const { member, nextIndex: first } = progress;
   const { members, retryAt } = group.logReads;
   if (members.has(member.store) || node.now < retryAt) return;

@@ -10,8 +10,8 @@ import { type LogIndex, millis } from '../../base/units.ts';
 import { ENTRY_OVERHEAD_BYTES, type Log } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
 import { aheadBytes } from './read-ahead.ts';
+import type { EntriesView } from './view.ts';
 
 export const UNAPPLIED_FACTOR = 8;
 const UNLOAD_MS = 100;
@@ -20,7 +20,7 @@ const loadedBytes = (log: Log): number =>
   log.loadedBytes + log.entries.length * ENTRY_OVERHEAD_BYTES;
 
 /** The memory of the node's log: its entries in memory, and the indexes of those on disk. */
-export function logMemoryBytes({ groups, wal }: NodeState): number {
+export function logMemoryBytes({ groups, wal }: EntriesView): number {
   let bytes = wal?.fetchedBytes ?? 0;
   for (const row of wal?.ledger.groups.values() ?? []) bytes += row.entries.memoryBytes;
   for (const group of groups) {
@@ -30,7 +30,7 @@ export function logMemoryBytes({ groups, wal }: NodeState): number {
   return bytes;
 }
 
-export function unloadEntries(node: NodeState): void {
+export function unloadEntries(node: EntriesView): void {
   const { entries, config, now } = node;
   entries.addedBytes = 0;
   entries.unloadAt = millis(now + UNLOAD_MS);
@@ -44,7 +44,7 @@ const lastDurable = ({ raft }: Group): number => raft.durableIndex;
 const lastApplied = ({ raft, store }: Group): number =>
   Math.min(store.appliedIndex, raft.durableIndex);
 
-function unloadAbove(node: NodeState, bytesMax: number, lastOf: (group: Group) => number): void {
+function unloadAbove(node: EntriesView, bytesMax: number, lastOf: (group: Group) => number): void {
   let excessBytes = -bytesMax;
   for (const { raft } of node.groups) excessBytes += loadedBytes(raft.log);
   for (const group of node.groups) {

@@ -1,9 +1,9 @@
 /** Invariants of one node's etcd services. They hold between turns. */
 import { assert } from '../../base/assert.ts';
-import type { NodeState } from '../state.ts';
+import type { EtcdView } from './view.ts';
 import type { Outlet, Watchers } from './watchers.ts';
 
-export function checkEtcd({ etcd }: NodeState): void {
+export function checkEtcd({ etcd }: EtcdView): void {
   if (etcd === null) return;
   const { writes, waiting, streams, progress, reads } = etcd;
   assert(writes.countBytes() === writes.bytes, 'memory-bound', 'miscounted bytes of writes');

@@ -10,30 +10,30 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { leaderOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { lacksDiskSpace } from '../storage/disk-space.ts';
 import { lacksEtcdQuota } from '../storage/quota-alarm.ts';
 import { OWN_ALARMS } from './errors.ts';
 import { isRoot } from './rights.ts';
 import { groupOf, type Outcome, spaceOf } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 /** Tools take a size of 0 for a fault. */
 const EMPTY_BYTES = 4096;
 const NO_SPACE = ENUMERATIONS.AlarmType.indexOf('NOSPACE');
 
-export const responseOf = (node: NodeState, ...parts: Uint8Array[]): Outcome => ({
+export const responseOf = (node: EtcdView, ...parts: Uint8Array[]): Outcome => ({
   revision: spaceOf(node).revision,
   parts,
 });
 
-export const isLearner = ({ roster: { record } }: NodeState, id: number): boolean =>
+export const isLearner = ({ roster: { record } }: EtcdView, id: number): boolean =>
   record !== null && lineOf(record, id)?.role === 'learner';
 
 /** The alarm NOSPACE. Clients get the same error for a full quota and for a full disk. */
-export const hasSpaceAlarm = (node: NodeState): boolean =>
+export const hasSpaceAlarm = (node: EtcdView): boolean =>
   lacksEtcdQuota(groupOf(node).store) || lacksDiskSpace(node);
 
-export function status(node: NodeState): Outcome {
+export function status(node: EtcdView): Outcome {
   const { raft, store, route } = groupOf(node);
   const { bytes, historyBytes } = spaceOf(node);
   const leader = leaderOf(node, route);
@@ -64,7 +64,7 @@ export function status(node: NodeState): Outcome {
  * Every port takes TLS if one does, so the URLs have the scheme that the caller has used. As in etcd,
  * a member that has never run has neither a name nor a client URL.
  */
-export function memberList(node: NodeState, call: Call): Outcome {
+export function memberList(node: EtcdView, call: Call): Outcome {
   const { ids, addresses, record } = node.roster;
   const started = new Set(allMembers(currentConfiguration(groupOf(node).raft)).map(({ id }) => id));
   const scheme = call.login.isEncrypted ? 'https' : 'http';
@@ -86,7 +86,7 @@ export function memberList(node: NodeState, call: Call): Outcome {
 }
 
 /** The alarm ends by itself when there is room, so disarming it does nothing. */
-export function alarm(node: NodeState, message: Uint8Array): Outcome {
+export function alarm(node: EtcdView, message: Uint8Array): Outcome {
   const request = decodeMessage('AlarmRequest', message);
   if (request === null) return ETCD_ERROR.MALFORMED;
   const action = ENUMERATIONS.AlarmAction[request.action];
@@ -97,7 +97,7 @@ export function alarm(node: NodeState, message: Uint8Array): Outcome {
 }
 
 /** Authentication counts as enabled unless a caller without a login may do everything. */
-export function authStatus(node: NodeState): Outcome {
+export function authStatus(node: EtcdView): Outcome {
   const { users } = node.connections.logins;
   const anonymous = users.forEtcd(users.anonymous);
   const enabled = anonymous === null || !isRoot(anonymous);

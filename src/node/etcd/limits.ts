@@ -5,8 +5,8 @@
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import type { ClientLimit } from '../../ports/access.ts';
-import type { NodeState } from '../state.ts';
 import type { EtcdNode } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 /** The memory of a stream without its token, its request and its watchers. */
 const STREAM_BYTES = 1024;
@@ -27,7 +27,7 @@ export function hasRoomFor({ etcd, config }: EtcdNode, { method }: Call): boolea
 
 /** Logs that the call has met the limit, and returns its error. */
 export function refuseAtLimit(
-  { ports, connections }: NodeState,
+  { ports, connections }: EtcdView,
   call: Call,
   limit: ClientLimit,
 ): EtcdError {

@@ -18,10 +18,10 @@ import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
-import type { NodeState } from '../state.ts';
 import { answer } from './replies.ts';
 import { type Caller, type EtcdNode, storeOf } from './state.ts';
 import { TOKEN_LIFETIME_MS } from './token-keys.ts';
+import type { EtcdView } from './view.ts';
 
 const TOKENS_MAX = 16_384;
 const CHECKS_MAX = 4096;
@@ -132,13 +132,13 @@ export class Logins {
   }
 
   /** Hashes a new password, which has one character for each byte. */
-  hash(node: NodeState, call: Call, text: string, hashed: (answer: PasswordAnswer) => void): void {
+  hash(node: EtcdView, call: Call, text: string, hashed: (answer: PasswordAnswer) => void): void {
     const secrets = [{ text, isDigest: false }];
     this.#check(node, call, { isLogin: false, user: '', created: 0, hashes: [], secrets }, hashed);
   }
 
   #check(
-    { ports, connections }: NodeState,
+    { ports, connections }: EtcdView,
     call: Call,
     question: Omit<PasswordJob, 'connection'>,
     checked: (answer: PasswordAnswer) => void,
@@ -154,14 +154,14 @@ export class Logins {
   }
 }
 
-function newToken(node: NodeState, { name, created }: User, hash: string): string {
+function newToken(node: EtcdView, { name, created }: User, hash: string): string {
   const { id, secret } = node.tokenKeys.own(node);
   const claims = `${name}:${created}:${Math.floor(node.wall) + TOKEN_LIFETIME_MS}:${id}`;
   return `${claims}:${node.ports.access.signToken(secret, `${claims}:${hash}`)}`;
 }
 
 /** Logs that the caller lacks a right. An anonymous client logs in when it gets USER_EMPTY. */
-export function deny({ connections }: NodeState, { call, user }: Caller): EtcdError {
+export function deny({ connections }: EtcdView, { call, user }: Caller): EtcdError {
   const command = `etcd|${call.method.name.toLowerCase()}`;
   connections.logins.accessControl.forbid(
     call.login,
@@ -173,7 +173,7 @@ export function deny({ connections }: NodeState, { call, user }: Caller): EtcdEr
 }
 
 /** Whether a stream's user still has the rights that it began with. An open stream outlasts its token. */
-export function isUnchanged({ connections }: NodeState, { call, user }: Caller): boolean {
+export function isUnchanged({ connections }: EtcdView, { call, user }: Caller): boolean {
   const { users } = connections.logins;
   return user === users.forEtcd(call.token === '' ? call.login.user : users.find(user.name));
 }

@@ -16,8 +16,8 @@ import { EtcdRead } from '../../core/store/etcd/read.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { leaderOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { type Done, groupOf, storeOf } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 const FIRST_SLICE_WORK = 64 * 1024;
 const LONG_SLICE_WORK = 1024 * 1024;
@@ -69,7 +69,7 @@ export class Reads {
   }
 
   /** Like `catchUp`, for a call that goes on with this node's own state if no leader answers. */
-  tryCatchUp(node: NodeState, call: Call, then: (error: EtcdError | null) => void): void {
+  tryCatchUp(node: EtcdView, call: Call, then: (error: EtcdError | null) => void): void {
     const isLeaderless = (error: EtcdError | null): boolean =>
       error === ETCD_ERROR.NO_LEADER || error === ETCD_ERROR.TIMEOUT;
     if (leaderOf(node, node.routes[0]!) === null) then(null);
@@ -86,7 +86,7 @@ export class Reads {
    * Begins a round for new reads, and releases the reads whose barrier has passed (rule 1). Call it
    * before the turn's proposals, and again after apply.
    */
-  ask(node: NodeState): void {
+  ask(node: EtcdView): void {
     const { rounds } = this;
     if (this.#arrived.length > 0) {
       rounds.push({ barrier: new Barrier(node), since: node.now, reads: this.#arrived });
@@ -113,7 +113,7 @@ export class Reads {
    * Runs the ready reads, and then the long ones. `budget` is the store's. Each of the two queues
    * may use its limit.
    */
-  run(node: NodeState, budget: Budget): void {
+  run(node: EtcdView, budget: Budget): void {
     const { ready, long } = this;
     const { limit } = budget;
     let count = 0;
@@ -136,7 +136,7 @@ export class Reads {
    * Runs one slice of a read, and returns the work spent. An unfinished read goes to `place` among
    * the long reads, or to their end if `place` is null.
    */
-  #slice(node: NodeState, read: Read, work: number, place: number | null): number {
+  #slice(node: EtcdView, read: Read, work: number, place: number | null): number {
     const { call, request, sendPart } = read;
     if (!call.isOpen) {
       read.done(ETCD_ERROR.STOPPED);

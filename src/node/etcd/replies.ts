@@ -4,9 +4,9 @@ import { ProtoWriter } from '../../core/etcd/protobuf.ts';
 import { type Call, type CallStatus, OK } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
 import { CallCounts } from '../metrics/call-counts.ts';
-import type { NodeState } from '../state.ts';
 import { streamBytesOf } from './limits.ts';
 import { type EtcdNode, groupOf, type Outcome, type Stream } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 /** A smaller message is copied, because a list of parts costs more. */
 const COPIED_BYTES_MAX = 8 * 1024;
@@ -22,12 +22,12 @@ export class Replies {
   /** The fields of a header that never change. */
   #ids: Uint8Array | null = null;
 
-  constructor(node: NodeState) {
+  constructor(node: EtcdView) {
     this.counts = new CallCounts(node);
   }
 
   /** Starts a message with its header. Pass the writer to `send`. */
-  begin(node: NodeState, revision: number): ProtoWriter {
+  begin(node: EtcdView, revision: number): ProtoWriter {
     const writer = this.#writer.clear();
     this.#ids ??= idsOf(node);
     const start = writer.begin(1);
@@ -53,7 +53,7 @@ export class Replies {
  * Encodes the header's ids. The member id is the node's id. The cluster id is the start of our
  * cluster's id, and never 0.
  */
-function idsOf({ cluster, config }: NodeState): Uint8Array {
+function idsOf({ cluster, config }: EtcdView): Uint8Array {
   const writer = new ProtoWriter();
   writer.bigint(1, BigInt(`0x${cluster!.slice(0, 16)}`) | 1n);
   writer.int(2, config.id);

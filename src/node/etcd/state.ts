@@ -25,7 +25,6 @@ import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import type { EtcdSpace } from '../../core/store/etcd/space.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
 import type { WaitingCall } from './admission.ts';
 import type { Health } from './health.ts';
 import type { Logins } from './logins.ts';
@@ -35,6 +34,7 @@ import type { Progress } from './progress.ts';
 import type { Reads } from './reads.ts';
 import type { Replies } from './replies.ts';
 import type { Snapshots } from './snapshots.ts';
+import type { EtcdView } from './view.ts';
 import type { Watchers } from './watchers.ts';
 import type { Writes } from './writes.ts';
 
@@ -66,7 +66,7 @@ export interface Etcd {
 }
 
 /** A node that has had a call. */
-export type EtcdNode = NodeState & { readonly etcd: Etcd };
+export type EtcdNode = EtcdView & { readonly etcd: Etcd };
 
 /** Who makes a request. */
 export interface Caller {
@@ -94,6 +94,6 @@ export type Outcome = Response | EtcdError;
 export type Done = (outcome: Outcome) => void;
 
 /** Call these three only once a call has been admitted. */
-export const groupOf = ({ routes }: NodeState): Group => routes[0]!.replica!;
-export const storeOf = ({ routes }: NodeState): StoreState => routes[0]!.replica!.store;
-export const spaceOf = ({ routes }: NodeState): EtcdSpace => routes[0]!.replica!.store.etcd!;
+export const groupOf = ({ routes }: EtcdView): Group => routes[0]!.replica!;
+export const storeOf = ({ routes }: EtcdView): StoreState => routes[0]!.replica!.store;
+export const spaceOf = ({ routes }: EtcdView): EtcdSpace => routes[0]!.replica!.store.etcd!;

@@ -2,7 +2,6 @@
 
 import { clearList } from '../../base/lists.ts';
 import { askForCommits } from '../feeds/barrier.ts';
-import type { NodeState } from '../state.ts';
 import { reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
 import { NOT_READY } from './errors.ts';
 import { Health } from './health.ts';
@@ -15,12 +14,13 @@ import { Reads } from './reads.ts';
 import { Replies } from './replies.ts';
 import { Snapshots } from './snapshots.ts';
 import { type Etcd, type EtcdNode, groupOf, spaceOf, storeOf } from './state.ts';
+import type { EtcdView } from './view.ts';
 import { Watchers } from './watchers.ts';
 import { Writes } from './writes.ts';
 
 const REVIEW_MS = 20;
 
-const newEtcd = (node: NodeState): Etcd => ({
+const newEtcd = (node: EtcdView): Etcd => ({
   replies: new Replies(node),
   logins: new Logins(),
   writes: new Writes(node),
@@ -42,7 +42,7 @@ const newEtcd = (node: NodeState): Etcd => ({
 });
 
 /** Admits new calls, and sends their writes. Call it before the turn's proposals. */
-export function takeCalls(state: NodeState): void {
+export function takeCalls(state: EtcdView): void {
   state.etcd ??= newEtcd(state);
   const node = state as EtcdNode;
   const { etcd, now } = node;
@@ -66,7 +66,7 @@ export function takeCalls(state: NodeState): void {
 }
 
 /** Answers writes, and runs reads and watchers. Call it after apply, and before the replies are sent. */
-export function serveCalls(state: NodeState): void {
+export function serveCalls(state: EtcdView): void {
   const node = state as EtcdNode;
   const { etcd } = node;
   const { writes, reads, watchers } = etcd;
@@ -111,7 +111,7 @@ function serveWatchers(node: EtcdNode): void {
   etcd.hasWork ||= watchers.hasWork(space) || progress.hasWork;
 }
 
-export function etcdDeadline({ etcd, now, config, phase, connections }: NodeState): number {
+export function etcdDeadline({ etcd, now, config, phase, connections }: EtcdView): number {
   if (etcd === null || phase === 'stopped' || phase === 'failed') return Number.POSITIVE_INFINITY;
   const { writes, reads, waiting, streams } = etcd;
   if (etcd.hasWork) return now;

@@ -11,8 +11,8 @@ import { allMembers } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import { groupOf } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 export const TOKEN_LIFETIME_MS = 12 * 3_600_000;
 const KEYS_MAX = 256;
@@ -42,7 +42,7 @@ export class TokenKeys {
   #askedAt = Number.NEGATIVE_INFINITY;
 
   /** Returns the key that this node signs with. It draws and shares a new one when that is due (rule 1). */
-  own(node: NodeState): TokenKey {
+  own(node: EtcdView): TokenKey {
     const wall = Math.floor(node.wall);
     if (this.#own !== null && wall + TOKEN_LIFETIME_MS <= this.#own.endsAt) return this.#own;
     const bytes = new Uint8Array(KEY_BYTES);
@@ -57,7 +57,7 @@ export class TokenKeys {
    * Finds a key, and asks the members for an unknown one (rule 2). Returns null if no node has the
    * key, or it has expired.
    */
-  find(node: NodeState, id: string): TokenKey | 'wait' | null {
+  find(node: EtcdView, id: string): TokenKey | 'wait' | null {
     const key = id === this.#own?.id ? this.#own : this.#byId.get(id);
     if (key !== undefined) return node.wall < key.endsAt ? key : null;
     const { now } = node;
@@ -74,7 +74,7 @@ export class TokenKeys {
     return 'wait';
   }
 
-  receive(node: NodeState, { type, bytes, bodyAt, bodyBytes }: PeerFrameView, from: Member): void {
+  receive(node: EtcdView, { type, bytes, bodyAt, bodyBytes }: PeerFrameView, from: Member): void {
     if (type === TYPE.ASK) {
       const keys = [...this.#byId.values()].filter(({ endsAt }) => node.wall < endsAt);
       if (keys.length > 0) send(node, from, TYPE.KEYS, keys.map(encodeKey));
@@ -111,9 +111,9 @@ function encodeKey({ id, secret, endsAt }: TokenKey): Uint8Array {
   return bytes;
 }
 
-const othersOf = (node: NodeState): Member[] =>
+const othersOf = (node: EtcdView): Member[] =>
   allMembers(currentConfiguration(groupOf(node).raft)).filter(({ id }) => id !== node.config.id);
 
-function send(node: NodeState, to: Member, type: number, parts: readonly Uint8Array[]): void {
+function send(node: EtcdView, to: Member, type: number, parts: readonly Uint8Array[]): void {
   node.peers!.send(to, { channel: CHANNEL.TOKEN_KEYS, type, group: CATALOG_GROUP }, parts);
 }

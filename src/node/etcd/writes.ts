@@ -14,11 +14,12 @@ import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
+import { isClosing } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
-import type { Requester } from '../requests/requester.ts';
-import { isClosing, type NodeState } from '../state.ts';
+import type { Requester } from '../requester.ts';
 import { errorOfRefusal } from './errors.ts';
 import { type Done, type Outcome, storeOf } from './state.ts';
+import type { EtcdView } from './view.ts';
 
 const RETRY_MS = 20;
 /** The memory of a write without its command. */
@@ -47,7 +48,7 @@ export class Writes implements Requester {
   /** How many writes did not reach the log, or have an unknown outcome. */
   failed = 0;
   retryAt = Number.POSITIVE_INFINITY;
-  readonly #node: NodeState;
+  readonly #node: EtcdView;
   #next = 0;
   readonly #sent = new Map<number, Write>();
   readonly #unsent: Write[] = [];
@@ -58,7 +59,7 @@ export class Writes implements Requester {
    */
   #held: Write[] = [];
 
-  constructor(node: NodeState) {
+  constructor(node: EtcdView) {
     this.#node = node;
   }
 

@@ -20,18 +20,18 @@ import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isLeading } from '../group.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { reportedIndex } from './progress.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
 import { askReleasedForCommits, isReleased, mayAskReleased } from './released-peers.ts';
 import type { Asker, FeedNode } from './state.ts';
+import type { FeedsView } from './view.ts';
 
 /** A follower hears of a raised level within this many heartbeats. */
 const LEVEL_HEARTBEATS = 3;
 /** No process has a higher nonce. */
 const BOOT_NONCE_MAX = 2 ** 31;
 
-export const newRound = ({ feeds }: Pick<NodeState, 'feeds'>): number => ++feeds.round;
+export const newRound = ({ feeds }: Pick<FeedsView, 'feeds'>): number => ++feeds.round;
 
 /** A round of subscribers or watchers, over any number of groups. */
 export class Barrier {
@@ -40,7 +40,7 @@ export class Barrier {
   /** By group, once its leader has answered. */
   readonly #indexes: number[] = [];
 
-  constructor(node: Pick<NodeState, 'feeds' | 'now'>) {
+  constructor(node: Pick<FeedsView, 'feeds' | 'now'>) {
     this.#round = newRound(node);
     this.#since = node.now;
   }
@@ -126,7 +126,7 @@ export function askLeader(node: FeedNode, route: Route, asker: Asker, reads: num
 
 /** `reader` is the asker of the group's follower reads, if there is one. */
 export function receiveAnswer(
-  { nonce: own, counters }: Pick<NodeState, 'nonce' | 'counters'>,
+  { nonce: own, counters }: Pick<FeedsView, 'nonce' | 'counters'>,
   route: Route,
   body: Uint8Array,
   reader: Asker | null,

@@ -2,9 +2,9 @@
 import { assert } from '../../base/assert.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { FeedsView } from './view.ts';
 
-export function checkFeeds(node: NodeState): void {
+export function checkFeeds(node: FeedsView): void {
   let bytes = 0;
   for (const route of node.routes) {
     checkFeed(node, route);
@@ -14,7 +14,7 @@ export function checkFeeds(node: NodeState): void {
   assert(bytes <= node.config.messageBytesMax, 'memory-bound', 'the journals exceed their limit');
 }
 
-function checkFeed({ feeds }: NodeState, { id, routing: { feed } }: Route): void {
+function checkFeed({ feeds }: FeedsView, { id, routing: { feed } }: Route): void {
   const { isRemote, pull, answer, pieces, asker } = feed;
   assert(asker.asked <= feeds.round, 'monotonic', 'a question for a round that has not begun');
   const isAsked = Math.max(asker.answer.round, asker.refused) <= asker.asked;
@@ -27,7 +27,7 @@ function checkFeed({ feeds }: NodeState, { id, routing: { feed } }: Route): void
 }
 
 /** `Journal.add` keeps the reports without a gap, so the newest one places them all. */
-function checkJournal({ pausedJob }: NodeState, { replica, routing: { journal } }: Route): void {
+function checkJournal({ pausedJob }: FeedsView, { replica, routing: { journal } }: Route): void {
   if (replica === null) {
     const isEmpty = journal.bytes === 0 && journal.pulls.size === 0;
     assert(isEmpty, 'memory-bound', 'a journal has outlived its replica');

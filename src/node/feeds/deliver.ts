@@ -1,14 +1,14 @@
 /** Hands a report from another node to this one's subscribers, history and waiters. */
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { KIND, type Report, readMessages } from './report.ts';
+import type { FeedsView } from './view.ts';
 
 /**
  * The next entries come with these kinds. Whoever relies on a kind that ends or begins here has
  * missed something. The history finds that by its revisions.
  */
 export function noteKinds(
-  { feeds }: Pick<NodeState, 'feeds'>,
+  { feeds }: Pick<FeedsView, 'feeds'>,
   route: Route,
   kinds: number,
   isNext: boolean,
@@ -25,7 +25,7 @@ export function noteKinds(
 }
 
 /** No entry is half applied. */
-export function deliver(node: NodeState, route: Route, report: Report): void {
+export function deliver(node: FeedsView, route: Route, report: Report): void {
   const { history, subscribers, waiters } = node.feeds;
   const { feed } = route.routing;
   const { previous, index, kinds } = report;

@@ -15,19 +15,20 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { noteKinds } from './deliver.ts';
 import { EntryMessages } from './entry-messages.ts';
 import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
+import type { FeedsView } from './view.ts';
 
 /** A journal keeps its reports for this many request timeouts, and longer if no entry follows. */
 const KEPT_TIMEOUTS = 2;
 
 /** Takes the entry and the first row of its results, once it is applied. */
-export type EndReports = (node: NodeState, group: Group, entry: Uint8Array, first: number) => void;
+export type EndReports = (node: FeedsView, group: Group, entry: Uint8Array, first: number) => void;
 
-export function beginReports(node: NodeState, group: Group): EndReports {
+export function beginReports(node: FeedsView, group: Group): EndReports {
   const { storeOut } = node;
   const { history, subscribers } = node.feeds;
   if (group.id !== CATALOG_GROUP) {
@@ -52,7 +53,7 @@ const endReported: EndReports = (node, group, entry, first) => {
   node.feeds.waiters.noteApplied(node, group.route, entry, first);
 };
 
-function record(node: NodeState, group: Group, wanted: number, isNext: boolean): EndReports {
+function record(node: FeedsView, group: Group, wanted: number, isNext: boolean): EndReports {
   const { storeOut, feeds } = node;
   const { history, subscribers } = feeds;
   const { revision: previousRevision, appliedIndex: previous } = group.store;
@@ -96,7 +97,7 @@ function record(node: NodeState, group: Group, wanted: number, isNext: boolean):
  * know which keys the old cluster had, so no cursor may lead through it.
  */
 export function followGroup(
-  { feeds: { history } }: Pick<NodeState, 'feeds'>,
+  { feeds: { history } }: Pick<FeedsView, 'feeds'>,
   { id, store }: Group,
 ): boolean {
   const isKept = history.bytesMax > 0 && isAtCommandsLevel(store) && !isRestoring(store);
@@ -105,7 +106,7 @@ export function followGroup(
 }
 
 export function notificationClasses(
-  node: Pick<NodeState, 'feeds' | 'pausedJob' | 'routes'>,
+  node: Pick<FeedsView, 'feeds' | 'pausedJob' | 'routes'>,
 ): number {
   const { feeds, pausedJob } = node;
   const store = findGroup(node, CATALOG_GROUP)?.store;
@@ -120,7 +121,7 @@ export function notificationClasses(
 }
 
 /** The largest journal gives up its oldest reports. */
-function limitJournals({ routes, config }: NodeState): void {
+function limitJournals({ routes, config }: FeedsView): void {
   for (;;) {
     let [bytes, largest] = [0, routes[0]!.routing.journal];
     for (const { routing } of routes) {
@@ -133,7 +134,7 @@ function limitJournals({ routes, config }: NodeState): void {
 }
 
 /** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
-export function noteSnapshot(node: NodeState, group: Group): void {
+export function noteSnapshot(node: FeedsView, group: Group): void {
   const { history, subscribers, waiters } = node.feeds;
   const isRebuild = group.rebuild !== null && group.rebuild.code !== 'UNAVAILABLE';
   const { feed, journal, kept } = group.routing;

@@ -6,7 +6,7 @@ import type { NodeId } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import type { FeedsView } from './view.ts';
 
 /** A follower asks again every election timeout, and is a listener for this many. */
 const LASTING_TIMEOUTS = 3;
@@ -25,14 +25,14 @@ export class Listeners {
     return this.#byGroup.size === 0;
   }
 
-  add({ now, config }: Pick<NodeState, 'now' | 'config'>, group: Group, member: Member): void {
+  add({ now, config }: Pick<FeedsView, 'now' | 'config'>, group: Group, member: Member): void {
     const listeners = this.#byGroup.get(group) ?? new Map<NodeId, Listener>();
     const told = listeners.get(member.id)?.told ?? 0;
     const until = now + LASTING_TIMEOUTS * config.electionTimeoutMs;
     this.#byGroup.set(group, listeners.set(member.id, { member, until, told }));
   }
 
-  tell(node: NodeState): void {
+  tell(node: FeedsView): void {
     for (const [group, listeners] of this.#byGroup) {
       const { commitIndex } = group.raft;
       for (const listener of listeners.values()) {

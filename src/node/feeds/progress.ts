@@ -5,8 +5,8 @@ import type { Group } from '../group.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { ageOf } from '../replication/freshness.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { FeedNode } from './state.ts';
+import type { FeedsView } from './view.ts';
 
 /** A feed goes on for this many request timeouts after its last use. */
 const LINGER_TIMEOUTS = 2;
@@ -75,7 +75,7 @@ export function reportedAge(node: FeedNode, { replica, routing: { feed } }: Rout
 
 /** While a job is paused, the history cannot learn of a group that was just loaded or installed. */
 export function isInHistory(
-  { pausedJob, feeds }: Pick<NodeState, 'pausedJob' | 'feeds'>,
+  { pausedJob, feeds }: Pick<FeedsView, 'pausedJob' | 'feeds'>,
   route: Route,
 ): boolean {
   const latest = feeds.history.latest[route.id] ?? -1;

@@ -12,19 +12,20 @@ import { allMembers, isJoint, sameMember } from '../../core/members.ts';
 import { CHANNEL, type MessageHead } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { deliver, noteKinds } from './deliver.ts';
 import { reportedIndex } from './progress.ts';
 import { ALL_KINDS, ANSWER_FLAG, FEED_TYPE, readReport } from './report.ts';
+import type { FeedsView } from './view.ts';
 
 const REPEAT_HEARTBEATS = 4;
 
 type Head = Omit<MessageHead, 'channel'>;
 
 export function send(
-  node: Pick<NodeState, 'peers'>,
+  node: Pick<FeedsView, 'peers'>,
   to: Member,
   head: Head,
   parts: readonly Uint8Array[],
@@ -33,7 +34,7 @@ export function send(
 }
 
 /** Takes reports from the replica once it has a vote and has not passed the feed. */
-export function chooseSource(node: NodeState, route: Route): void {
+export function chooseSource(node: FeedsView, route: Route): void {
   const { feed } = route.routing;
   const replica = servingReplica(route);
   const isWanted = feed.wants.at(node.now) !== 0;
@@ -52,7 +53,7 @@ export function chooseSource(node: NodeState, route: Route): void {
   Object.assign(feed, { isRemote: false, pull: null, answer: null, pieces: [] });
 }
 
-export function pull(node: NodeState, route: Route): void {
+export function pull(node: FeedsView, route: Route): void {
   const { feed } = route.routing;
   const { now, config } = node;
   const leader = feed.isRemote && feed.answer === null ? leaderOf(node, route) : null;
@@ -71,14 +72,14 @@ export function pull(node: NodeState, route: Route): void {
   send(node, leader, { type: FEED_TYPE.PULL, group: route.id }, [body]);
 }
 
-export function receiveReports(node: NodeState, { routing: { feed } }: Route, body: Uint8Array) {
+export function receiveReports(node: FeedsView, { routing: { feed } }: Route, body: Uint8Array) {
   const reader = new FieldReader(body);
   if (reader.number() !== node.nonce || reader.number() !== feed.pull?.id) return;
   feed.answer ??= new Uint8Array(body.subarray(reader.at));
 }
 
 /** Returns the work. */
-export function takeAnswer(node: NodeState, route: Route): number {
+export function takeAnswer(node: FeedsView, route: Route): number {
   const { feed } = route.routing;
   const answer = feed.answer!;
   const head = new FieldReader(answer);
@@ -111,7 +112,7 @@ export function takeAnswer(node: NodeState, route: Route): number {
 }
 
 /** Rule 2. */
-export function askToRecord(node: NodeState): void {
+export function askToRecord(node: FeedsView): void {
   const { feeds, routes, now, config } = node;
   const fields: number[] = [];
   let isDue = now - feeds.toldAt >= config.electionTimeoutMs;

@@ -15,18 +15,18 @@ import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { isConfirmedWith } from '../../core/raft/reads.ts';
 import type { Member } from '../../core/types.ts';
-import type { ServedStream } from '../forwarding/leader.ts';
+import { wake } from '../common.ts';
 import { type Group, isLeading, isTied } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { type NodeState, wake } from '../state.ts';
 import type { Answer } from './state.ts';
+import type { FeedsView } from './view.ts';
 
 const REFUSED = { index: 0, stamp: 0 };
 
 export type Reply = (
-  node: NodeState,
+  node: FeedsView,
   group: Group,
   question: IndexQuestion,
   answer: Answer,
@@ -41,7 +41,7 @@ export interface IndexQuestion {
   readonly known: number;
   /** The follower reads that wait, and the sender's forwarding stream if there are any. */
   readonly reads: number;
-  stream: ServedStream | null;
+  stream: { readonly lastWrite: LogIndex } | null;
   readonly reply: Reply;
 }
 
@@ -52,7 +52,7 @@ export interface IndexRound {
   readonly questions: readonly IndexQuestion[];
 }
 
-export function receiveQuestion(node: NodeState, group: Group, from: Member, body: Uint8Array) {
+export function receiveQuestion(node: FeedsView, group: Group, from: Member, body: Uint8Array) {
   const fields = new FieldReader(body);
   const question: IndexQuestion = {
     from,
@@ -75,7 +75,7 @@ export function receiveQuestion(node: NodeState, group: Group, from: Member, bod
 }
 
 export function addQuestion(
-  node: Pick<NodeState, 'awake' | 'sleepers'>,
+  node: Pick<FeedsView, 'awake' | 'sleepers'>,
   group: Group,
   question: IndexQuestion,
 ): void {
@@ -84,7 +84,7 @@ export function addQuestion(
 }
 
 /** Runs after the turn's writes are proposed. `hasRound`: that has started a read round. */
-export function confirmIndexQuestions(node: NodeState, group: Group, hasRound: boolean): void {
+export function confirmIndexQuestions(node: FeedsView, group: Group, hasRound: boolean): void {
   const { readRounds, raft } = group;
   const stamp = stampOf(node, group);
   const questions: IndexQuestion[] = [];
@@ -108,7 +108,7 @@ export function confirmIndexQuestions(node: NodeState, group: Group, hasRound: b
 }
 
 /** Raft has confirmed round `id` with `index`, or refused it with index 0. */
-export function answerIndexQuestions(node: NodeState, group: Group, id: number, index: LogIndex) {
+export function answerIndexQuestions(node: FeedsView, group: Group, id: number, index: LogIndex) {
   const { asked } = group.readRounds;
   const at = asked.findIndex((round) => round.id === id);
   if (at < 0) return;
@@ -117,7 +117,7 @@ export function answerIndexQuestions(node: NodeState, group: Group, id: number, 
 }
 
 function answer(
-  node: NodeState,
+  node: FeedsView,
   group: Group,
   question: IndexQuestion,
   { index, stamp }: Pick<Answer, 'index' | 'stamp'>,

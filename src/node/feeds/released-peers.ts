@@ -13,22 +13,22 @@ import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { send } from './pull.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
 import { FEED_TYPE } from './report.ts';
+import type { FeedsView } from './view.ts';
 
-export const isReleased = ({ levels }: Pick<NodeState, 'levels'>, peer: Member): boolean =>
+export const isReleased = ({ levels }: Pick<FeedsView, 'levels'>, peer: Member): boolean =>
   levels.of(peer) === COMMANDS_LEVEL;
 
 /** Such a leader takes any voter's question for a proof of its term (rule 1 of read-indexes.ts). */
 export const mayAskReleased = (
-  { self }: Pick<NodeState, 'self'>,
+  { self }: Pick<FeedsView, 'self'>,
   { replica, heard }: Route,
 ): boolean => replica !== null || !isVoter(heard!.configuration, self!);
 
 export function askReleasedForCommits(
-  { peers }: Pick<NodeState, 'peers'>,
+  { peers }: Pick<FeedsView, 'peers'>,
   route: Route,
   leader: Member,
 ): void {
@@ -36,11 +36,11 @@ export function askReleasedForCommits(
   peers!.send(leader, { channel: CHANNEL.WAITERS, type: 1, group: route.id }, []);
 }
 
-export function receiveAskForCommits(node: NodeState, group: Group, from: Member): void {
+export function receiveAskForCommits(node: FeedsView, group: Group, from: Member): void {
   node.feeds.listeners.add(node, group, from);
 }
 
-export function receiveSync(node: NodeState, { replica }: Route, from: Member, body: Uint8Array) {
+export function receiveSync(node: FeedsView, { replica }: Route, from: Member, body: Uint8Array) {
   const fields = new FieldReader(body);
   const [nonce, round] = [fields.number(), fields.number()];
   if (!fields.isValid || replica === null || !isLeading(replica)) return;
@@ -62,7 +62,7 @@ const sendSynced: Reply = (node, group, { from, nonce }, { round, index, floor }
 };
 
 /** The rows of a receipt: group, term and commit index. The peer is also told each commit index. */
-export function receiptRows(node: NodeState, peer: Member): Uint8Array[] {
+export function receiptRows(node: FeedsView, peer: Member): Uint8Array[] {
   if (!isReleased(node, peer)) return [];
   return node.groups.map((group) => {
     const { leading, commitIndex, currentTerm } = group.raft;

@@ -5,7 +5,6 @@ import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { ageOf } from '../replication/freshness.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { send } from './pull.ts';
 import {
   ALL_KINDS,
@@ -18,6 +17,7 @@ import {
   withKinds,
 } from './report.ts';
 import type { Pull } from './state.ts';
+import type { FeedsView } from './view.ts';
 
 /** A PULL without news is answered after this many heartbeats. */
 const HOLD_HEARTBEATS = 2;
@@ -26,19 +26,19 @@ const HOLD_HEARTBEATS = 2;
 const ANSWERS_PER_TURN = 4;
 const REPORT_WORK = 64;
 
-function noteWanted({ feeds, now, config }: NodeState, { routing }: Route, kinds: number): void {
+function noteWanted({ feeds, now, config }: FeedsView, { routing }: Route, kinds: number): void {
   routing.journal.wants.add(kinds, now + config.forwardIdleMs);
   feeds.busyUntil = Math.max(feeds.busyUntil, now + config.electionTimeoutMs);
 }
 
-export function receiveWant(node: NodeState, body: Uint8Array): void {
+export function receiveWant(node: FeedsView, body: Uint8Array): void {
   for (const reader = new FieldReader(body); reader.hasMore; ) {
     const [route, kinds] = [node.routes[reader.number()], reader.number()];
     if (route !== undefined) noteWanted(node, route, kinds);
   }
 }
 
-export function receivePull(node: NodeState, route: Route, from: Member, body: Uint8Array): void {
+export function receivePull(node: FeedsView, route: Route, from: Member, body: Uint8Array): void {
   const reader = new FieldReader(body);
   const [nonce, id, kinds] = [reader.number(), reader.number(), reader.number() & ALL_KINDS];
   const [afterIndex, offset, isNew] = [reader.number(), reader.number(), reader.number() === 1];
@@ -51,7 +51,7 @@ export function receivePull(node: NodeState, route: Route, from: Member, body: U
 }
 
 /** No entry is half applied. Returns the work. */
-export function answerPulls(node: NodeState, group: Group): number {
+export function answerPulls(node: FeedsView, group: Group): number {
   const { pulls } = group.routing.journal;
   let work = 0;
   for (const pull of pulls.values()) {
@@ -77,7 +77,7 @@ function hasNews({ routing: { journal }, store }: Group, pull: Pull): boolean {
   return Math.min(journal.awaitedIndex, store.appliedIndex) > pull.afterIndex;
 }
 
-function answerTo(node: NodeState, group: Group, pull: Pull) {
+function answerTo(node: FeedsView, group: Group, pull: Pull) {
   const { appliedIndex: index, revision } = group.store;
   const { afterIndex, kinds } = pull;
   const content = { kinds, messages: NOTHING, changes: NOTHING, results: NOTHING };

@@ -27,16 +27,16 @@ import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { Listeners } from './listeners.ts';
 import { contentBytes, KINDS, type Report } from './report.ts';
+import type { FeedsView } from './view.ts';
 
 /** The memory of a report without its content. */
 const REPORT_BYTES = 256;
 
 /** What the barrier and progress.ts take of a node. It has no log or disk. */
 export type FeedNode = Pick<
-  NodeState,
+  FeedsView,
   | 'config'
   | 'phase'
   | 'now'
@@ -71,9 +71,9 @@ export interface MessageReaders {
 /** The waiters of this node. */
 export interface ChangeReaders {
   /** The replica has applied the entry. Its results start at row `first` of the store's writes. */
-  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void;
+  noteApplied(node: FeedsView, route: Route, entry: Uint8Array, first: number): void;
   /** Another node has reported the entry, with its changes. */
-  takeReport(node: NodeState, route: Route, report: Report): void;
+  takeReport(node: FeedsView, route: Route, report: Report): void;
   /** Some entries of the group will never be reported. */
   noteGap(route: Route): void;
 }

@@ -3,17 +3,17 @@
 import { Budget } from '../../core/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import { askToRecord, chooseSource, pull, receiveReports, takeAnswer } from './pull.ts';
 import { receiveSync } from './released-peers.ts';
 import { FEED_TYPE } from './report.ts';
 import { answerPulls, receivePull, receiveWant } from './source.ts';
+import type { FeedsView } from './view.ts';
 
-const isIdle = ({ feeds, phase }: NodeState): boolean =>
+const isIdle = ({ feeds, phase }: FeedsView): boolean =>
   feeds.busyUntil === 0 || phase !== 'serving';
 
 /** After the stores. */
-export function serveFeeds(node: NodeState): void {
+export function serveFeeds(node: FeedsView): void {
   const { feeds, routes } = node;
   feeds.hasWork = false;
   if (!feeds.listeners.isEmpty && node.phase === 'serving') feeds.listeners.tell(node);
@@ -34,12 +34,12 @@ export function serveFeeds(node: NodeState): void {
   if (node.now >= feeds.busyUntil && !feeds.hasWork) feeds.busyUntil = 0;
 }
 
-export function feedsDeadline(node: NodeState): number {
+export function feedsDeadline(node: FeedsView): number {
   if (node.feeds.hasWork) return node.now;
   return isIdle(node) ? Number.POSITIVE_INFINITY : node.now + node.config.heartbeatMs;
 }
 
-export function receiveFeed(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receiveFeed(node: FeedsView, view: PeerFrameView, from: Member): void {
   const route = node.routes[view.group];
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   if (route === undefined) return;

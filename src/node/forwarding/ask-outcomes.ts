@@ -11,12 +11,12 @@ import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { deliverRow, newReplyRow } from './reply-rows.ts';
 import type { ForwardStream } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Every turn while requests wait for their outcome. */
-export function askForOutcomes(node: NodeState, route: Route, stream: ForwardStream): void {
+export function askForOutcomes(node: ForwardingView, route: Route, stream: ForwardStream): void {
   const leader = leaderOf(node, route);
   if (leader === null || termOf(route) <= stream.term || node.now < stream.askAt) return;
   const fields = [stream.nonce, stream.term];
@@ -32,11 +32,22 @@ export function askForOutcomes(node: NodeState, route: Route, stream: ForwardStr
   }
 }
 
-function send(node: NodeState, { id }: Route, to: Member, type: number, body: Uint8Array): void {
+function send(
+  node: ForwardingView,
+  { id }: Route,
+  to: Member,
+  type: number,
+  body: Uint8Array,
+): void {
   node.peers!.send(to, { channel: CHANNEL.FORWARD, type, group: id }, [body]);
 }
 
-export function answerAsk(node: NodeState, group: Group, from: Member, question: Uint8Array): void {
+export function answerAsk(
+  node: ForwardingView,
+  group: Group,
+  from: Member,
+  question: Uint8Array,
+): void {
   for (const body of answersTo(group, from, question)) {
     send(node, group.route, from, FORWARD_TYPE.OUTCOMES, body);
   }
@@ -58,7 +69,7 @@ function answersTo(group: Group, from: Member, question: Uint8Array): Uint8Array
   return answers;
 }
 
-export function takeAnswer(node: NodeState, { routing: { stream } }: Route, body: Uint8Array) {
+export function takeAnswer(node: ForwardingView, { routing: { stream } }: Route, body: Uint8Array) {
   const reader = new FieldReader(body);
   const [nonce, sequence, isComplete] = [reader.number(), reader.number(), reader.number() === 1];
   const batch = stream?.outstanding.find((one) => one.sequence === sequence);

@@ -6,11 +6,11 @@ import { BUSY_NONCE, type ForwardRequest } from '../../core/forward/codec.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { sendProgress } from '../proposals/back-pressure.ts';
-import type { NodeState } from '../state.ts';
 import type { ForwardStream } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Call it when a node asks about an overdue batch. */
-export function tellIfBusy(node: NodeState, group: Group, to: Member): void {
+export function tellIfBusy(node: ForwardingView, group: Group, to: Member): void {
   const count = Math.ceil(node.requestTimeout.busyMs);
   if (count === 0) return;
   const term = group.raft.currentTerm;
@@ -23,7 +23,11 @@ export function tellIfBusy(node: NodeState, group: Group, to: Member): void {
   });
 }
 
-export function receiveBusy(node: NodeState, stream: ForwardStream, notice: ForwardRequest): void {
+export function receiveBusy(
+  node: ForwardingView,
+  stream: ForwardStream,
+  notice: ForwardRequest,
+): void {
   if (notice.term !== stream.term) return;
   node.requestTimeout.followLeader(notice.count);
   node.scriptCosts.beWary(node.now);

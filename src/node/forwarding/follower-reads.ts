@@ -18,6 +18,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { wake } from '../common.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
 import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
@@ -25,8 +26,8 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
-import { type NodeState, wake } from '../state.ts';
 import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Reads wait this many heartbeats for their index and its entries. */
 const WAIT_HEARTBEATS = 2;
@@ -65,7 +66,7 @@ export class FollowerReads {
 
 /** Holds a read for this replica. False: the caller must forward the request now. */
 export function holdRead(
-  node: NodeState,
+  node: ForwardingView,
   route: Route,
   stream: ForwardStream,
   request: RoutedRequest,
@@ -93,10 +94,15 @@ export function holdRead(
   return false;
 }
 
-const restEnd = ({ now, config }: NodeState): number =>
+const restEnd = ({ now, config }: ForwardingView): number =>
   now + REST_TIMEOUTS * config.electionTimeoutMs;
 
-function mayHold(node: NodeState, route: Route, connection: Connection, bytes: number): boolean {
+function mayHold(
+  node: ForwardingView,
+  route: Route,
+  connection: Connection,
+  bytes: number,
+): boolean {
   const { now, config } = node;
   const stream = route.routing.stream!;
   const { held, isCurrent, waitingBytes } = stream;
@@ -113,7 +119,7 @@ export const hasUnorderedRequest = ({ held, outstanding, nextSequence }: Forward
   (outstanding[0]?.sequence ?? nextSequence) <= held.unorderedSequence;
 
 /** Whether this follower could hold the read of an idle connection. */
-export function mayReadHere({ now }: NodeState, route: Route): boolean {
+export function mayReadHere({ now }: ForwardingView, route: Route): boolean {
   const { stream } = route.routing;
   if (stream === null || !stream.isCurrent || now < stream.held.restUntil) return false;
   return stream.term === termOf(route) && isFit(route, stream.held);
@@ -130,7 +136,7 @@ function isFit(route: Route, held: FollowerReads): boolean {
 }
 
 /** Runs once a turn while reads are held, after routing. */
-export function askForIndex(node: NodeState, route: Route, stream: ForwardStream): void {
+export function askForIndex(node: ForwardingView, route: Route, stream: ForwardStream): void {
   const { held } = stream;
   if (held.batched.rows.count > 0) {
     const reads = held.batched.take();
@@ -142,7 +148,7 @@ export function askForIndex(node: NodeState, route: Route, stream: ForwardStream
 }
 
 /** Gives the leader's answer to the batches that it serves, and asks for the others. */
-function followBarrier(node: NodeState, group: Group, { held, term }: ForwardStream): void {
+function followBarrier(node: ForwardingView, group: Group, { held, term }: ForwardStream): void {
   const { answer, refused } = held.asker;
   assert(term === group.raft.currentTerm, 'linearizable', 'reads are held in a term that is over');
   let unanswered = 0;
@@ -163,12 +169,12 @@ function followBarrier(node: NodeState, group: Group, { held, term }: ForwardStr
   if (unanswered > 0) askLeader(node, group.route, held.asker, unanswered);
 }
 
-export function heldDeadline({ config }: NodeState, { batches }: FollowerReads): number {
+export function heldDeadline({ config }: ForwardingView, { batches }: FollowerReads): number {
   if (batches.length === 0) return Number.POSITIVE_INFINITY;
   return batches[0]!.since + WAIT_HEARTBEATS * config.heartbeatMs;
 }
 
-function rest(node: NodeState, route: Route, missedIndex: number): void {
+function rest(node: ForwardingView, route: Route, missedIndex: number): void {
   const { held } = route.routing.stream!;
   held.restUntil = restEnd(node);
   held.missedIndex = missedIndex;
@@ -176,7 +182,7 @@ function rest(node: NodeState, route: Route, missedIndex: number): void {
 }
 
 /** Forwards all held reads that are still open. */
-export function recallReads(node: NodeState, route: Route): void {
+export function recallReads(node: ForwardingView, route: Route): void {
   const stream = route.routing.stream!;
   const { held } = stream;
   if (held.isEmpty) return;
@@ -203,7 +209,7 @@ export function hasFollowerReads({ routing: { stream }, store }: Group): boolean
   return batch !== undefined && batch.index > 0 && batch.index <= store.appliedIndex;
 }
 
-export function runFollowerReads(node: NodeState, group: Group): void {
+export function runFollowerReads(node: ForwardingView, group: Group): void {
   const { held } = group.routing.stream!;
   const batch = held.batches[0]!;
   const { reads, stamp } = batch;

@@ -41,9 +41,8 @@ import { forLeader } from '../replication/authors.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
-import { endUnknown, refuseOne } from '../requests/requester.ts';
+import { endUnknown, refuseOne } from '../requests/replies.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveBusy } from './busy-notices.ts';
 import {
@@ -66,6 +65,7 @@ import {
   sendBatch,
   sendWaiting,
 } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 const QUERY_HEARTBEATS = 2;
 
@@ -94,7 +94,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   };
 }
 
-export function forward(node: NodeState, route: Route, leader: Member, given: RoutedRequest) {
+export function forward(node: ForwardingView, route: Route, leader: Member, given: RoutedRequest) {
   const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
   const request = isSigned ? forLeader(node, leader, given) : given;
   if (isUnknownTo(node, leader, request)) {
@@ -105,18 +105,18 @@ export function forward(node: NodeState, route: Route, leader: Member, given: Ro
   if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
 }
 
-function openStream(node: NodeState, route: Route, leader: Member): ForwardStream {
+function openStream(node: ForwardingView, route: Route, leader: Member): ForwardStream {
   route.routing.stream ??= newStream(route, leader, nextNonce(node));
   return route.routing.stream;
 }
 
 /** Combines the random nonce of this process run with a stream counter. */
-function nextNonce(node: NodeState): number {
+function nextNonce(node: ForwardingView): number {
   return node.nonce * STREAMS_PER_BOOT + node.streams++;
 }
 
 /** Ends streams whose leader or term is over; called before a turn's requests are routed. */
-export function endStaleStreams(node: NodeState): void {
+export function endStaleStreams(node: ForwardingView): void {
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null) continue;
@@ -130,7 +130,7 @@ export function endStaleStreams(node: NodeState): void {
 }
 
 /** Sends this turn's batches, and queries the leader about overdue ones. */
-export function sendForwards(node: NodeState): void {
+export function sendForwards(node: ForwardingView): void {
   for (const route of node.routes) {
     if (route.routing.stream === null) continue;
     if (!route.routing.stream.held.isEmpty) askForIndex(node, route, route.routing.stream);
@@ -141,13 +141,16 @@ export function sendForwards(node: NodeState): void {
   }
 }
 
-function nextQueryAt({ config }: NodeState, { outstanding, queriedAt }: ForwardStream): number {
+function nextQueryAt(
+  { config }: ForwardingView,
+  { outstanding, queriedAt }: ForwardStream,
+): number {
   const oldest = outstanding[0];
   if (oldest === undefined) return Number.POSITIVE_INFINITY;
   return Math.max(oldest.sentAt, queriedAt) + QUERY_HEARTBEATS * config.heartbeatMs;
 }
 
-function queryProgress(node: NodeState, route: Route, stream: ForwardStream): void {
+function queryProgress(node: ForwardingView, route: Route, stream: ForwardStream): void {
   stream.queriedAt = node.now;
   const { nonce, term } = stream;
   const sequence = ++stream.queries;
@@ -158,7 +161,7 @@ function queryProgress(node: NodeState, route: Route, stream: ForwardStream): vo
 }
 
 /** When the next progress query is due. At once if waiting requests can be routed again. */
-export function forwardDeadline(node: NodeState): number {
+export function forwardDeadline(node: ForwardingView): number {
   const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
   let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
@@ -173,7 +176,7 @@ export function forwardDeadline(node: NodeState): number {
   return deadline;
 }
 
-export function receiveForward(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receiveForward(node: ForwardingView, view: PeerFrameView, from: Member): void {
   const route = node.routes[view.group];
   if (route === undefined) return;
   const { replica } = route;
@@ -209,7 +212,12 @@ const bodyOf = ({ bytes, bodyAt, bodyBytes }: PeerFrameView): Uint8Array =>
   bytes.subarray(bodyAt, bodyAt + bodyBytes);
 
 /** Resends the batches that the leader did not receive, and those whose replies were lost. */
-function receiveProgress(node: NodeState, route: Route, view: PeerFrameView, from: Member): void {
+function receiveProgress(
+  node: ForwardingView,
+  route: Route,
+  view: PeerFrameView,
+  from: Member,
+): void {
   const { stream } = route.routing;
   const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
   if (progress?.nonce === LEADER_ADDRESS_NONCE) {
@@ -238,7 +246,7 @@ function receiveProgress(node: NodeState, route: Route, view: PeerFrameView, fro
   }
 }
 
-function receiveReply(node: NodeState, route: Route, view: PeerFrameView, from: Member): void {
+function receiveReply(node: ForwardingView, route: Route, view: PeerFrameView, from: Member): void {
   const { stream } = route.routing;
   const end = view.bodyAt + view.bodyBytes;
   const reply = readReplyHead(view.bytes, view.bodyAt, end);
@@ -284,7 +292,7 @@ function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: numb
 }
 
 /** When a stream's oldest batch times out, all its requests end as unknown. */
-export function expireForwards(node: NodeState, before: number): void {
+export function expireForwards(node: ForwardingView, before: number): void {
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;

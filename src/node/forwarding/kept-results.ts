@@ -12,7 +12,7 @@ import { ROW_KIND, replyRowBytes, writeReplyRow } from '../../core/forward/codec
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { ForwardingView } from './view.ts';
 
 /** This much fits into one message. */
 const BYTES_MAX = 15 * 1024 * 1024;
@@ -41,7 +41,7 @@ export class KeptResults {
   readonly #senders = new Map<string, Sender>();
 
   /** The entry has been applied. Its results start at row `first` of the store's writes. */
-  note({ storeOut, now }: NodeState, entry: Uint8Array, first: number): void {
+  note({ storeOut, now }: ForwardingView, entry: Uint8Array, first: number): void {
     const index = entryIndex(entry);
     if (index !== this.#through + 1) this.restart(index - 1);
     this.#through = index;

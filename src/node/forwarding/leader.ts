@@ -44,10 +44,10 @@ import type { ResultLane } from '../../core/results.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { addToBatch } from '../proposals/propose.ts';
-import type { Requester } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import type { Requester } from '../requester.ts';
 import { tellIfBusy } from './busy-notices.ts';
 import { holdsPatientRequests } from './patience.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Reserved for each row of a reply. Any error code or number fits. */
 export const ROW_RESERVED_BYTES = 48;
@@ -323,7 +323,7 @@ export class ServedStreams {
   }
 
   /** Sends the answers that were completed in this turn. */
-  flush(node: NodeState): void {
+  flush(node: ForwardingView): void {
     if (this.#ready.length === 0) return;
     for (const batch of this.#ready) sendReply(node, batch);
     clearList(this.#ready);
@@ -411,7 +411,7 @@ function encodeReply({ stream, sequence, rows }: ServedBatch): Uint8Array {
   return bytes;
 }
 
-function sendReply(node: NodeState, batch: ServedBatch): void {
+function sendReply(node: ForwardingView, batch: ServedBatch): void {
   const { stream, reply } = batch;
   if (batch.isTracked && batch.isUnavailable && !isLeading(stream.group)) return;
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REPLY, group: stream.group.id };
@@ -419,7 +419,7 @@ function sendReply(node: NodeState, batch: ServedBatch): void {
 }
 
 export function receiveRequest(
-  node: NodeState,
+  node: ForwardingView,
   group: Group,
   view: PeerFrameView,
   from: Member,
@@ -457,7 +457,7 @@ export function receiveRequest(
   });
 }
 
-function reportProgress(node: NodeState, stream: ServedStream, query: number): void {
+function reportProgress(node: ForwardingView, stream: ServedStream, query: number): void {
   const { nonce, term, lastSequence, batches } = stream;
   const open = [...batches.values()].find(({ reply }) => reply === null);
   const progress = {
@@ -478,7 +478,7 @@ interface AcceptedBatch {
 }
 
 function execute(
-  node: NodeState,
+  node: ForwardingView,
   { stream, request, flags }: AcceptedBatch,
   source: Uint8Array,
   range: { readonly at: number; readonly end: number },

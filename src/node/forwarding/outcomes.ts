@@ -22,19 +22,19 @@
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
+import { isClosing } from '../common.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
-import type { Answering } from '../requests/requester.ts';
-import { endUnknown, refuseOne } from '../requests/requester.ts';
+import type { Answering } from '../requests/replies.ts';
+import { endUnknown, refuseOne } from '../requests/replies.ts';
 import { type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
-import { isClosing } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import { harmlessReads } from './overtaken.ts';
 import { awaitsOutcome, retriesByItself } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 import type { ForwardStream, Outstanding } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Call it before each entry is applied, and set `seenIndex` afterwards. */
 export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {
@@ -43,7 +43,7 @@ export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {
 
 /** For another leader's entry: answers our writes in it, and the reads that precede them. */
 export function answeringForwarded(
-  node: NodeState,
+  node: ForwardingView,
   stream: ForwardStream,
   entry: Uint8Array,
 ): Answering {
@@ -61,7 +61,7 @@ export function answeringForwarded(
 const NO_WRITES: readonly OwnWrites[] = [];
 
 function ownWrites(
-  node: NodeState,
+  node: ForwardingView,
   stream: ForwardStream,
   entry: Uint8Array,
 ): readonly OwnWrites[] {
@@ -78,7 +78,7 @@ function ownWrites(
   return writes;
 }
 
-function answerRows(node: NodeState, batch: Outstanding, origin: Origin, first: number): void {
+function answerRows(node: ForwardingView, batch: Outstanding, origin: Origin, first: number): void {
   const { requester, slot } = batch.requests.rows;
   const lane = node.storeOut.writes;
   for (let n = 0; n < origin.count; n++) {
@@ -98,7 +98,7 @@ export function endTracking({ outstanding }: ForwardStream): void {
  * Runs each turn while the stream's leader is silent or replaced. Ends the requests that cannot or
  * need not wait for their outcome. Returns whether others still wait.
  */
-export function awaitOutcomes(node: NodeState, route: Route, stream: ForwardStream): boolean {
+export function awaitOutcomes(node: ForwardingView, route: Route, stream: ForwardStream): boolean {
   if (route.replica?.store.appliedIndex !== stream.seenIndex || isClosing(node.stopping)) {
     endTracking(stream);
   }
@@ -135,14 +135,14 @@ export function isAwaitingOutcomes(route: Route): boolean {
   return stream !== null && !stream.isCurrent && stream.term !== termOf(route);
 }
 
-function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): void {
+function endNativeRequests(node: ForwardingView, { count, requester, slot }: Rows): void {
   for (let row = 0; row < count; row++) {
     if (!awaitsOutcome(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
   }
 }
 
 /** Parks the open requests, none of which has had an effect (rules 2 and 3). False: rule 6. */
-function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): boolean {
+function tryRouteAgain(node: ForwardingView, route: Route, stream: ForwardStream): boolean {
   const { connections, requestTimeout } = node;
   const expiredAt = connections.micros - requestTimeout.patienceMs() * 1000;
   const all = stream.outstanding.flatMap((batch) =>

@@ -7,12 +7,12 @@
 import { COMMAND } from '../../core/commands/row.ts';
 import { isRead } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import type { NodeState } from '../state.ts';
 import type { ForwardStream } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Of these requests of the stream, in their order: the open reads that may run again. */
 export function harmlessReads(
-  node: NodeState,
+  node: ForwardingView,
   { outstanding, nextSequence }: ForwardStream,
   requests: readonly RoutedRequest[],
 ): Set<RoutedRequest> {
@@ -38,7 +38,7 @@ export function harmlessReads(
 }
 
 /** Where the request's keys lie on the ring. Null: it may use others too. */
-function pointsOf({ ring, summary }: NodeState, request: RoutedRequest): number[] | null {
+function pointsOf({ ring, summary }: ForwardingView, request: RoutedRequest): number[] | null {
   const { flags, hasScripts, keys, watched } = summary.read(request, ring);
   if (hasScripts || (flags & COMMAND.SPANS_KEYS) !== 0) return null;
   const points: number[] = [];

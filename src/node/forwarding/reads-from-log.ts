@@ -13,11 +13,11 @@
 import { operationAt, sizeAt } from '../../core/command.ts';
 import type { Origin } from '../../core/forward/origins.ts';
 import { isRead } from '../../core/types.ts';
+import type { Requester } from '../requester.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts';
-import type { Requester } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
 import { isPatient } from './patience.ts';
 import type { ForwardStream, Outstanding } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Writes of an unanswered batch that are in the entry about to be applied. */
 export interface OwnWrites {
@@ -27,7 +27,7 @@ export interface OwnWrites {
 
 /** The open reads that precede `writes`, each with the ordinal of the next one. Null: none. */
 export function readsBefore(
-  node: NodeState,
+  node: ForwardingView,
   stream: ForwardStream,
   writes: readonly OwnWrites[],
 ): ReadRows | null {
@@ -54,7 +54,7 @@ export function readsBefore(
 }
 
 /** Rule 2. */
-function readFilter(node: NodeState, { group }: ForwardStream) {
+function readFilter(node: ForwardingView, { group }: ForwardStream) {
   const lastRun = new Map<number, number>();
   return (requester: Requester, slot: number): boolean => {
     if (!isPatient(node, requester) || !requester.isOpen(slot)) return false;
@@ -66,7 +66,7 @@ function readFilter(node: NodeState, { group }: ForwardStream) {
 
 /** Answers the rows with the results from `first` on. The leader may have replied meanwhile. */
 export function answerReads(
-  node: NodeState,
+  node: ForwardingView,
   stream: ForwardStream,
   { count, requester, slot }: Rows,
   first: number,

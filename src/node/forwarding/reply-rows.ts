@@ -5,15 +5,15 @@ import { decodeUtf8 } from '../../base/text.ts';
 import { type ReplyRow, ROW_KIND } from '../../core/forward/codec.ts';
 import { STATUS } from '../../core/types.ts';
 import type { ReadRows } from '../requests/batch.ts';
-import { refuseOne } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { refuseOne } from '../requests/replies.ts';
 import { noteRefusedForward } from '../storage/disk-space.ts';
 import { RETRIED } from './retry-reads.ts';
+import type { ForwardingView } from './view.ts';
 
 export const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
 
 export function deliverRow(
-  node: NodeState,
+  node: ForwardingView,
   { rows }: ReadRows,
   n: number,
   { row, bytes }: { readonly row: ReplyRow; readonly bytes: Uint8Array },

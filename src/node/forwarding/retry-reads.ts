@@ -13,12 +13,13 @@
 
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { isRead } from '../../core/types.ts';
+import type { Requester } from '../requester.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
-import { type Requester, wholeOf } from '../requests/requester.ts';
+import { wholeOf } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { Outstanding } from './stream.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Replaces the slot of a retried row, so that its first result is ignored. */
 export const RETRIED = -1;
@@ -31,7 +32,7 @@ interface ForwardedRequest {
 
 /** `refused`: the rows of `batch` whose values did not fit into the leader's reply. */
 export function retryReads(
-  node: NodeState,
+  node: ForwardingView,
   route: Route,
   batch: Outstanding,
   refused: ReadonlySet<number>,
@@ -66,7 +67,7 @@ export function retryReads(
   }
 }
 
-function isReading({ connections, config }: NodeState, requester: Requester): boolean {
+function isReading({ connections, config }: ForwardingView, requester: Requester): boolean {
   const connection = connections.find(requester.id);
   return connection !== null && connection.unsent < config.turnValueBytesMax;
 }

@@ -4,11 +4,11 @@ import { encodeRequestHead, FORWARD_TYPE, REQUEST_FLAG } from '../../core/forwar
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
 import type { ReadBatchBuilder, ReadRows, RoutedRequest } from '../requests/batch.ts';
-import { markSent, refuseOne } from '../requests/requester.ts';
+import { markSent, refuseOne } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { FollowerReads } from './follower-reads.ts';
 import { hasPatientRequest } from './patience.ts';
+import type { ForwardingView } from './view.ts';
 
 /** From this fraction of the window on, the bytes in flight count as large. */
 const LARGE_PER_WINDOW = 16;
@@ -88,7 +88,7 @@ export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: 
 }
 
 export function addToStream(
-  node: NodeState,
+  node: ForwardingView,
   route: Route,
   stream: ForwardStream,
   request: RoutedRequest,
@@ -109,7 +109,7 @@ export function addToStream(
 }
 
 /** Later reads must not overtake the request (follower-reads.ts). */
-function noteForwarded(node: NodeState, route: Route, request: RoutedRequest): void {
+function noteForwarded(node: ForwardingView, route: Route, request: RoutedRequest): void {
   const stream = route.routing.stream!;
   const connection = node.connections.find(request.requester.id);
   if (connection === null) stream.held.unorderedSequence = stream.nextSequence;
@@ -121,7 +121,7 @@ export function noteSlot(ends: number[], { id }: Route, slot: number): void {
   if (slot >= ends[id]!) ends[id] = slot + 1;
 }
 
-export function closeBatch(node: NodeState, route: Route): void {
+export function closeBatch(node: ForwardingView, route: Route): void {
   const stream = route.routing.stream!;
   const requests = stream.batched.take();
   stream.batchedBytes = 0;
@@ -146,7 +146,7 @@ export function closeBatch(node: NodeState, route: Route): void {
 }
 
 /** Sends the unsent batches in order, until the window is full. */
-export function sendWaiting(node: NodeState, route: Route, stream: ForwardStream): void {
+export function sendWaiting(node: ForwardingView, route: Route, stream: ForwardStream): void {
   while (stream.sentBytes < node.config.forwardWindowBytes) {
     const unsent = stream.nextSequence - 1 - stream.sentSequence;
     if (unsent === 0) return;
@@ -158,7 +158,7 @@ export function sendWaiting(node: NodeState, route: Route, stream: ForwardStream
 }
 
 export function sendBatch(
-  node: NodeState,
+  node: ForwardingView,
   route: Route,
   stream: ForwardStream,
   batch: Outstanding,

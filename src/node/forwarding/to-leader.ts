@@ -5,13 +5,13 @@ import type { RoutedRequest } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
 import { leaderOf, type Route } from '../route.ts';
 import { Errand } from '../spreading/spread.ts';
-import type { NodeState } from '../state.ts';
 import { forward } from './follower.ts';
 import { isAwaitingOutcomes } from './outcomes.ts';
 import { holdsPatientRequests, isPatient } from './patience.ts';
+import type { ForwardingView } from './view.ts';
 
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
-export function execute(node: NodeState, route: Route, request: RoutedRequest): void {
+export function execute(node: ForwardingView, route: Route, request: RoutedRequest): void {
   const { replica, routing } = route;
   if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
   else if (replica !== null && isLeading(replica)) {
@@ -27,11 +27,11 @@ export function execute(node: NodeState, route: Route, request: RoutedRequest): 
   }
 }
 
-const mayWait = (node: NodeState, { requester }: RoutedRequest): boolean =>
+const mayWait = (node: ForwardingView, { requester }: RoutedRequest): boolean =>
   requester instanceof Errand || isPatient(node, requester);
 
 /** Whether a request that is not parked would go to a leader now. */
-export const hasLeader = (node: NodeState, route: Route): boolean =>
+export const hasLeader = (node: ForwardingView, route: Route): boolean =>
   !isAwaitingOutcomes(route) &&
   node.connections.logins.users.isKnown &&
   leaderOf(node, route) !== null &&

@@ -4,17 +4,17 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import { nameOf, REPORT_VALID_MS } from '../storage/disk-space.ts';
 import { transferLeadership } from './transfer.ts';
 import { chooseTransferTarget } from './transfer-target.ts';
+import type { LeadershipView } from './view.ts';
 
 /**
  * Only a leader receives reports. It waits for one report lifetime first, or leadership would
  * circle when all members are short. It waits as long between attempts, because a transfer blocks
  * writes.
  */
-export function transferIfDiskShort(node: NodeState): void {
+export function transferIfDiskShort(node: LeadershipView): void {
   const { space, now } = node;
   if (space.level === 'ample' || space.reportedAt !== now) return;
   const waitsSince = Math.max(space.ampleAt, space.transferredAt);
@@ -33,7 +33,7 @@ export function transferIfDiskShort(node: NodeState): void {
 
 /** Whether `member` is a reachable peer that has not reported low space. */
 function peerHasSpace(
-  { self, space, now, config }: NodeState,
+  { self, space, now, config }: LeadershipView,
   leading: LeaderState,
   member: Member,
 ) {

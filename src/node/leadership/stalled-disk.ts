@@ -12,9 +12,9 @@
 import { type Millis, millis } from '../../base/units.ts';
 import { LOG_START, type Position } from '../../core/wal/flush.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
 import { transferAtOnce } from './transfer.ts';
 import { chooseTransferTarget } from './transfer-target.ts';
+import type { LeadershipView } from './view.ts';
 
 const STALLED_TIMEOUTS = 2;
 
@@ -48,7 +48,7 @@ function oldestPendingTicket(groups: readonly Group[]): number {
 }
 
 /** Called every turn. */
-export function transferIfDiskStalled(node: NodeState): void {
+export function transferIfDiskStalled(node: LeadershipView): void {
   const { wal, diskProgress, now } = node;
   if (wal === null || node.phase !== 'serving') return;
   const pendingTicket = oldestPendingTicket(node.awake);

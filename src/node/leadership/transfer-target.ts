@@ -3,7 +3,7 @@ import { isVoter, sameMember } from '../../core/members.ts';
 import { currentConfiguration, type Progress } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { LeadershipView } from './view.ts';
 
 /**
  * Returns the most up-to-date eligible voter. It prefers voters with recent contact: a dead one may
@@ -11,7 +11,7 @@ import type { NodeState } from '../state.ts';
  * voter is eligible.
  */
 export function chooseTransferTarget(
-  { now, config }: NodeState,
+  { now, config }: LeadershipView,
   group: Group,
   isEligible: (member: Member) => boolean = () => true,
 ): Progress | null {

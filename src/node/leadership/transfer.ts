@@ -16,9 +16,9 @@ import type { Member } from '../../core/types.ts';
 import { type Drain, type Group, isDraining } from '../group.ts';
 import { proposeGroup } from '../proposals/propose.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import type { LeadershipView } from './view.ts';
 
-export function transferLeadership(node: NodeState, group: Group, target: Member): void {
+export function transferLeadership(node: LeadershipView, group: Group, target: Member): void {
   // These requests are accepted already.
   proposeGroup(node, group);
   const { raft, readRounds } = group;
@@ -35,20 +35,20 @@ export function transferLeadership(node: NodeState, group: Group, target: Member
 }
 
 /** For a leader that cannot answer what it has accepted. */
-export function transferAtOnce(node: NodeState, group: Group, target: Member): void {
+export function transferAtOnce(node: LeadershipView, group: Group, target: Member): void {
   proposeGroup(node, group);
   group.drain = null;
   stepRaft(node, group, { kind: 'transfer', target });
 }
 
 /** Every turn. A group with open requests is awake, and its heartbeats cause turns. */
-export function continueTransfers(node: NodeState): void {
+export function continueTransfers(node: LeadershipView): void {
   for (const group of node.awake) {
     if (group.drain !== null) continueTransfer(node, group, group.drain);
   }
 }
 
-function continueTransfer(node: NodeState, group: Group, drain: Drain): void {
+function continueTransfer(node: LeadershipView, group: Group, drain: Drain): void {
   // The target may have lost its vote meanwhile (seed 146).
   const isPossible = isVoter(currentConfiguration(group.raft), drain.target);
   if (!isDraining(group) || !isPossible) group.drain = null;

@@ -19,6 +19,7 @@ import { mayChangeUsers, newUsersFilter } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
+import { advance, findGroup } from '../common.ts';
 import { EntryTraffic } from '../entries/state.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
 import { startGossip } from '../membership/gossip.ts';
@@ -32,10 +33,10 @@ import { applySettings } from '../replicas/settings.ts';
 import { findLoggedRaise } from '../replication/feature-level.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
-import { advance, findGroup, type NodeState } from '../state.ts';
+import type { LifecycleView } from './view.ts';
 
 /** Advances the boot as far as the completed disk operations allow. */
-export function continueBoot(node: NodeState): void {
+export function continueBoot(node: LifecycleView): void {
   if (node.phase === 'identifying' && node.storedIdentity !== null)
     beginRecovery(node, node.storedIdentity);
   if (node.phase === 'recovering' && node.recovery !== null) walRecovered(node, node.recovery);
@@ -44,7 +45,7 @@ export function continueBoot(node: NodeState): void {
 }
 
 /** Continues once the log is repaired, or once the replacement store has its id. */
-function continueRepair(node: NodeState): void {
+function continueRepair(node: LifecycleView): void {
   const { storedIdentity, recovery } = node;
   if (recovery !== null && recovery.damage === null) loadGroups(node, recovery);
   else if (storedIdentity !== null && storedIdentity.storeId !== node.self!.store) {
@@ -57,7 +58,7 @@ function continueRepair(node: NodeState): void {
   }
 }
 
-function beginRecovery(node: NodeState, identity: Identity): void {
+function beginRecovery(node: LifecycleView, identity: Identity): void {
   const { storeId, clusterId, hasLog, isSetBack } = identity;
   node.self = { id: node.config.id, store: storeId };
   node.peers = new Peers(node.ports.net, node.self, node.config.advertised);
@@ -94,7 +95,7 @@ function beginRecovery(node: NodeState, identity: Identity): void {
 }
 
 /** WAL recovery has finished. */
-function walRecovered(node: NodeState, recovery: WalRecovery): void {
+function walRecovered(node: LifecycleView, recovery: WalRecovery): void {
   node.setBack.found = node.wal!.durableEnd;
   node.setBack.synced = node.wal!.durableEnd;
   if (recovery.damage !== null) beginRepair(node, recovery.damage);
@@ -102,7 +103,7 @@ function walRecovered(node: NodeState, recovery: WalRecovery): void {
 }
 
 /** The log is intact or repaired. */
-function loadGroups(node: NodeState, recovery: WalRecovery): void {
+function loadGroups(node: LifecycleView, recovery: WalRecovery): void {
   advance(node, node.repair === null ? 'recovered' : 'repaired');
   node.repair = null;
   stepWal(node, { kind: 'begin' });
@@ -120,7 +121,7 @@ function loadGroups(node: NodeState, recovery: WalRecovery): void {
 }
 
 /** Starts serving once every group has loaded its state. */
-function finishLoading(node: NodeState): void {
+function finishLoading(node: LifecycleView): void {
   if (node.loading.some(({ isDone }) => !isDone) || node.failure !== null) return;
   for (const loading of node.loading) {
     const group = addGroup(node, loading);
@@ -136,7 +137,7 @@ function finishLoading(node: NodeState): void {
   serve(node);
 }
 
-function serve(node: NodeState): void {
+function serve(node: LifecycleView): void {
   advance(node, 'loaded');
   node.formation = formation.init({
     self: node.self!,
@@ -156,13 +157,13 @@ function serve(node: NodeState): void {
  * Such a node has not seen the whole catalog, and no peer need have told it that there are users.
  * An emptied node cannot tell its cluster from a new one.
  */
-function lacksCatalog(node: NodeState): boolean {
+function lacksCatalog(node: LifecycleView): boolean {
   const group = findGroup(node, CATALOG_GROUP);
   if (group === null || group.rebuild !== null) return true;
   return node.roster.standing !== 'removed' && !isInCatalogGroup(node);
 }
 
-function isInCatalogGroup(node: NodeState): boolean {
+function isInCatalogGroup(node: LifecycleView): boolean {
   const raft = findGroup(node, CATALOG_GROUP)?.raft;
   return raft !== undefined && includesMember(allMembers(currentConfiguration(raft)), node.self!);
 }

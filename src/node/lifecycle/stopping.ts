@@ -7,14 +7,15 @@
  * Each stage has a deadline, so a stop never hangs on a cluster that cannot take over. The stages
  * are in charts/lifecycle.ts. A node that is still booting skips the transfer.
  */
-import { type Millis, millis } from '../../base/units.ts';
+import { millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
+import { advance, type Stopping } from '../common.ts';
 import { transferLeadership, transferTarget } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { stepGossip } from '../membership/gossip.ts';
 import { endThrottle } from '../proposals/throttle.ts';
 import { refuseParked } from '../requests/park.ts';
-import { advance, type NodeState } from '../state.ts';
+import type { LifecycleView } from './view.ts';
 
 /** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
 const TRANSFER_TIMEOUTS = 3;
@@ -23,12 +24,7 @@ const CLOSE_MS = 1000;
 const REFUSE_MS = 200;
 const POLL_MS = 10;
 
-export interface Stopping {
-  readonly transferUntil: Millis;
-  closeUntil: Millis | null;
-}
-
-export function beginStopping(node: NodeState): void {
+export function beginStopping(node: LifecycleView): void {
   if (node.stopping !== null) return;
   const span = TRANSFER_TIMEOUTS * node.config.electionTimeoutMs;
   node.stopping = { transferUntil: millis(node.now + span), closeUntil: null };
@@ -36,7 +32,7 @@ export function beginStopping(node: NodeState): void {
 }
 
 /** Runs every turn and advances a requested stop. */
-export function continueStopping(node: NodeState): void {
+export function continueStopping(node: LifecycleView): void {
   const { stopping } = node;
   if (stopping === null || node.phase === 'stopped' || node.phase === 'failed') return;
   const isTransferring = node.lifecycle.state === 'serving.transferring';
@@ -55,10 +51,10 @@ export function continueStopping(node: NodeState): void {
   else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
 }
 
-const isDrained = ({ connections, waiters }: NodeState): boolean =>
+const isDrained = ({ connections, waiters }: LifecycleView): boolean =>
   connections.count === 0 && !waiters.mayHoldElements;
 
-function finishTransfers(node: NodeState, { transferUntil }: Stopping): boolean {
+function finishTransfers(node: LifecycleView, { transferUntil }: Stopping): boolean {
   const isOverdue = node.now >= transferUntil;
   if (!isOverdue && !transferAll(node)) return false;
   advance(node, isOverdue ? 'overdue' : 'transferred');
@@ -66,7 +62,7 @@ function finishTransfers(node: NodeState, { transferUntil }: Stopping): boolean 
 }
 
 /** Starts transfers. Returns true once we lead no group that has another voter that stays. */
-function transferAll(node: NodeState): boolean {
+function transferAll(node: LifecycleView): boolean {
   const isStaying = ({ id }: Member): boolean => node.swim?.members.get(id)?.state !== 'left';
   let isDone = true;
   for (const group of node.groups) {
@@ -79,7 +75,7 @@ function transferAll(node: NodeState): boolean {
   return isDone;
 }
 
-export function stoppingDeadline(node: NodeState): number {
+export function stoppingDeadline(node: LifecycleView): number {
   const { stopping, phase } = node;
   const isOver = phase === 'stopped' || phase === 'failed';
   if (stopping === null || isOver) return Number.POSITIVE_INFINITY;

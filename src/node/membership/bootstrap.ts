@@ -31,14 +31,14 @@ import { ensureGroup } from '../replicas/create-group.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
 import { stepIdentity } from '../storage/identity.ts';
 import { startGossip } from './gossip.ts';
 import { noteSeekers } from './messages.ts';
 import { addReplacements } from './replacement.ts';
 import { addJoiners } from './steer.ts';
+import type { MembershipView } from './view.ts';
 
-export function stepFormation(node: NodeState, event: FormationEvent): void {
+export function stepFormation(node: MembershipView, event: FormationEvent): void {
   const out = node.formationOut;
   out.clear();
   const state = node.formation!;
@@ -58,7 +58,7 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
 }
 
 /** Several groups need the level of the catalog. What cannot be set later is never left out. */
-export function levelToForm({ config: { settings } }: NodeState): number {
+export function levelToForm({ config: { settings } }: MembershipView): number {
   const named = namedChanges(USUAL_NAMED, settings.named);
   const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
   if (settings.awaitsRestore || fixed.length > 0)
@@ -66,10 +66,10 @@ export function levelToForm({ config: { settings } }: NodeState): number {
   return settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
 }
 
-const knowLevel = (node: NodeState, members: readonly Member[]): boolean =>
+const knowLevel = (node: MembershipView, members: readonly Member[]): boolean =>
   members.every((member) => (levelKnownBy(node, member) ?? 0) >= levelToForm(node));
 
-function answerSeekers(node: NodeState, seekers: readonly Member[]): void {
+function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
   noteSeekers(node, seekers);
   const isWanted = (seeker: Member): boolean =>
     !['leaving', 'removed'].includes(node.roster.wishFor(seeker) ?? '');
@@ -81,7 +81,7 @@ function answerSeekers(node: NodeState, seekers: readonly Member[]): void {
  * A node with a configuration reports its member ids instead of its peer list. So an empty node
  * learns whether it can replace a lost store, or must be added first.
  */
-function withMemberIds({ groups }: NodeState, status: Status): Status {
+function withMemberIds({ groups }: MembershipView, status: Status): Status {
   if (status.isEmpty || groups.length === 0) return status;
   const members = allMembers(currentConfiguration(groups[0]!.raft));
   const ids = [...new Set(members.map(({ id }) => id))].slice(0, IDS_MAX);
@@ -89,7 +89,7 @@ function withMemberIds({ groups }: NodeState, status: Status): Status {
 }
 
 /** Whether no group has an entry or a term. */
-export function hasNoHistory(node: NodeState): boolean {
+export function hasNoHistory(node: MembershipView): boolean {
   return node.groups.every(({ raft }) => lastIndex(raft.log) === 0 && raft.currentTerm === 0);
 }
 
@@ -97,7 +97,7 @@ export function hasNoHistory(node: NodeState): boolean {
  * Creates a cluster id. Runs when all peers are empty and share our peer list, and our id is the
  * lowest. After a crash between storing the cluster id and writing entry 1, the node keeps that id.
  */
-function bootstrap(node: NodeState, members: readonly Member[]): void {
+function bootstrap(node: MembershipView, members: readonly Member[]): void {
   node.initialMembers = members;
   if (node.cluster !== null) {
     writeFormation(node, node.cluster, members);
@@ -106,30 +106,30 @@ function bootstrap(node: NodeState, members: readonly Member[]): void {
   adopt(node, randomHex(node, 4) as ClusterId);
 }
 
-function adopt(node: NodeState, cluster: ClusterId): void {
+function adopt(node: MembershipView, cluster: ClusterId): void {
   node.adopting = cluster;
   continueAdopting(node);
 }
 
-function continueAdopting(node: NodeState): void {
+function continueAdopting(node: MembershipView): void {
   if (node.adopting === null || !hasFlush(node.wal!)) return;
   stepIdentity(node, { kind: 'adopt', clusterId: node.adopting });
   node.adopting = null;
 }
 
-export function randomHex(node: NodeState, words: number): string {
+export function randomHex(node: MembershipView, words: number): string {
   const bytes = new Uint8Array(words * 4);
   for (let word = 0; word < words; word++) putU32(bytes, word * 4, node.ports.entropy.word());
   return toHex(bytes);
 }
 
 /** Joins the cluster of a frame that is addressed to this store, which has no cluster yet. */
-export function joinCluster(node: NodeState, cluster: ClusterId): void {
+export function joinCluster(node: MembershipView, cluster: ClusterId): void {
   if (node.initialMembers.length === 0) adopt(node, cluster);
 }
 
 /** Once the cluster id is durable, frames carry it and the bootstrapping node writes entry 1. */
-export function continueBootstrap(node: NodeState): void {
+export function continueBootstrap(node: MembershipView): void {
   if (node.phase !== 'serving') return;
   continueAdopting(node);
   const cluster = node.storedIdentity?.clusterId ?? null;
@@ -140,7 +140,11 @@ export function continueBootstrap(node: NodeState): void {
   if (node.initialMembers.length > 0) writeFormation(node, cluster, node.initialMembers);
 }
 
-function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly Member[]): void {
+function writeFormation(
+  node: MembershipView,
+  clusterId: ClusterId,
+  voters: readonly Member[],
+): void {
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
   const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
@@ -153,7 +157,7 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
 }
 
 /** Writes entry 1. placement/found.ts does it for the groups after the catalog's. */
-export function formGroup(node: NodeState, group: Group, formation: Formation): void {
+export function formGroup(node: MembershipView, group: Group, formation: Formation): void {
   const body = encodeFormation(formation);
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
   bytes.set(body, ENTRY_HEADER_BYTES);

@@ -19,17 +19,18 @@ import {
 } from '../../core/roster/record.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
 import { type Group, isLeading } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
 import { isBarred } from './removed-peers.ts';
 import { checkRevocation } from './revocations.ts';
+import type { MembershipView } from './view.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
-export function firstRecord(node: NodeState): MemberRecord | string {
+export function firstRecord(node: MembershipView): MemberRecord | string {
   const group = findGroup(node, CATALOG_GROUP);
   const all = group === null ? [] : allMembers(currentConfiguration(group.raft));
   if (all.length === 0) return 'this node knows no cluster yet';
@@ -42,17 +43,17 @@ export function firstRecord(node: NodeState): MemberRecord | string {
   return { members, removed: [] };
 }
 
-export const currentRecord = (node: NodeState): MemberRecord | string =>
+export const currentRecord = (node: MembershipView): MemberRecord | string =>
   node.roster.wanted ?? firstRecord(node);
 
-function loggedWords(node: NodeState, change: MemberChange, record: MemberRecord): string[] {
+function loggedWords(node: MembershipView, change: MemberChange, record: MemberRecord): string[] {
   const words = wordsOf(change);
   return node.roster.wanted === null ? [...words, 'FROM', writeRecord(record)] : words;
 }
 
 /** Checks a client's MEMBER, GROUPS or CERTIFICATE command, and returns the words for the log. */
 export function prepareMemberChange(
-  node: NodeState,
+  node: MembershipView,
   login: Login,
   { words, record: changed }: CatalogChange,
 ): readonly string[] | Refusal {
@@ -95,7 +96,7 @@ export function prepareMemberChange(
 
 /** With several groups, the catalog's votes move to nodes that stay. Null: they do not move. */
 export function plannedVoters(
-  node: NodeState,
+  node: MembershipView,
   record: MemberRecord,
   change: MemberChange,
 ): readonly number[] | null {
@@ -106,7 +107,7 @@ export function plannedVoters(
 
 /** Refuses a change that takes a working replica from every group. A dead node may always go. */
 export function replicaShortage(
-  node: NodeState,
+  node: MembershipView,
   record: MemberRecord,
   change: MemberChange,
 ): Failure | null {
@@ -124,7 +125,7 @@ export function replicaShortage(
 
 /** A leader has one change of its own under way at a time. Returns whether it proposed this one. */
 export function proposeChange(
-  node: NodeState,
+  node: MembershipView,
   group: Group,
   change: MemberChange,
   author?: Uint8Array,
@@ -137,7 +138,7 @@ export function proposeChange(
 }
 
 /** The net has checked the caller's certificate, here or at the peer that passed the call on. */
-export function admitCertified(node: NodeState, join: Join): void {
+export function admitCertified(node: MembershipView, join: Join): void {
   const { roster, config } = node;
   const group = findGroup(node, CATALOG_GROUP);
   if (!config.arePeersCertified || group === null || !isLeading(group)) return;
@@ -158,7 +159,7 @@ export function admitCertified(node: NodeState, join: Join): void {
 }
 
 /** For MEMBER LIST. A node tells nobody until it has known the users. */
-export function listMembers(node: NodeState): ListedMember[] {
+export function listMembers(node: MembershipView): ListedMember[] {
   const { roster } = node;
   const { users } = node.connections.logins;
   const group = findGroup(node, CATALOG_GROUP);

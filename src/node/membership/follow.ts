@@ -8,20 +8,21 @@ import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { gossipPeers, stepGossip } from './gossip.ts';
 import type { Standing } from './roster.ts';
+import type { MembershipView } from './view.ts';
 
 /** A removed node and the members stay linked this long, so that it hears of its removal. */
 const PARTING_TIMEOUTS = 20;
 
-const partingEnd = ({ config }: NodeState, since: Millis): number =>
+const partingEnd = ({ config }: MembershipView, since: Millis): number =>
   since + PARTING_TIMEOUTS * config.electionTimeoutMs;
 
 /** After apply. */
-export function followMembers(node: NodeState): void {
+export function followMembers(node: MembershipView): void {
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const { memberWatch: watch } = node;
   if (store === undefined || (store === watch.store && store.catalogChanges === watch.changes)) {
@@ -34,7 +35,7 @@ export function followMembers(node: NodeState): void {
   if (record !== null) adoptRecord(node, { record, revision: found!.revision });
 }
 
-export function adoptRecord(node: NodeState, revised: Revised): void {
+export function adoptRecord(node: MembershipView, revised: Revised): void {
   const { roster, memberWatch: watch } = node;
   if (!roster.adopt(revised, partingEnd(node, node.now))) return;
   watch.nextTelling = node.now;
@@ -53,10 +54,10 @@ export function adoptRecord(node: NodeState, revised: Revised): void {
   updateStanding(node);
 }
 
-const hasVote = ({ groups, self }: NodeState): boolean =>
+const hasVote = ({ groups, self }: MembershipView): boolean =>
   groups.some(({ raft }) => isVoter(currentConfiguration(raft), self!));
 
-function standingOf(node: NodeState): Standing {
+function standingOf(node: MembershipView): Standing {
   const { roster, config, groups } = node;
   const { record } = roster;
   if (record === null) return roster.mayForm || groups.length > 0 ? 'member' : 'joining';
@@ -66,7 +67,7 @@ function standingOf(node: NodeState): Standing {
   return line.role === 'leaving' && !hasVote(node) ? 'leaving' : 'member';
 }
 
-export function updateStanding(node: NodeState): void {
+export function updateStanding(node: MembershipView): void {
   const { roster } = node;
   roster.standing = standingOf(node);
   if (roster.standing !== 'member') refuseParked(node);
@@ -78,12 +79,12 @@ export function updateStanding(node: NodeState): void {
   stepGossip(node, { kind: 'leave' });
 }
 
-export function keepLink(node: NodeState, id: NodeId): void {
+export function keepLink(node: MembershipView, id: NodeId): void {
   node.roster.keepLink(id, partingEnd(node, node.now));
 }
 
 /** A removed store stays linked while a group still has it, because its vote may be needed. */
-export function updateLinks(node: NodeState): void {
+export function updateLinks(node: MembershipView): void {
   const { roster, memberWatch: watch, now } = node;
   if (roster.record === null) return;
   for (const { raft } of node.groups) {

@@ -13,10 +13,10 @@ import {
   type SwimEvent,
 } from '../../core/swim/state.ts';
 import { swim } from '../../core/swim/step.ts';
-import type { NodeState } from '../state.ts';
+import type { MembershipView } from './view.ts';
 
 /** Call this only when the cluster id is durable. */
-export function startGossip(node: NodeState, clusterId: ClusterId): void {
+export function startGossip(node: MembershipView, clusterId: ClusterId): void {
   const { id, probePeriodMs } = node.config;
   const peers = gossipPeers(node);
   const word = (): number => node.ports.entropy.word();
@@ -34,17 +34,17 @@ export function startGossip(node: NodeState, clusterId: ClusterId): void {
   if (node.roster.record !== null) stepGossip(node, { kind: 'members', peers });
 }
 
-export function gossipPeers(node: NodeState): Peer[] {
+export function gossipPeers(node: MembershipView): Peer[] {
   const ids = node.roster.ids.filter((id) => id !== node.config.id);
   return ids.map((id) => ({ id, address: addressOf(node, id) }));
 }
 
 /** Gossip identifies a node by its client address. */
-function addressOf(node: NodeState, id: NodeId): string {
+function addressOf(node: MembershipView, id: NodeId): string {
   return node.roster.addresses.get(id) ?? `node:${id}`;
 }
 
-export function stepGossip(node: NodeState, event: SwimEvent): void {
+export function stepGossip(node: MembershipView, event: SwimEvent): void {
   if (node.swim === null) return;
   const out = newSwimOut();
   const { probe } = node.swim;
@@ -58,7 +58,7 @@ export function stepGossip(node: NodeState, event: SwimEvent): void {
 }
 
 /** Only the ack of a direct ping measures the round trip. An indirect probe does not. */
-function noteEnd(node: NodeState, { target, helpersAtMs }: Probe, event: SwimEvent): void {
+function noteEnd(node: MembershipView, { target, helpersAtMs }: Probe, event: SwimEvent): void {
   const { roundTrips, missedPings, pingedAt } = node.timings;
   if (helpersAtMs === null) missedPings.set(target, (missedPings.get(target) ?? 0) + 1);
   else if (event.kind === 'datagram') {

@@ -24,30 +24,31 @@ import {
 } from '../../core/roster/codec.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { ANY_STORE } from '../replication/peers.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { admitCertified, firstRecord } from './changes.ts';
 import { adoptRecord, keepLink } from './follow.ts';
+import type { MembershipView } from './view.ts';
 
-function send(node: NodeState, to: NodeId, type: number, text: string): void {
+function send(node: MembershipView, to: NodeId, type: number, text: string): void {
   const head = { channel: CHANNEL.MEMBERS, type, group: 0 };
   node.peers!.send({ id: to, store: ANY_STORE }, head, [encodeText(text)]);
 }
 
 /** The members that `--peers` leaves out, in a cluster that has no record with their addresses. */
-export function unlistedMembers(node: NodeState): NodeId[] {
+export function unlistedMembers(node: MembershipView): NodeId[] {
   const group = node.roster.record === null ? findGroup(node, CATALOG_GROUP) : null;
   const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
   return [...new Set(members.map(({ id }) => id))].filter((id) => !node.roster.ids.includes(id));
 }
 
 /** Whether the node still needs its seeds. A member asks them only for addresses. */
-export const isCallingSeeds = (node: NodeState): boolean =>
+export const isCallingSeeds = (node: MembershipView): boolean =>
   node.config.joinAs !== null &&
   (node.roster.standing === 'joining' || unlistedMembers(node).length > 0);
 
-export function tellMembers(node: NodeState): void {
+export function tellMembers(node: MembershipView): void {
   const { roster, memberWatch: watch, config, now } = node;
   if (now < watch.nextTelling) return;
   watch.nextTelling = millis(now + 2 * config.announceMs);
@@ -64,14 +65,18 @@ export function tellMembers(node: NodeState): void {
 }
 
 /** A peer that connects may have lost its disk. */
-export function noteLink({ memberWatch: watch }: NodeState, peer: NodeId, isUp: boolean): void {
+export function noteLink(
+  { memberWatch: watch }: MembershipView,
+  peer: NodeId,
+  isUp: boolean,
+): void {
   watch.told.delete(peer);
   if (isUp) watch.linksUp.add(peer);
   else watch.linksUp.delete(peer);
 }
 
 /** A peer that seeks a leader may be removed, or lack the addresses. */
-export function noteSeekers(node: NodeState, seekers: readonly Member[]): void {
+export function noteSeekers(node: MembershipView, seekers: readonly Member[]): void {
   for (const seeker of seekers) {
     node.memberWatch.told.delete(seeker.id);
     if (node.roster.isBuried(seeker)) keepLink(node, seeker.id);
@@ -80,7 +85,7 @@ export function noteSeekers(node: NodeState, seekers: readonly Member[]): void {
 
 /** `cluster`: the frame's. Null: it names none. */
 export function receiveMembers(
-  node: NodeState,
+  node: MembershipView,
   view: PeerFrameView,
   from: Member,
   cluster: ClusterId | null,
@@ -106,11 +111,15 @@ export function receiveMembers(
   else if (join.id === from.id && join.store === from.store) receiveJoin(node, join);
 }
 
-function noteRevision({ roster, memberWatch }: NodeState, peer: NodeId, revision: number): void {
+function noteRevision(
+  { roster, memberWatch }: MembershipView,
+  peer: NodeId,
+  revision: number,
+): void {
   if (roster.links.has(peer)) memberWatch.told.set(peer, revision);
 }
 
-function receiveJoin(node: NodeState, join: Join): void {
+function receiveJoin(node: MembershipView, join: Join): void {
   const { roster } = node;
   const group = findGroup(node, CATALOG_GROUP);
   if (group === null || roster.standing !== 'member') return;

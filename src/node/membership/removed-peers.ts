@@ -14,40 +14,41 @@ import type { NodeId } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { LEVEL_6 } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup } from '../common.ts';
 import { keepLink } from './follow.ts';
+import type { MembershipView } from './view.ts';
 
 /** Rule 4 applies this many election timeouts after the first refusal. */
 const STRANDED_TIMEOUTS = 40;
 
 /** Whether only an admin may bring this id back. */
-export const isBarred = (node: NodeState, id: NodeId): boolean =>
+export const isBarred = (node: MembershipView, id: NodeId): boolean =>
   node.roster.removedIds.includes(id) && !isBelowLevel6(node);
 
-const isBelowLevel6 = (node: NodeState): boolean =>
+const isBelowLevel6 = (node: MembershipView): boolean =>
   node.memberWatch.hasCaughtUp &&
   (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? LEVEL_6) < LEVEL_6;
 
-export const refusesPeer = (node: NodeState, id: NodeId): boolean =>
+export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);
 
-const isStranded = ({ memberWatch, now, config }: NodeState): boolean =>
+const isStranded = ({ memberWatch, now, config }: MembershipView): boolean =>
   !memberWatch.hasCaughtUp &&
   now - (memberWatch.firstRefusalAt ?? now) >= STRANDED_TIMEOUTS * config.electionTimeoutMs;
 
-const hasVote = ({ groups }: NodeState, id: NodeId): boolean =>
+const hasVote = ({ groups }: MembershipView, id: NodeId): boolean =>
   groups.some(({ raft }) => {
     const { voters, outgoing } = currentConfiguration(raft);
     return [...voters, ...outgoing].some((voter) => voter.id === id);
   });
 
 /** A leader's heartbeat alone must not end rule 4: the record that lists that leader may come later. */
-export function noteCatchUp({ memberWatch, userWatch }: NodeState): void {
+export function noteCatchUp({ memberWatch, userWatch }: MembershipView): void {
   memberWatch.hasCaughtUp ||= userWatch.isCaughtUp;
 }
 
 /** A frame or a connection of the removed node `id` was refused. */
-export function noteRefusedPeer(node: NodeState, id: NodeId): void {
+export function noteRefusedPeer(node: MembershipView, id: NodeId): void {
   if (node.phase !== 'serving' && node.phase !== 'repairing') return;
   node.memberWatch.firstRefusalAt ??= node.now;
   node.memberWatch.told.delete(id);

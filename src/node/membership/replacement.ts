@@ -14,24 +14,25 @@ import { isChangePending } from '../../core/raft/membership.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { MembershipView } from './view.ts';
 
 export const SILENT_TIMEOUTS = 10;
 /** A learner has caught up if it has the log of this long ago. Under load it never has all. */
 const CAUGHT_UP_TIMEOUTS = 2;
 
 /** `peers` want to join. placement/steer.ts finds the replacements in the other groups. */
-export function addReplacements(node: NodeState, peers: readonly Member[]): void {
+export function addReplacements(node: MembershipView, peers: readonly Member[]): void {
   const group = findGroup(node, CATALOG_GROUP);
   if (group === null || !isLeading(group)) return;
   for (const peer of peers) addLearner(node, group, peer);
 }
 
 /** Adds `peer` as a learner if it replaces a silent store. */
-export function addLearner(node: NodeState, group: Group, peer: Member): void {
+export function addLearner(node: MembershipView, group: Group, peer: Member): void {
   const configuration = currentConfiguration(group.raft);
   const isPredecessor = (member: Member): boolean =>
     member.id === peer.id && !sameMember(member, peer);
@@ -43,7 +44,7 @@ export function addLearner(node: NodeState, group: Group, peer: Member): void {
   reconfigure(node, group, { voters: configuration.voters, learners: [...others, peer] });
 }
 
-function isSilent(node: NodeState, group: Group, member: Member): boolean {
+function isSilent(node: MembershipView, group: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return false;
   const leading = group.raft.leading!;
   const progress = findProgress(leading, member);
@@ -52,7 +53,7 @@ function isSilent(node: NodeState, group: Group, member: Member): boolean {
 }
 
 /** Promotes or removes at most one learner in each group that we lead. */
-export function advanceReplacements(node: NodeState): void {
+export function advanceReplacements(node: MembershipView): void {
   const { now, config } = node;
   for (const group of node.groups) {
     const { raft } = group;
@@ -64,12 +65,12 @@ export function advanceReplacements(node: NodeState): void {
   }
 }
 
-function promoteOrRemove(node: NodeState, group: Group): void {
+function promoteOrRemove(node: MembershipView, group: Group): void {
   if (!promote(node, group)) removeSilentReplacement(node, group);
 }
 
 /** Makes a replacement that has caught up a voter, in place of the lost store. */
-function promote(node: NodeState, group: Group): boolean {
+function promote(node: MembershipView, group: Group): boolean {
   const configuration = currentConfiguration(group.raft);
   for (const learner of configuration.learners) {
     const lost = configuration.voters.find((voter) => voter.id === learner.id);
@@ -86,7 +87,7 @@ function promote(node: NodeState, group: Group): boolean {
 }
 
 /** Removes a silent replacement if the old store has returned. */
-function removeSilentReplacement(node: NodeState, group: Group): void {
+function removeSilentReplacement(node: MembershipView, group: Group): void {
   const { voters, learners } = currentConfiguration(group.raft);
   const gone = learners.find((learner) => {
     const predecessor = voters.find((voter) => voter.id === learner.id);
@@ -98,7 +99,7 @@ function removeSilentReplacement(node: NodeState, group: Group): void {
 }
 
 export function reconfigure(
-  node: NodeState,
+  node: MembershipView,
   group: Group,
   next: Pick<Configuration, 'voters' | 'learners'>,
 ): void {

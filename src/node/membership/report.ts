@@ -4,10 +4,11 @@ import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import { hasSeveralGroups } from '../common.ts';
 import type { Group } from '../group.ts';
-import { hasSeveralGroups, type NodeState } from '../state.ts';
 import { shortfallText, survivesOf } from './plan.ts';
 import { afterDemotion, hasCaughtUp, isResponsive } from './steer.ts';
+import type { MembershipView } from './view.ts';
 
 export interface MemberReport {
   readonly id: number;
@@ -35,7 +36,7 @@ export interface GroupReport {
 }
 
 /** Call it on a leader. */
-export function reportOf(node: NodeState, group: Group): GroupReport {
+export function reportOf(node: MembershipView, group: Group): GroupReport {
   const { raft } = group;
   const configuration = currentConfiguration(raft);
   const { voters, outgoing, learners } = configuration;
@@ -71,7 +72,7 @@ function placeOf({ raft }: Group, member: Member): MemberReport['place'] {
   return votes === halves.length ? 'voter' : 'changing';
 }
 
-export function memberReport(node: NodeState, group: Group, member: Member): MemberReport {
+export function memberReport(node: MembershipView, group: Group, member: Member): MemberReport {
   const { log, leading } = group.raft;
   const last = lastIndex(log);
   const isSelf = sameMember(member, node.self!);

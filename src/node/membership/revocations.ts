@@ -1,8 +1,8 @@
 /** Keeps an admin from revoking a certificate that the members need (ADR 0027). */
 import type { Refusal } from '../../core/protocol/logins.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import type { NodeState } from '../state.ts';
 import { nodesText, shortfallText, survivesOf } from './plan.ts';
+import type { MembershipView } from './view.ts';
 
 /** The leader would close its links to this node before the reply. After REFUSED, tools ask the next node. */
 const ASK_ANOTHER: Refusal = {
@@ -11,7 +11,7 @@ const ASK_ANOTHER: Refusal = {
 };
 
 /** `words` are those of a CERTIFICATE command that writes. Null: it may go into the log. */
-export function checkRevocation(node: NodeState, words: readonly string[]): Refusal | null {
+export function checkRevocation(node: MembershipView, words: readonly string[]): Refusal | null {
   const [, verb = '', digest = '', , option = ''] = words;
   if (!/^revoke$/i.test(verb)) return null;
   if (node.groups.length === 0) return { code: 'UNAVAILABLE', text: null };
@@ -35,7 +35,7 @@ export function checkRevocation(node: NodeState, words: readonly string[]): Refu
 }
 
 /** The record of placement also has the groups of which this node has no replica. */
-function votersOfGroups({ groups, placement }: NodeState): (readonly number[])[] {
+function votersOfGroups({ groups, placement }: MembershipView): (readonly number[])[] {
   const own = groups.flatMap(({ raft }) => {
     const { voters, outgoing } = currentConfiguration(raft);
     return [voters, outgoing].map((half) => half.map(({ id }) => id));

@@ -1,6 +1,9 @@
 /** What a node tracks about changes of members, beside its roster. */
+
 import type { Millis, NodeId } from '../../base/units.ts';
+import type { Presence } from '../../core/placement/codec.ts';
 import type { StoreState } from '../../core/store/state.ts';
+import type { Member } from '../../core/types.ts';
 
 export interface MemberWatch {
   /** The store whose catalog was read, and its count of changes then. */
@@ -31,3 +34,11 @@ export const newMemberWatch = (): MemberWatch => ({
   firstRefusalAt: null,
   hasCaughtUp: false,
 });
+
+/** Another node's last announcement of its presence, in a cluster with several groups. */
+export interface Neighbour extends Presence {
+  readonly member: Member;
+  readonly at: Millis;
+  /** Since when it has been present without a gap, and willing to lead. */
+  readonly steadySince: Millis;
+}

@@ -23,14 +23,15 @@ import { configurationIndex, currentConfiguration } from '../../core/raft/state.
 import { lineOf, type MemberLine } from '../../core/roster/record.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import type { Route } from '../route.ts';
-import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
 import { proposeChange } from './changes.ts';
 import { type Situation, survivesOf } from './plan.ts';
 import { reconfigure } from './replacement.ts';
+import type { MembershipView } from './view.ts';
 
 const DRAIN_TIMEOUTS = 2;
 /** A transfer holds writes up, so one that has failed is not repeated at once. */
@@ -43,7 +44,7 @@ const isFree = (group: Group): boolean =>
   !isTransferring(group);
 
 /** Adds the wanted members among `seekers` as learners. */
-export function addJoiners(node: NodeState, seekers: readonly Member[]): void {
+export function addJoiners(node: MembershipView, seekers: readonly Member[]): void {
   const joiners = seekers.filter((seeker) => {
     const wish = node.roster.wishFor(seeker);
     const isAble = (node.levels.of(seeker) ?? 0) >= COMMANDS_LEVEL && !node.foreign.has(seeker.id);
@@ -58,7 +59,7 @@ export function addJoiners(node: NodeState, seekers: readonly Member[]): void {
   }
 }
 
-export function steerMembers(node: NodeState): void {
+export function steerMembers(node: MembershipView): void {
   const group = findGroup(node, CATALOG_GROUP);
   if (node.roster.wanted === null || group === null) return;
   forgetDrained(node, group);
@@ -67,7 +68,7 @@ export function steerMembers(node: NodeState): void {
 }
 
 /** Whether the member has answered lately. Call it on a leader. */
-export function isResponsive(node: NodeState, { raft }: Group, member: Member): boolean {
+export function isResponsive(node: MembershipView, { raft }: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return true;
   const progress = findProgress(raft.leading!, member);
   if (progress === null || progress.clockOffset === null) return false;
@@ -75,7 +76,7 @@ export function isResponsive(node: NodeState, { raft }: Group, member: Member): 
 }
 
 /** It has the log of a moment ago, and the configuration that is in force. */
-export function hasCaughtUp(node: NodeState, group: Group, member: Member): boolean {
+export function hasCaughtUp(node: MembershipView, group: Group, member: Member): boolean {
   const { raft, membership } = group;
   if (sameMember(member, node.self!)) return true;
   const goal = Math.max(
@@ -87,7 +88,7 @@ export function hasCaughtUp(node: NodeState, group: Group, member: Member): bool
   return isResponsive(node, group, member) && matchIndex >= goal;
 }
 
-function dropRemoved(node: NodeState, group: Group): boolean {
+function dropRemoved(node: MembershipView, group: Group): boolean {
   const { voters, learners } = currentConfiguration(group.raft);
   const kept = learners.filter((learner) => node.roster.wishFor(learner) !== 'removed');
   if (kept.length < learners.length) reconfigure(node, group, { voters, learners: kept });
@@ -95,13 +96,13 @@ function dropRemoved(node: NodeState, group: Group): boolean {
 }
 
 /** The members that should vote, and whose id has no vote yet. */
-export function awaitedVoters({ roster }: NodeState, { raft }: Group): MemberLine[] {
+export function awaitedVoters({ roster }: MembershipView, { raft }: Group): MemberLine[] {
   const { voters } = currentConfiguration(raft);
   const lines = roster.wanted?.members ?? [];
   return lines.filter(({ id, role }) => role === 'voter' && voters.every((it) => it.id !== id));
 }
 
-function promoteJoiners(node: NodeState, group: Group): boolean {
+function promoteJoiners(node: MembershipView, group: Group): boolean {
   const { voters, learners } = currentConfiguration(group.raft);
   const awaited = awaitedVoters(node, group);
   const readyAs = ({ id }: MemberLine): Member | undefined =>
@@ -115,20 +116,20 @@ function promoteJoiners(node: NodeState, group: Group): boolean {
   return true;
 }
 
-function stayingVoters({ roster }: NodeState, { raft }: Group): Member[] {
+function stayingVoters({ roster }: MembershipView, { raft }: Group): Member[] {
   const { voters } = currentConfiguration(raft);
   return voters.filter((voter) => (roster.wishFor(voter) ?? 'voter') === 'voter');
 }
 
 /** The voters once those that should not vote have lost their votes. Null: there are none such. */
-export function afterDemotion(node: NodeState, group: Group): Situation | null {
+export function afterDemotion(node: MembershipView, group: Group): Situation | null {
   const staying = stayingVoters(node, group);
   if (staying.length === currentConfiguration(group.raft).voters.length) return null;
   const able = staying.filter((voter) => hasCaughtUp(node, group, voter));
   return { voters: staying.map(({ id }) => id), reachable: able.map(({ id }) => id) };
 }
 
-function demoteVoters(node: NodeState, group: Group): void {
+function demoteVoters(node: MembershipView, group: Group): void {
   const after = afterDemotion(node, group);
   if (after === null || survivesOf(after) < 0) return;
   const staying = stayingVoters(node, group);
@@ -144,7 +145,7 @@ function demoteVoters(node: NodeState, group: Group): void {
   reconfigure(node, group, { voters: staying, learners: [...learners, ...demoted] });
 }
 
-export function handOver(node: NodeState, group: Group, heirs: readonly number[]): void {
+export function handOver(node: MembershipView, group: Group, heirs: readonly number[]): void {
   const { now, config } = node;
   if (now < group.membership.handOverAt) return;
   group.membership.handOverAt = millis(now + HAND_OVER_TIMEOUTS * config.electionTimeoutMs);
@@ -153,7 +154,7 @@ export function handOver(node: NodeState, group: Group, heirs: readonly number[]
 }
 
 /** Whether the record of placement or a leader still counts on the node. */
-function hasGroups(node: NodeState, id: NodeId): boolean {
+function hasGroups(node: MembershipView, id: NodeId): boolean {
   const { record } = node.placement;
   if (record === null) return hasSeveralGroups(node);
   const isHeld = ({ id: group, heard }: Route): boolean =>
@@ -163,7 +164,7 @@ function hasGroups(node: NodeState, id: NodeId): boolean {
 }
 
 /** The catalog's leader writes the tombstone while the configurations still name the stores. */
-function forgetDrained(node: NodeState, group: Group): void {
+function forgetDrained(node: MembershipView, group: Group): void {
   const { roster, now, config } = node;
   const { drainingSince } = node.memberWatch;
   for (const id of drainingSince.keys()) {

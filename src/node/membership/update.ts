@@ -4,19 +4,20 @@ import { millis } from '../../base/units.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { stepFormation } from './bootstrap.ts';
 import { updateLinks, updateStanding } from './follow.ts';
 import { tellMembers } from './messages.ts';
 import { noteCatchUp } from './removed-peers.ts';
 import { advanceReplacements, SILENT_TIMEOUTS } from './replacement.ts';
 import { steerMembers } from './steer.ts';
+import type { MembershipView } from './view.ts';
 
 const UPDATE_MS = 100;
 
 /** Needs no deadline: the timers of Raft and of formation cause enough turns. */
-export function updateMembership(node: NodeState): void {
+export function updateMembership(node: MembershipView): void {
   if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
   node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
   advanceReplacements(node);
@@ -28,7 +29,7 @@ export function updateMembership(node: NodeState): void {
 }
 
 /** Tells the formation machine whether the catalog's group includes this store. */
-export function checkOwnMembership(node: NodeState): void {
+export function checkOwnMembership(node: MembershipView): void {
   updateStanding(node);
   const { ids, mayForm, standing } = node.roster;
   const isNews = node.formation!.mayForm || node.formation!.ids.join() !== ids.join();
@@ -37,17 +38,17 @@ export function checkOwnMembership(node: NodeState): void {
   if (isMember === node.formation!.isSeeking) stepFormation(node, { kind: 'membership', isMember });
 }
 
-function isMemberOfCatalog(node: NodeState): boolean {
+function isMemberOfCatalog(node: MembershipView): boolean {
   const group = findGroup(node, CATALOG_GROUP);
   if (group === null || group.store.settings === null) return false;
   return hasLeaderContact(node, group) && isInConfiguration(node, group);
 }
 
-const isInConfiguration = (node: NodeState, { raft }: Group): boolean =>
+const isInConfiguration = (node: MembershipView, { raft }: Group): boolean =>
   includesMember(allMembers(currentConfiguration(raft)), node.self!);
 
 /** Without a leader, our configuration may have been truncated or changed unnoticed. */
-function hasLeaderContact({ now, config }: NodeState, group: Group): boolean {
+function hasLeaderContact({ now, config }: MembershipView, group: Group): boolean {
   const silence = now - group.raft.lastLeaderContact;
   return isLeading(group) || silence < SILENT_TIMEOUTS * config.electionTimeoutMs;
 }

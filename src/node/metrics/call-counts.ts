@@ -7,8 +7,8 @@
 import { GRPC } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
-import type { NodeState } from '../state.ts';
 import { newDurations } from './stages.ts';
+import type { MetricsView } from './view.ts';
 
 const CODES = Object.keys(GRPC).length;
 
@@ -19,9 +19,9 @@ export class CallCounts {
   readonly durations = METHODS.map(newDurations);
   /** The bytes of the protobuf messages that clients have sent. */
   receivedBytes = 0;
-  readonly #node: NodeState;
+  readonly #node: MetricsView;
 
-  constructor(node: NodeState) {
+  constructor(node: MetricsView) {
     this.#node = node;
   }
 

@@ -1,7 +1,7 @@
 /** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
 import { NOBODY } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
+import type { MetricsView } from './view.ts';
 
 /**
  * An election with several split votes still ends within this many election timeouts. A shorter
@@ -13,7 +13,7 @@ const LEADERLESS_TIMEOUTS_MAX = 10;
  * A leader counts as its own contact, because it steps down when it loses its quorum. Only group 0
  * counts: a balancer must keep a node that serves all groups but one.
  */
-export function noteLeaderContact(node: NodeState): void {
+export function noteLeaderContact(node: MetricsView): void {
   const raft = node.routes[CATALOG_GROUP]?.replica?.raft;
   if (raft === undefined || raft.leader === NOBODY) return;
   const isOwn = raft.role === 'leader' || raft.lastLeaderContact > node.now;
@@ -27,7 +27,7 @@ export function isCutOff({
   leaderContactAt,
   config,
   roster,
-}: Pick<NodeState, 'phase' | 'now' | 'leaderContactAt' | 'config' | 'roster'>): boolean {
+}: Pick<MetricsView, 'phase' | 'now' | 'leaderContactAt' | 'config' | 'roster'>): boolean {
   if (phase !== 'serving' || leaderContactAt === null || roster.standing !== 'member') return true;
   return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

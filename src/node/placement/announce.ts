@@ -20,17 +20,18 @@ import { configurationIndex, currentConfiguration } from '../../core/raft/state.
 import { keyRing } from '../../core/router/ring.ts';
 import { clientKeys, databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { isCutOff, presenceOf } from '../membership/hosts.ts';
 import { memberReport } from '../membership/report.ts';
 import { hasCaughtUp } from '../membership/steer.ts';
 import type { Route } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
 /** With the delay until the next update, an announcement comes twice in an election timeout. */
 const TELLING_SHARE = 0.3;
 
-export function tellAll(node: NodeState): void {
+export function tellAll(node: PlacementView): void {
   const { placement, now, config } = node;
   if (now < placement.nextTelling) return;
   const presence = ownPresence(node);
@@ -42,7 +43,7 @@ export function tellAll(node: NodeState): void {
 }
 
 /** In every turn. A new leader tells at once, so that requests find it. */
-export function announceNews(node: NodeState): void {
+export function announceNews(node: PlacementView): void {
   for (const group of node.awake) {
     const { raft, route } = group;
     if (raft.leading === null) continue;
@@ -57,7 +58,7 @@ export function announceNews(node: NodeState): void {
   }
 }
 
-function announce(node: NodeState, group: Group): void {
+function announce(node: PlacementView, group: Group): void {
   const { raft, store, counters } = group;
   const configuration = currentConfiguration(raft);
   const copies = group.id === CATALOG_GROUP ? [] : configuration.learners;
@@ -86,7 +87,7 @@ function announce(node: NodeState, group: Group): void {
  * Whether the member has caught up, with its log and with its state. A replica that has returned
  * acknowledges entries long before it has a state (drop.ts). Call it on a leader.
  */
-export function isReady(node: NodeState, group: Group, member: Member): boolean {
+export function isReady(node: PlacementView, group: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return true;
   const presence = presenceOf(node, member.id);
   if (presence === null || !sameMember(presence.member, member)) return false;
@@ -94,7 +95,7 @@ export function isReady(node: NodeState, group: Group, member: Member): boolean 
   return appliedIndex >= configurationIndex(group.raft) && hasCaughtUp(node, group, member);
 }
 
-function ownPresence(node: NodeState): Presence {
+function ownPresence(node: PlacementView): Presence {
   const { config, stopping, space, diskProgress, roster } = node;
   const isConnected = !isCutOff(node);
   const isWell = space.level === 'ample' && !diskProgress.isStalled;
@@ -112,7 +113,7 @@ function ownPresence(node: NodeState): Presence {
 }
 
 /** The catalog's group has every node. A node that has just joined may be missing from our copy. */
-function send(node: NodeState, type: number, group: GroupId, body: Uint8Array): void {
+function send(node: PlacementView, type: number, group: GroupId, body: Uint8Array): void {
   const catalog = findGroup(node, CATALOG_GROUP);
   const members = catalog === null ? [] : allMembers(currentConfiguration(catalog.raft));
   for (const id of node.roster.links.keys()) {
@@ -127,7 +128,7 @@ function send(node: NodeState, type: number, group: GroupId, body: Uint8Array): 
   }
 }
 
-export function receivePlacement(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receivePlacement(node: PlacementView, view: PeerFrameView, from: Member): void {
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const presence = view.type === PLACEMENT_TYPE.PRESENCE ? decodePresence(body) : null;
   const announcement = view.type === PLACEMENT_TYPE.ANNOUNCEMENT ? decodeAnnouncement(body) : null;
@@ -142,7 +143,7 @@ export function receivePlacement(node: NodeState, view: PeerFrameView, from: Mem
   else hear(node, route, from, announcement);
 }
 
-function notePresence(node: NodeState, member: Member, presence: Presence): void {
+function notePresence(node: PlacementView, member: Member, presence: Presence): void {
   const { placement, now } = node;
   const before = presenceOf(node, member.id);
   const isSteady = before?.mayLead === true && sameMember(before.member, member);
@@ -150,7 +151,12 @@ function notePresence(node: NodeState, member: Member, presence: Presence): void
   placement.nodes.set(member.id, { ...presence, member, at: now, steadySince });
 }
 
-function hear({ now }: NodeState, route: Route, leader: Member, announcement: Announcement): void {
+function hear(
+  { now }: PlacementView,
+  route: Route,
+  leader: Member,
+  announcement: Announcement,
+): void {
   const { heard } = route;
   const { term, commitIndex } = announcement;
   if (heard !== null && (term - heard.term || commitIndex - heard.commitIndex) < 0) return;

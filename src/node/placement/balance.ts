@@ -5,19 +5,20 @@
 import { millis, type NodeId } from '../../base/units.ts';
 import { type Led, nextHandOver } from '../../core/placement/leaders.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { isTransferring } from '../group.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { presenceOf } from '../membership/hosts.ts';
 import { freshWord, type Route } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
 /** A node gets groups to lead once it has been well for this long. */
 const STEADY_TIMEOUTS = 4;
 /** A transfer that fails holds writes up. The pause after it doubles this often. */
 const DOUBLINGS_MAX = 5;
 
-export function balanceLeaders(node: NodeState): void {
+export function balanceLeaders(node: PlacementView): void {
   const { placement, config, now } = node;
   if (config.balanceMs === 0 || now < placement.nextBalance || node.stopping !== null) return;
   if (placement.record === null || node.groups.some(isTransferring)) return;
@@ -32,7 +33,7 @@ export function balanceLeaders(node: NodeState): void {
   transferLeadership(node, group, target.member);
 }
 
-function ledOf(node: NodeState, route: Route): Led[] {
+function ledOf(node: PlacementView, route: Route): Led[] {
   const heard = route.id === CATALOG_GROUP ? null : freshWord(node, route);
   if (heard === null) return [];
   const { homes, move } = node.placement.record!;
@@ -43,7 +44,7 @@ function ledOf(node: NodeState, route: Route): Led[] {
   return [{ group: route.id, leader, heirs: isFixed ? [] : heard.able.filter(isHeir) }];
 }
 
-function isSteady(node: NodeState, id: NodeId): boolean {
+function isSteady(node: PlacementView, id: NodeId): boolean {
   const presence = presenceOf(node, id);
   const since = node.now - STEADY_TIMEOUTS * node.config.electionTimeoutMs;
   return presence?.mayLead === true && presence.steadySince <= since;

@@ -4,10 +4,11 @@ import { NOBODY } from '../../base/units.ts';
 import { sameMember } from '../../core/members.ts';
 import type { Placement } from '../../core/placement/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { hasSeveralGroups } from '../common.ts';
 import type { Route } from '../route.ts';
-import { hasSeveralGroups, type NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
-export function checkPlacement(node: NodeState): void {
+export function checkPlacement(node: PlacementView): void {
   if (!hasSeveralGroups(node)) return;
   const { placement, routes, groups, config, ring } = node;
   if (placement.record !== null) checkRecord(placement.record, ring!.groups);
@@ -31,7 +32,7 @@ function checkRecord({ homes, move, founding }: Placement, groups: number): void
   assert(hasResult, 'membership', 'a move was written without its result');
 }
 
-function checkVacancy({ placement, wal }: NodeState, { id, replica }: Route): void {
+function checkVacancy({ placement, wal }: PlacementView, { id, replica }: Route): void {
   const vacancy = placement.vacancies.get(id);
   if (vacancy === undefined) return;
   const { tombstone, ticket, files } = vacancy;

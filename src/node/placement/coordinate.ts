@@ -22,7 +22,7 @@ import type { Group } from '../group.ts';
 import { hostsOf, layoutOf, presenceOf } from '../membership/hosts.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { freshWord } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
 /** A first leader waits this long for all nodes to name their zones. */
 const FOUNDING_TIMEOUTS = 10;
@@ -31,7 +31,7 @@ const PATIENCE_TIMEOUTS = 20;
 /** A new leader first hears who is present. */
 const LISTENING_TIMEOUTS = 1;
 
-export function coordinate(node: NodeState, catalog: Group): void {
+export function coordinate(node: PlacementView, catalog: Group): void {
   const { placement, now } = node;
   const { record } = placement;
   if (catalog.raft.leading === null || (record?.move ?? null) === null) placement.viableAt = now;
@@ -43,10 +43,10 @@ export function coordinate(node: NodeState, catalog: Group): void {
   placement.viableAt = now;
 }
 
-const hasLedFor = ({ now, config }: NodeState, { raft }: Group, timeouts: number): boolean =>
+const hasLedFor = ({ now, config }: PlacementView, { raft }: Group, timeouts: number): boolean =>
   now - raft.leading!.since >= timeouts * config.electionTimeoutMs;
 
-function firstRecord(node: NodeState, catalog: Group): Placement | null {
+function firstRecord(node: PlacementView, catalog: Group): Placement | null {
   const { voters } = currentConfiguration(catalog.raft);
   const present = voters
     .flatMap(({ id }) => presenceOf(node, id) ?? [])
@@ -80,7 +80,7 @@ function firstRecord(node: NodeState, catalog: Group): Placement | null {
 const zonesOf = (hosts: readonly Host[]): Map<NodeId, string> =>
   new Map(hosts.filter(({ zone }) => zone !== '').map(({ id, zone }) => [id, zone]));
 
-function nextRecord(node: NodeState, catalog: Group, record: Placement): Placement {
+function nextRecord(node: PlacementView, catalog: Group, record: Placement): Placement {
   const zones = zonesOf(hostsOf(node, record));
   if (`${[...zones]}` !== `${[...record.zones]}`) return { ...record, zones };
   if (record.founding !== null) {
@@ -94,7 +94,7 @@ function nextRecord(node: NodeState, catalog: Group, record: Placement): Placeme
 }
 
 /** The record without the move, if that has ended either way. */
-function afterMove(node: NodeState, record: Placement, move: Move): Placement {
+function afterMove(node: PlacementView, record: Placement, move: Move): Placement {
   const { placement, now, config } = node;
   const route = node.routes[move.group]!;
   const ids = record.homes[move.group]!;

@@ -14,14 +14,15 @@ import { allMembers, includesMember } from '../../core/members.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import type { Message } from '../../core/raft/message.ts';
 import { CATALOG_GROUP, type RecoveredGroup } from '../../core/types.ts';
+import { findGroup, wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, ensureGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { forgetReplica, isReplicaBusy } from '../replicas/replica-changes.ts';
 import type { Heard } from '../route.ts';
-import { findGroup, type NodeState, wake } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
-export function dropReplicas(node: NodeState): void {
+export function dropReplicas(node: PlacementView): void {
   const homes = node.placement.record?.homes;
   for (const group of node.groups.filter(({ id }) => id !== CATALOG_GROUP)) {
     const { heard } = group.route;
@@ -39,14 +40,14 @@ function isOut({ raft }: Group, { isSettled, configuration, term, commitIndex }:
 }
 
 /** No leader sends it anything, so its work ends. */
-function isIdle(node: NodeState, group: Group): boolean {
+function isIdle(node: PlacementView, group: Group): boolean {
   const { raft, files } = group;
   if (isLeading(group) || raft.durableTicket < raft.lastTicket) return false;
   if (files.phase !== 'open' || files.pending.size + files.pins.length > 0) return false;
   return !isReplicaBusy(node, group);
 }
 
-function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard): void {
+function drop(node: PlacementView, group: Group, { term, commitIndex: index }: Heard): void {
   const { id, raft } = group;
   assert(!node.placement.vacancies.has(id), 'membership', 'a replica is dropped twice');
   const kept = { term: raft.currentTerm, votedFor: raft.votedFor };
@@ -78,7 +79,7 @@ function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard
 }
 
 /** Removes the files of groups without a replica. A discarded store leaves some too. */
-export function sweepFiles(node: NodeState): void {
+export function sweepFiles(node: PlacementView): void {
   const { vacancies, record } = node.placement;
   for (const { id, replica } of node.routes) {
     if (replica !== null || record === null) continue;
@@ -92,7 +93,11 @@ export function sweepFiles(node: NodeState): void {
 }
 
 /** The replica that `message` is for, which may be a new one. Null: drop the message. */
-export function replicaToFill(node: NodeState, id: GroupId, message: Message | null): Group | null {
+export function replicaToFill(
+  node: PlacementView,
+  id: GroupId,
+  message: Message | null,
+): Group | null {
   const known = findGroup(node, id);
   if (known !== null || id >= (node.ring?.groups ?? id + 1)) return known;
   const { vacancies } = node.placement;
@@ -120,7 +125,7 @@ function isBeyond(message: Message, { snapshotTerm, snapshotIndex }: RecoveredGr
 }
 
 /** Only a later snapshot gets a mark, which replaces that of the drop. */
-export function awaitState(node: NodeState, group: Group): void {
+export function awaitState(node: PlacementView, group: Group): void {
   beginRebuild(node, group, 'UNAVAILABLE', 'the group is being copied to this node');
   group.rebuild!.minIndex = logIndex(group.raft.snapshotIndex + 1);
 }

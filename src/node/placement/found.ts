@@ -11,12 +11,12 @@ import { firstLeaders } from '../../core/placement/leaders.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { formGroup } from '../membership/bootstrap.ts';
-import type { NodeState } from '../state.ts';
 import { replicaToFill } from './drop.ts';
+import type { PlacementView } from './view.ts';
 
 const DEPUTY_TIMEOUTS = 4;
 
-export function foundGroups(node: NodeState): void {
+export function foundGroups(node: PlacementView): void {
   const { placement, config, now } = node;
   const { record } = placement;
   if (record === null || record.founding === null) return;

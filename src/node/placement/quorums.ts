@@ -17,9 +17,9 @@ import type { Member } from '../../core/types.ts';
 import { PRESENT_TIMEOUTS, presenceOf } from '../membership/hosts.ts';
 import { refuseParkedOf } from '../requests/park.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
-export function watchQuorums(node: NodeState): void {
+export function watchQuorums(node: PlacementView): void {
   const { now, config } = node;
   for (const route of node.routes) {
     const { routing } = route;
@@ -34,7 +34,7 @@ export function watchQuorums(node: NodeState): void {
 }
 
 /** Empty if the others are a quorum, or if the voters are unknown. */
-function missingVoters(node: NodeState, route: Route): readonly number[] {
+function missingVoters(node: PlacementView, route: Route): readonly number[] {
   const raft = servingReplica(route)?.raft;
   const voting = raft === undefined ? route.heard?.configuration : currentConfiguration(raft);
   if (voting === undefined) {

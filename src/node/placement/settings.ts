@@ -12,10 +12,10 @@ import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
 import { ageOf, STEP_DOWN_TIMEOUTS } from '../replication/freshness.ts';
-import type { NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
 /** It does not ask the members for their levels: the catalog's leader has, and one may be dead by now. */
-export function copySettings(node: NodeState, group: Group, catalog: Group): void {
+export function copySettings(node: PlacementView, group: Group, catalog: Group): void {
   const { settings } = group.store;
   if (settings === null || !mayProposeOwn(group)) return;
   const wanted = changesBetween(settings, catalog.store.settings!).filter(

@@ -13,19 +13,12 @@
  * rest is learnt again from announcements, which may be late or lost.
  */
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
-import type { Presence } from '../../core/placement/codec.ts';
 import type { Placement } from '../../core/placement/record.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import type { Member, RecoveredGroup } from '../../core/types.ts';
-
-export interface Neighbour extends Presence {
-  readonly member: Member;
-  readonly at: Millis;
-  /** Since when it has been present without a gap, and willing to lead. */
-  readonly steadySince: Millis;
-}
+import type { RecoveredGroup } from '../../core/types.ts';
+import type { Neighbour } from '../membership/state.ts';
 
 /** A group of which this node has no replica. */
 export interface Vacancy {

@@ -12,7 +12,7 @@ import type { Move, Placement, Policy } from '../../core/placement/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { deadHolders, expectedLayout, isOverdue } from '../membership/hosts.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { PlacementView } from './view.ts';
 
 export interface GroupStatus {
   readonly id: number;
@@ -79,7 +79,7 @@ export interface PlacementStatus extends Policy {
 }
 
 /** Null: there is one group, or the record is not known yet. */
-export function placementStatus(node: NodeState): PlacementStatus | null {
+export function placementStatus(node: PlacementView): PlacementStatus | null {
   const { record } = node.placement;
   if (record === null) return null;
   const { replicas, healAfterMs, isPaused } = record;
@@ -101,7 +101,7 @@ export function placementStatus(node: NodeState): PlacementStatus | null {
   };
 }
 
-function nodeStatus(node: NodeState, host: Host, groups: readonly GroupStatus[]): NodeStatus {
+function nodeStatus(node: PlacementView, host: Host, groups: readonly GroupStatus[]): NodeStatus {
   const { id } = host;
   const held = groups.filter(({ voters }) => voters.includes(id));
   const deadSince = node.placement.deadSince.get(id);
@@ -116,7 +116,7 @@ function nodeStatus(node: NodeState, host: Host, groups: readonly GroupStatus[])
   };
 }
 
-function moveStatus({ routes }: NodeState, move: Move): MoveStatus {
+function moveStatus({ routes }: PlacementView, move: Move): MoveStatus {
   const { heard } = routes[move.group]!;
   const votes = heard?.configuration.voters.some(({ id }) => id === move.to) === true;
   const step = votes || move.to === NOBODY ? 'swapping' : 'copying';
@@ -143,7 +143,7 @@ function whyBlocked({ hosts, homes, replicas }: Layout): string | null {
 }
 
 function healingOf(
-  node: NodeState,
+  node: PlacementView,
   record: Placement,
   { moves, led }: { readonly moves: readonly Move[]; readonly led: readonly number[] },
 ): HealingState {
@@ -161,7 +161,7 @@ function healingOf(
   return isLeaderless ? 'no-quorum' : 'no-room';
 }
 
-function groupStatus(node: NodeState, route: Route): GroupStatus {
+function groupStatus(node: PlacementView, route: Route): GroupStatus {
   const { id, heard } = route;
   const leader = leaderOf(node, route)?.id ?? null;
   return {

@@ -27,14 +27,14 @@ import { addLearner, reconfigure } from '../membership/replacement.ts';
 import { handOver } from '../membership/steer.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
 import { commandToAdopt } from '../spreading/library-groups.ts';
-import type { NodeState } from '../state.ts';
 import { isReady } from './announce.ts';
 import { copySettings } from './settings.ts';
+import type { PlacementView } from './view.ts';
 
 const isFree = (group: Group): boolean =>
   isLeading(group) && !isChangePending(group.raft) && !isTransferring(group);
 
-export function steerPlacement(node: NodeState, catalog: Group): void {
+export function steerPlacement(node: PlacementView, catalog: Group): void {
   const { record } = node.placement;
   if (record === null) return;
   const members = allMembers(currentConfiguration(catalog.raft));
@@ -58,7 +58,7 @@ interface Wanted {
   readonly stores: readonly Member[];
 }
 
-function changeLearners(node: NodeState, group: Group, { ids, stores }: Wanted): void {
+function changeLearners(node: PlacementView, group: Group, { ids, stores }: Wanted): void {
   const { voters, learners } = currentConfiguration(group.raft);
   const kept = learners.filter(({ id }) => ids.includes(id));
   const added = stores.filter(({ id }) => [...voters, ...learners].every((it) => it.id !== id));
@@ -68,7 +68,7 @@ function changeLearners(node: NodeState, group: Group, { ids, stores }: Wanted):
   } else for (const store of stores) addLearner(node, group, store);
 }
 
-function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void {
+function swapVoters(node: PlacementView, group: Group, ids: readonly number[]): void {
   const { voters, learners } = currentConfiguration(group.raft);
   const staying = voters.filter(({ id }) => ids.includes(id));
   if (staying.length === voters.length && staying.length === ids.length) return;
@@ -95,7 +95,7 @@ function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void
 }
 
 /** Usually the node of the client that has changed them is faster (spreading/library-groups.ts). */
-function copyLibraries(node: NodeState, group: Group, catalog: Group): void {
+function copyLibraries(node: PlacementView, group: Group, catalog: Group): void {
   const { store } = group;
   const hasLevel = (store.settings?.featureLevel ?? 0) >= LEVEL_5;
   // A paused job may have stored only a part of its change.

@@ -16,9 +16,9 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../../core/placement/record.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { watchDeaths } from '../membership/hosts.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { notePinnedLogs } from '../storage/shares.ts';
 import { announceNews, tellAll } from './announce.ts';
 import { balanceLeaders } from './balance.ts';
@@ -27,13 +27,14 @@ import { dropReplicas, sweepFiles } from './drop.ts';
 import { foundGroups } from './found.ts';
 import { watchQuorums } from './quorums.ts';
 import { steerPlacement } from './steer.ts';
+import type { PlacementView } from './view.ts';
 
 const UPDATES_PER_TIMEOUT = 5;
 /** A follower that has not heard the catalog's leader for this long does not act on the record. */
 const CURRENT_TIMEOUTS = 2;
 
 /** Only with several groups. Needs no deadline: the timers of Raft cause enough turns. */
-export function updatePlacement(node: NodeState): void {
+export function updatePlacement(node: PlacementView): void {
   if (node.phase !== 'serving') return;
   const { placement, now, config } = node;
   const catalog = findGroup(node, CATALOG_GROUP);
@@ -45,7 +46,7 @@ export function updatePlacement(node: NodeState): void {
   announceNews(node);
 }
 
-function update(node: NodeState, catalog: Group | null): void {
+function update(node: PlacementView, catalog: Group | null): void {
   if (catalog !== null && isCurrent(node, catalog)) {
     node.placement.currentAt = node.now;
     coordinate(node, catalog);
@@ -61,7 +62,7 @@ function update(node: NodeState, catalog: Group | null): void {
   watchQuorums(node);
 }
 
-function followRecord({ placement, now }: NodeState, { store }: Group): void {
+function followRecord({ placement, now }: PlacementView, { store }: Group): void {
   if (store === placement.store && store.catalogChanges === placement.changes) return;
   placement.store = store;
   placement.changes = store.catalogChanges;
@@ -74,7 +75,7 @@ function followRecord({ placement, now }: NodeState, { store }: Group): void {
 
 /** A node that replays its log passes old records, and must not move groups back to them. */
 function isCurrent(
-  { now, config }: NodeState,
+  { now, config }: PlacementView,
   { raft, store, freshness, rebuild }: Group,
 ): boolean {
   if (rebuild !== null || store.appliedTerm !== raft.currentTerm) return false;

@@ -26,11 +26,10 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { ForwardStream } from '../forwarding/stream.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { Credit, LogCredit } from '../storage/log-credit.ts';
+import type { ProposalsView } from './view.ts';
 
 const PAUSE_ELECTION_TIMEOUTS = 2;
 const REPORTS_PER_HEARTBEAT = 4;
@@ -51,27 +50,27 @@ export interface CreditReports {
 
 export const newCreditReports = (): CreditReports => ({ received: [], sentAt: null });
 
-export function isForwardingPaused(node: NodeState): boolean {
+export function isForwardingPaused(node: ProposalsView): boolean {
   for (const route of node.routes) {
     if (route.routing.stream !== null && isPaused(node, route)) return true;
   }
   return false;
 }
 
-export function isPaused({ config, now }: NodeState, { routing: { stream } }: Route): boolean {
+export function isPaused({ config, now }: ProposalsView, { routing: { stream } }: Route): boolean {
   if (stream === null) return false;
   return stream.waitingBytes >= config.forwardWindowBytes || now < stream.pausedUntil;
 }
 
 /** Bytes of all requests that followers have forwarded to us in their streams' terms. */
-export function forwardedBytes({ served }: NodeState): number {
+export function forwardedBytes({ served }: ProposalsView): number {
   let bytes = 0;
   for (const { requestBytes } of served.streams()) bytes += requestBytes;
   return bytes;
 }
 
 /** Once a turn. */
-export function paceFollowers(node: NodeState, mustPause: boolean): void {
+export function paceFollowers(node: ProposalsView, mustPause: boolean): void {
   const { served, config, now } = node;
   const askedAt = served.pauseAskedAt;
   const isDue = askedAt === null ? mustPause : !mustPause || now - askedAt >= config.heartbeatMs;
@@ -85,12 +84,16 @@ export function paceFollowers(node: NodeState, mustPause: boolean): void {
   }
 }
 
-export function receivePause(node: NodeState, stream: ForwardStream, pause: ForwardRequest): void {
+export function receivePause(
+  node: ProposalsView,
+  stream: { readonly term: number; pausedUntil: Millis },
+  pause: ForwardRequest,
+): void {
   if (pause.term === stream.term) stream.pausedUntil = millis(node.now + pause.count);
 }
 
 export function sendProgress(
-  node: NodeState,
+  node: ProposalsView,
   group: Group,
   to: Member,
   body: ForwardRequest,
@@ -100,7 +103,7 @@ export function sendProgress(
 }
 
 /** Once a turn. A span of 0 ends the limit. */
-export function reportCredit(node: NodeState, { isLimiting, bytes, spanMs }: LogCredit): void {
+export function reportCredit(node: ProposalsView, { isLimiting, bytes, spanMs }: LogCredit): void {
   const { throttle, config, now } = node;
   const { sentAt } = throttle.reports;
   const isOld = sentAt !== null && (now - sentAt) * REPORTS_PER_HEARTBEAT >= config.heartbeatMs;
@@ -116,7 +119,7 @@ export function reportCredit(node: NodeState, { isLimiting, bytes, spanMs }: Log
 }
 
 export function receiveCredit(
-  { throttle, config, now }: NodeState,
+  { throttle, config, now }: ProposalsView,
   group: Group,
   from: Member,
   { term, sequence, count: spanMs }: ForwardRequest,
@@ -135,7 +138,7 @@ const isOf = (report: Report, group: Group, from: Member): boolean =>
   report.group === group && sameMember(report.from, from);
 
 /** Once a turn. Charges the reports with the log's growth, and returns bytes per millisecond. */
-export function quorumRate(node: NodeState, grownBytes: number): number {
+export function quorumRate(node: ProposalsView, grownBytes: number): number {
   const { reports } = node.throttle;
   if (reports.received.length === 0) return NO_LIMIT;
   reports.received = reports.received.filter(
@@ -147,7 +150,7 @@ export function quorumRate(node: NodeState, grownBytes: number): number {
   return rate;
 }
 
-function groupRate(node: NodeState, group: Group): number {
+function groupRate(node: ProposalsView, group: Group): number {
   const configuration = currentConfiguration(group.raft);
   let highest = 0;
   for (const { member } of group.raft.leading!.progress) {
@@ -158,7 +161,11 @@ function groupRate(node: NodeState, group: Group): number {
   return highest;
 }
 
-function memberRate({ throttle, config, now }: NodeState, group: Group, member: Member): number {
+function memberRate(
+  { throttle, config, now }: ProposalsView,
+  group: Group,
+  member: Member,
+): number {
   const { raft } = group;
   if (sameMember(member, raft.config.self)) return NO_LIMIT;
   const progress = findProgress(raft.leading!, member);

@@ -24,9 +24,9 @@ import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import type { ProposalsView } from './view.ts';
 
 const IDLE_ENTRIES_MAX = 32;
 const BUILD_ENTRIES = 4;
@@ -37,7 +37,7 @@ const GROWTH_PER_BYTE_MAX = 5;
 const LEASE_TICK_MS_MIN = 20;
 const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 
-export function tickExpiry(node: NodeState, group: Group): void {
+export function tickExpiry(node: ProposalsView, group: Group): void {
   if (!mayExpire(group)) return;
   if (isPageWorkDue(node, group)) {
     proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
@@ -55,7 +55,7 @@ export function tickExpiry(node: NodeState, group: Group): void {
 }
 
 /** Rule 2. Call it just before `entry` is proposed. */
-export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void {
+export function makeRoom(node: ProposalsView, group: Group, entry: Uint8Array): void {
   const { store, raft } = group;
   const { settings } = store;
   const perEntry = store.config.expiredPerEntryMax;
@@ -80,11 +80,11 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
     proposeEmpty(node, group, entries);
 }
 
-const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
+const hasSpaceFor = (node: ProposalsView, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
-function isPageWorkDue(node: NodeState, group: Group): boolean {
+function isPageWorkDue(node: ProposalsView, group: Group): boolean {
   const { store } = group;
   const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
   if (!store.indexes.isBuilding && !isSweepDue && !hasPagesToTidy(store)) return false;
@@ -93,7 +93,7 @@ function isPageWorkDue(node: NodeState, group: Group): boolean {
 }
 
 /** The log time after which the next entry is due, for a key or by rule 4. Infinity: never. */
-function entryDueAt(node: NodeState, group: Group): number {
+function entryDueAt(node: ProposalsView, group: Group): number {
   const { store, raft } = group;
   const deadline = earliestDeadline(store);
   if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
@@ -114,7 +114,7 @@ function mayExpire({ raft: { leading, log }, store }: Group): boolean {
   return leading !== null && leading.transfer === null && store.appliedIndex === lastIndex(log);
 }
 
-function proposeEmpty(node: NodeState, group: Group, entries: number): void {
+function proposeEmpty(node: ProposalsView, group: Group, entries: number): void {
   for (let entry = 0; entry < entries; entry++) {
     stepRaft(node, group, {
       kind: 'propose',
@@ -127,7 +127,7 @@ function proposeEmpty(node: NodeState, group: Group, entries: number): void {
 }
 
 /** Log time advances with the clock, so a span of log time converts directly to a delay. */
-export function expiryDeadline(node: NodeState, group: Group): number {
+export function expiryDeadline(node: ProposalsView, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
   if (isPageWorkDue(node, group)) return node.now + 1;
   const due = entryDueAt(node, group);

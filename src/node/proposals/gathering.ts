@@ -11,7 +11,7 @@
  * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { ProposalsView } from './view.ts';
 
 /** A quick commit counts for this long. */
 const QUICK_FOR_MS = 1000;
@@ -19,7 +19,7 @@ const QUICK_FOR_MS = 1000;
 const YOUNG_COMMITS = 4;
 
 /** Returns whether the batch stays open after this turn. It has writes, and an entry waits. */
-export function gatherWrites(node: NodeState, group: Group): boolean {
+export function gatherWrites(node: ProposalsView, group: Group): boolean {
   const { batch, raft, proposals, readRounds } = group;
   const inFlight = proposals.waiting.at(-1)!;
   if (inFlight.index <= raft.commitIndex) return false;
@@ -35,7 +35,10 @@ export function gatherWrites(node: NodeState, group: Group): boolean {
   return true;
 }
 
-function hasManyWriters({ config }: NodeState, { batch, proposals: { waiting } }: Group): boolean {
+function hasManyWriters(
+  { config }: ProposalsView,
+  { batch, proposals: { waiting } }: Group,
+): boolean {
   let missing = config.gatheredWritersMin - batch.writes.rows.count;
   for (let at = 0; at < waiting.length && missing > 0; at++) {
     const { count, requester } = waiting[at]!.writes;
@@ -47,7 +50,7 @@ function hasManyWriters({ config }: NodeState, { batch, proposals: { waiting } }
   return missing <= 0;
 }
 
-function areLoneWrites({ connections }: NodeState, { batch: { writes } }: Group): boolean {
+function areLoneWrites({ connections }: ProposalsView, { batch: { writes } }: Group): boolean {
   for (let row = writes.keptRows; row < writes.rows.count; row++) {
     const requester = writes.rows.requester[row]!;
     const connection = requester.kind === 'client' ? connections.find(requester.id) : null;

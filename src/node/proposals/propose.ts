@@ -14,6 +14,7 @@ import type { Refusal } from '../../core/raft/out.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { evictAhead } from '../cache/evictor.ts';
+import { wake } from '../common.ts';
 import { confirmIndexQuestions } from '../feeds/read-indexes.ts';
 import { type Group, isTied } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
@@ -30,16 +31,16 @@ import {
   type Rows,
   type WriteBatch,
 } from '../requests/batch.ts';
-import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/requester.ts';
-import { type NodeState, wake } from '../state.ts';
+import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
 import { makeRoom } from './expiry.ts';
 import { gatherWrites } from './gathering.ts';
+import type { ProposalsView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
-export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+export function addToBatch(node: ProposalsView, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
   else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
@@ -50,12 +51,12 @@ export function addToBatch(node: NodeState, group: Group, request: RoutedRequest
 }
 
 /** Only apply can tell whether a script frees space or needs more. */
-const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): boolean =>
+const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest): boolean =>
   node.summary.read(request).hasScripts &&
   spaceRefusal(node, group, OPERATION.DELETE) === null &&
   levelRefusal(node, group, request) === null;
 
-export function appendToBatch(node: NodeState, group: Group, given: RoutedRequest): void {
+export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
   const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
   const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < LEVEL_5;
   const request = isEarly ? forLowerLevel(group, given) : given;
@@ -79,7 +80,7 @@ export function appendToBatch(node: NodeState, group: Group, given: RoutedReques
 }
 
 /** Why the leader must refuse the command now, or null. */
-function refusalOf(node: NodeState, group: Group, request: RoutedRequest): ErrorCode | null {
+function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
@@ -88,12 +89,16 @@ function refusalOf(node: NodeState, group: Group, request: RoutedRequest): Error
   return spaceRefusal(node, group, judged) ?? levelRefusal(node, group, request);
 }
 
-export function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {
+export function spaceRefusal(
+  node: ProposalsView,
+  group: Group,
+  operation: number,
+): ErrorCode | null {
   if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
   return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
 }
 
-export function proposeBatches(node: NodeState): void {
+export function proposeBatches(node: ProposalsView): void {
   for (const group of node.awake) {
     const { batch, readRounds, applyThrough: index } = group;
     if (batch.staleReads.rows.count > 0) {
@@ -109,7 +114,7 @@ export function proposeBatches(node: NodeState): void {
 }
 
 /** Submits the batch so far. It is called early when an entry is full. */
-export function proposeGroup(node: NodeState, group: Group): void {
+export function proposeGroup(node: ProposalsView, group: Group): void {
   if (group.batch.reads.rows.count > 0 && areReadsBlocked(group)) {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
@@ -119,7 +124,7 @@ export function proposeGroup(node: NodeState, group: Group): void {
     requestReadIndex(node, group, group.batch.reads.take());
 }
 
-function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatch): void {
+function proposeWrites(node: ProposalsView, group: Group, { bytes, rows }: WriteBatch): void {
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
@@ -148,7 +153,7 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
 }
 
 /** Measures the entry's first request, which usually waited longest. */
-function noteQueue(node: NodeState, rows: Rows): void {
+function noteQueue(node: ProposalsView, rows: Rows): void {
   const requester = rows.requester[0]!;
   const arrivedAt =
     requester.kind === 'peer' ? null : node.connections.arrivedAt(requester.id, rows.slot[0]!);
@@ -158,7 +163,7 @@ function noteQueue(node: NodeState, rows: Rows): void {
 type Limit = 'overloaded' | 'no-room' | 'disk-full';
 
 /** The limit that an entry of this size would exceed, or null. */
-function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
+function exceededLimit(node: ProposalsView, group: Group, bytes: number): Limit | null {
   if (isBacklogged(node, group) || exceedsShare(node, group, bytes)) return 'overloaded';
   if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
@@ -169,7 +174,7 @@ function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | nu
  * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
  * work.
  */
-function isBacklogged({ now, requestTimeout }: NodeState, { raft, proposals }: Group): boolean {
+function isBacklogged({ now, requestTimeout }: ProposalsView, { raft, proposals }: Group): boolean {
   const { waiting, lastTimedOut } = proposals;
   const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
   if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
@@ -178,7 +183,7 @@ function isBacklogged({ now, requestTimeout }: NodeState, { raft, proposals }: G
 
 /** Null: accepted. */
 function proposeEntry(
-  node: NodeState,
+  node: ProposalsView,
   group: Group,
   bytes: Uint8Array,
   count: number,
@@ -212,7 +217,7 @@ export function refusalCode(reason: Refusal | Limit): ErrorCode {
   }
 }
 
-function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void {
+function requestReadIndex(node: ProposalsView, group: Group, reads: ReadRows): void {
   const { leading, config } = group.raft;
   if (leading !== null && leading.reads.length >= config.readsMax) {
     refuse(node, reads.rows, 'OVERLOADED');

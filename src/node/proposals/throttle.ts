@@ -14,7 +14,6 @@ import { clearList } from '../../base/lists.ts';
 import { type Millis, millis } from '../../base/units.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isLeading } from '../group.ts';
-import type { NodeState } from '../state.ts';
 import {
   type LogCredit,
   newLogCredit,
@@ -32,6 +31,7 @@ import {
   quorumRate,
   reportCredit,
 } from './back-pressure.ts';
+import type { ProposalsView } from './view.ts';
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 /** Writers that stay below the rate may be ahead by this long, and do not wait. */
@@ -88,7 +88,7 @@ export const newThrottle = (): Throttle => ({
   wakeAt: millis(0),
 });
 
-export const isThrottling = ({ throttle }: NodeState): boolean => throttle.isOn;
+export const isThrottling = ({ throttle }: ProposalsView): boolean => throttle.isOn;
 
 /** Null: the followers. */
 export function noteWrite(turn: TurnWriters, connection: Connection | null, bytes: number): void {
@@ -101,14 +101,14 @@ export function noteWrite(turn: TurnWriters, connection: Connection | null, byte
 }
 
 /** Once a turn, after its entries have joined the log. */
-export function throttleWriters(node: NodeState): void {
+export function throttleWriters(node: ProposalsView): void {
   if (node.wal !== null) limitWriters(node);
   const { turn } = node.throttle;
   // A closed connection must not stay in memory.
   while (turn.count > 0) turn.connection[--turn.count] = null;
 }
 
-function limitWriters(node: NodeState): void {
+function limitWriters(node: ProposalsView): void {
   const { throttle } = node;
   const { credit } = throttle;
   const lastFillBytes = throttle.fillBytes;
@@ -134,7 +134,7 @@ function limitWriters(node: NodeState): void {
   paceFollowers(node, throttle.areFollowersWaiting && rate !== NO_LIMIT);
 }
 
-function noteForwarded(node: NodeState): void {
+function noteForwarded(node: ProposalsView): void {
   const { throttle } = node;
   const lastBytes = throttle.forwardedBytes;
   throttle.forwardedBytes = forwardedBytes(node);
@@ -143,7 +143,12 @@ function noteForwarded(node: NodeState): void {
 }
 
 /** Divides the turn's growth among its writers. Those whose part is not paid for wait. */
-function queueWriters(node: NodeState, grownBytes: number, isPaused: boolean, rate: number): void {
+function queueWriters(
+  node: ProposalsView,
+  grownBytes: number,
+  isPaused: boolean,
+  rate: number,
+): void {
   const { throttle, now } = node;
   let dueBytes = throttle.grownBytes;
   throttle.grownBytes += grownBytes;
@@ -164,7 +169,7 @@ function queueWriters(node: NodeState, grownBytes: number, isPaused: boolean, ra
   }
 }
 
-function usesPaused(node: NodeState, connection: Connection | null): boolean {
+function usesPaused(node: ProposalsView, connection: Connection | null): boolean {
   if (node.routes.length === 1) return true;
   const slots = connection?.slots;
   for (let slot = (slots?.tail ?? 0) - 1; slots !== undefined && slot >= slots.head; slot--) {
@@ -174,7 +179,7 @@ function usesPaused(node: NodeState, connection: Connection | null): boolean {
   return false;
 }
 
-function addWaiting({ throttle, connections, now }: NodeState, writer: Writer): void {
+function addWaiting({ throttle, connections, now }: ProposalsView, writer: Writer): void {
   const { connection } = writer;
   if (connection === null) {
     if (throttle.areFollowersWaiting) return;
@@ -186,7 +191,7 @@ function addWaiting({ throttle, connections, now }: NodeState, writer: Writer): 
   throttle.waiting.push(writer);
 }
 
-function releaseWriters(node: NodeState, isPaused: boolean, rate: number): void {
+function releaseWriters(node: ProposalsView, isPaused: boolean, rate: number): void {
   const { throttle, connections, now } = node;
   const { waiting } = throttle;
   let count = 0;
@@ -214,7 +219,7 @@ function releaseWriters(node: NodeState, isPaused: boolean, rate: number): void 
   throttle.wakeAt = millis(now + Math.max(WAKE_MS_MIN, Math.min(waitMs, WAKE_MS_MAX)));
 }
 
-export function endThrottle({ throttle, connections, now }: NodeState): void {
+export function endThrottle({ throttle, connections, now }: ProposalsView): void {
   for (const { connection } of throttle.waiting) {
     if (connection !== null) connections.flow.unthrottle(connection, now);
   }
@@ -225,5 +230,5 @@ export function endThrottle({ throttle, connections, now }: NodeState): void {
   throttle.paidBytes = 0;
 }
 
-export const throttleDeadline = ({ throttle }: NodeState): number =>
+export const throttleDeadline = ({ throttle }: ProposalsView): number =>
   throttle.waiting.length > 0 ? throttle.wakeAt : Number.POSITIVE_INFINITY;

@@ -1,13 +1,13 @@
 /** Invariants of one node's pub/sub. They hold between the turns of a serving node. */
 import { assert } from '../../base/assert.ts';
 import { TOPIC_KINDS } from '../../core/protocol/resp/pubsub.ts';
-import type { NodeState } from '../state.ts';
 import { mayGetNotifications } from './keyspace.ts';
 import type { PubSubState } from './state.ts';
 import type { Subscriber } from './subscribers.ts';
 import { bytesOf } from './topics.ts';
+import type { PubsubView } from './view.ts';
 
-export function checkPubSub({ pubsub, config }: NodeState): void {
+export function checkPubSub({ pubsub, config }: PubsubView): void {
   const { subscribers, outgoing, fanOut } = pubsub;
   assert(pubsub.published.length === 0, 'delivery', 'a message was left behind by its turn');
   assert(fanOut.queuedBytes <= 2 * config.messageBytesMax, 'queue-bound', 'too many messages');

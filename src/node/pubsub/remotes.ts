@@ -12,9 +12,9 @@ import type { Member } from '../../core/types.ts';
 import { receiptRows } from '../feeds/released-peers.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
 import { type Count, encodeAnswer, type Head, PUBSUB_TYPE } from './codec.ts';
 import { Topics } from './topics.ts';
+import type { PubsubView } from './view.ts';
 
 /** A peer repeats itself every election timeout. After this many, its subscribers are forgotten. */
 const FORGET_TIMEOUTS = 6;
@@ -31,7 +31,7 @@ export class Remotes {
   /** By group: the store's count of messages when peers were last told. */
   readonly #published: number[] = [];
 
-  receive(node: NodeState, from: Member, head: Head, counts: readonly Count[]): void {
+  receive(node: PubsubView, from: Member, head: Head, counts: readonly Count[]): void {
     const remote = this.#remoteFor(from, head);
     const type = remote === null ? PUBSUB_TYPE.RESTART : PUBSUB_TYPE.RECEIPT;
     const answer = encodeAnswer(head, remote === null ? [] : receiptRows(node, from));
@@ -61,7 +61,7 @@ export class Remotes {
     return remote;
   }
 
-  step(node: NodeState): void {
+  step(node: PubsubView): void {
     for (const [id, { heardAt }] of this.byNode) {
       if (node.now - heardAt >= FORGET_TIMEOUTS * node.config.electionTimeoutMs)
         this.byNode.delete(id);

@@ -14,11 +14,11 @@ import { askForCommits } from '../feeds/barrier.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { faultOf, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
-import type { NodeState } from '../state.ts';
 import { hasPubSub } from './changes.ts';
 import { PUBSUB_TYPE, readCounts, readHead } from './codec.ts';
 import type { PubSubState } from './state.ts';
 import type { CloseReason, Subscriber } from './subscribers.ts';
+import type { PubsubView } from './view.ts';
 
 const isIdle = ({ subscribers, changes, fanOut, countSender }: PubSubState): boolean =>
   !changes.isWaiting &&
@@ -26,10 +26,10 @@ const isIdle = ({ subscribers, changes, fanOut, countSender }: PubSubState): boo
   fanOut.isEmpty &&
   countSender.deadline === Number.POSITIVE_INFINITY;
 
-const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase === 'stopped';
+const hasEnded = ({ phase }: PubsubView): boolean => phase === 'failed' || phase === 'stopped';
 
 /** It runs after the replies, because Redis answers a PUBLISH before it pushes the message. */
-export function servePubSub(node: NodeState): void {
+export function servePubSub(node: PubsubView): void {
   const { pubsub, connections } = node;
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
   if (isIdle(pubsub) || hasEnded(node)) {
@@ -56,7 +56,7 @@ export function servePubSub(node: NodeState): void {
   else countSender.deadline = Number.POSITIVE_INFINITY;
 }
 
-function disconnect({ connections }: NodeState, { listener, closedFor }: Subscriber): void {
+function disconnect({ connections }: PubsubView, { listener, closedFor }: Subscriber): void {
   const login = connections.find(listener.connection)?.protocol.login;
   if (closedFor === 'rights' && login !== undefined) {
     connections.logins.accessControl.report(login, 'forbidden', 'subscribe');
@@ -66,7 +66,7 @@ function disconnect({ connections }: NodeState, { listener, closedFor }: Subscri
   connections.kill(listener.connection, closedFor === 'rights' ? 'rights' : cause);
 }
 
-function takeMessages(node: NodeState): void {
+function takeMessages(node: PubsubView): void {
   const { published, fanOut, keyspace, subscribers } = node.pubsub;
   const fault = faultOfNode(node);
   if (fault !== null) node.pubsub.closeAll(fault);
@@ -78,7 +78,7 @@ function takeMessages(node: NodeState): void {
 }
 
 /** Why this node cannot serve subscribers now, or null. A group without a leader publishes nothing. */
-function faultOfNode(node: NodeState): CloseReason | null {
+function faultOfNode(node: PubsubView): CloseReason | null {
   for (const route of node.routes) {
     const fault = faultOf(node, route);
     if (fault !== null && (fault !== 'no-leader' || route.id === CATALOG_GROUP)) return fault;
@@ -86,7 +86,7 @@ function faultOfNode(node: NodeState): CloseReason | null {
   return node.routes.length === 0 ? 'no-leader' : null;
 }
 
-export function pubSubDeadline(node: NodeState): number {
+export function pubSubDeadline(node: PubsubView): number {
   const { pubsub, now, config } = node;
   if (isIdle(pubsub) || hasEnded(node)) return Number.POSITIVE_INFINITY;
   const { subscribers, changes, fanOut, outgoing, countSender } = pubsub;
@@ -95,7 +95,7 @@ export function pubSubDeadline(node: NodeState): number {
   return Math.min(countSender.deadline, now + config.heartbeatMs);
 }
 
-export function receivePubSub(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receivePubSub(node: PubsubView, view: PeerFrameView, from: Member): void {
   const { countSender, remotes } = node.pubsub;
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const head = readHead(body);

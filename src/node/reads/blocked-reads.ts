@@ -13,13 +13,14 @@ import { sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import type { Requester } from '../requester.ts';
 import { ReadBatchBuilder, type Rows } from '../requests/batch.ts';
-import { forgetReads, type Requester, refuse, wholeOf } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { forgetReads, refuse, wholeOf } from '../requests/replies.ts';
 import { resolveReadRounds } from './leader-reads.ts';
+import type { ReadsView } from './view.ts';
 
 /** Runs after a read has timed out: refuses all reads that wait for uncommitted entries. */
-export function refuseBlockedReads(node: NodeState, group: Group): void {
+export function refuseBlockedReads(node: ReadsView, group: Group): void {
   const { raft } = group;
   const { waiting } = group.proposals;
   if (raft.leading === null || raft.commitIndex === lastIndex(raft.log)) return;

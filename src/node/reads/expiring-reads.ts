@@ -16,17 +16,18 @@ import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, SafeReads } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
+import type { Requester } from '../requester.ts';
 import { ReadBatchBuilder } from '../requests/batch.ts';
-import { answerRow, type Requester, refuse, wholeOf } from '../requests/requester.ts';
+import { answerRow, refuse, wholeOf } from '../requests/replies.ts';
 import { runJob } from '../requests/store-jobs.ts';
-import type { NodeState } from '../state.ts';
+import type { ReadsView } from './view.ts';
 
 const keyOf = (requester: Requester): Requester | 'peer' =>
   requester.kind === 'peer' ? 'peer' : wholeOf(requester);
 
 /** Answers the evaluated reads that need not wait, and keeps the others. */
 export function answerOrDelay(
-  node: NodeState,
+  node: ReadsView,
   group: Group,
   round: SafeReads,
   first: number,
@@ -71,7 +72,7 @@ export function beginRetry({ readRounds }: Group, next: Uint8Array | null): void
   readRounds.delayed.clear();
 }
 
-export function retryNext(node: NodeState, group: Group, { rounds, next }: Retry): void {
+export function retryNext(node: ReadsView, group: Group, { rounds, next }: Retry): void {
   const round = rounds.shift()!;
   const isLast = next !== null && entryIndex(next) > round.arrival.lastIndex;
   const first = node.storeOut.reads.count;
@@ -93,7 +94,7 @@ export function retryNext(node: NodeState, group: Group, { rounds, next }: Retry
 }
 
 /** Refuses the waiting reads that arrived before `before`. */
-export function refuseExpiring(node: NodeState, { readRounds }: Group, before: number): void {
+export function refuseExpiring(node: ReadsView, { readRounds }: Group, before: number): void {
   const { expiring } = readRounds;
   while (expiring.length > 0 && expiring[0]!.since < before) {
     refuse(node, expiring.shift()!.reads.rows, 'UNAVAILABLE');

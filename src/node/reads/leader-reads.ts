@@ -8,13 +8,13 @@ import { answerIndexQuestions } from '../feeds/read-indexes.ts';
 import type { Group, WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { ReadRows } from '../requests/batch.ts';
-import { answerAll, refuse } from '../requests/requester.ts';
+import { answerAll, refuse } from '../requests/replies.ts';
 import { runJob } from '../requests/store-jobs.ts';
-import type { NodeState } from '../state.ts';
 import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
+import type { ReadsView } from './view.ts';
 
 /** Processes the read rounds that Raft has confirmed or refused. */
-export function resolveReadRounds(node: NodeState, group: Group): void {
+export function resolveReadRounds(node: ReadsView, group: Group): void {
   for (const { id, index } of group.readRounds.confirmed) {
     if (group.readRounds.asked.length > 0) answerIndexQuestions(node, group, id, index);
     const round = takeRequested(group, id);
@@ -41,7 +41,7 @@ function takeRequested(group: Group, id: number): WaitingRead | null {
 export const hasSafeReads = ({ readRounds: { safe }, store }: Group): boolean =>
   safe.length > 0 && safe[0]!.index <= store.appliedIndex;
 
-export function runSafeReads(node: NodeState, group: Group): void {
+export function runSafeReads(node: ReadsView, group: Group): void {
   const round = group.readRounds.safe.shift()!;
   const lane = node.storeOut.reads;
   const first = lane.count;
@@ -57,7 +57,7 @@ export function runSafeReads(node: NodeState, group: Group): void {
 export const hasStaleReads = ({ readRounds: { stale }, store }: Group): boolean =>
   stale.length > 0 && stale[0]!.index <= store.appliedIndex;
 
-export function runStaleReads(node: NodeState, group: Group): void {
+export function runStaleReads(node: ReadsView, group: Group): void {
   const { reads } = group.readRounds.stale.shift()!;
   const lane = node.storeOut.reads;
   const first = lane.count;
@@ -67,7 +67,7 @@ export function runStaleReads(node: NodeState, group: Group): void {
   });
 }
 
-function reading(node: NodeState, group: Group, { batch }: ReadRows, sentAt: number): StoreEvent {
+function reading(node: ReadsView, group: Group, { batch }: ReadRows, sentAt: number): StoreEvent {
   return {
     kind: 'read',
     batch,
@@ -76,7 +76,7 @@ function reading(node: NodeState, group: Group, { batch }: ReadRows, sentAt: num
 }
 
 /** Refuses the reads that have begun to wait for this state, because it is replaced. */
-export function refuseUnrunReads(node: NodeState, group: Group): void {
+export function refuseUnrunReads(node: ReadsView, group: Group): void {
   const { readRounds } = group;
   for (const { reads } of readRounds.stale.splice(0)) refuse(node, reads.rows, 'UNAVAILABLE');
   readRounds.expiring.push(...(readRounds.retry?.rounds ?? []));

@@ -19,7 +19,7 @@ import { encodeDiscard, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import type { RepairView } from './view.ts';
 
 export interface PendingDiscard {
   readonly from: Member;
@@ -32,7 +32,7 @@ export interface PendingDiscard {
 
 /** The damaged node repeats its request. A new round starts only if none is pending for it. */
 export function noteDiscardRequest(
-  node: NodeState,
+  node: RepairView,
   group: Group,
   from: Member,
   nonce: number,
@@ -52,7 +52,7 @@ export function noteDiscardRequest(
   group.membership.discardRequests.push({ from, nonce, leading, round: leading.round });
 }
 
-export function answerDiscardRequests(node: NodeState): void {
+export function answerDiscardRequests(node: RepairView): void {
   for (const group of node.awake) {
     if (group.membership.discardRequests.length === 0) continue;
     group.membership.discardRequests = group.membership.discardRequests.filter((request) => {
@@ -64,7 +64,7 @@ export function answerDiscardRequests(node: NodeState): void {
   }
 }
 
-function approveDiscard(node: NodeState, group: Group, { from, nonce }: PendingDiscard): void {
+function approveDiscard(node: RepairView, group: Group, { from, nonce }: PendingDiscard): void {
   const groupCount = group.store.settings?.groupCount ?? 0;
   if (groupCount === 0) return;
   const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.DISCARD_APPROVAL, group: group.id };

@@ -12,11 +12,12 @@ import { type ChainAt, type HashesEvent, newHashesOut } from '../../core/state-h
 import { hashes } from '../../core/state-hashes/step.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
+import { wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob } from '../requests/store-jobs.ts';
-import { type NodeState, wake } from '../state.ts';
 import { beginRebuild } from './rebuild.ts';
+import type { RepairView } from './view.ts';
 
 const chainAt = ({ appliedIndex: index, chainLow: low, chainHigh: high }: StoreState): ChainAt => ({
   index,
@@ -30,7 +31,7 @@ function chainOf({ store, rebuild, install }: Group): ChainAt | null {
   return rebuild !== null || store.appliedIndex <= lastIndex ? null : chainAt(store);
 }
 
-function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
+function stepHashes(node: RepairView, group: Group, event: HashesEvent): void {
   wake(node, group);
   const out = newHashesOut();
   hashes.step(group.hashes, event, node.now, out);
@@ -51,12 +52,12 @@ function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
  * A follower responds once it has applied the index. In an idle group it would learn of the commit
  * only with the next heartbeat. A read round without requests tells it now.
  */
-function broadcastCommit(node: NodeState, group: Group): void {
+function broadcastCommit(node: RepairView, group: Group): void {
   stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });
 }
 
 /** Requests a hash check of the current state, and returns the chain to be confirmed. */
-export function requestHashCheck(node: NodeState, group: Group): ChainAt {
+export function requestHashCheck(node: RepairView, group: Group): ChainAt {
   const chain = chainAt(group.store);
   const leader = group.raft.leaderMember;
   stepHashes(node, group, { kind: 'early-check', chain, leader });
@@ -64,19 +65,19 @@ export function requestHashCheck(node: NodeState, group: Group): ChainAt {
 }
 
 /** An installed snapshot counts as confirmed, because a majority confirmed it to its sender. */
-export function noteInstalled(node: NodeState, group: Group): void {
+export function noteInstalled(node: RepairView, group: Group): void {
   stepHashes(node, group, { kind: 'installed', chain: chainAt(group.store) });
 }
 
 /** Runs after each applied entry, because a hash check may wait for exactly that index. */
-export function noteApplied(node: NodeState, group: Group): void {
+export function noteApplied(node: RepairView, group: Group): void {
   const { awaited } = group.hashes;
   if (awaited === null || group.store.appliedIndex < awaited.chain.index) return;
   const chain = chainOf(group);
   if (chain !== null) stepHashes(node, group, { kind: 'applied', chain });
 }
 
-export function tickHashes(node: NodeState): void {
+export function tickHashes(node: RepairView): void {
   for (const group of node.awake) {
     if (isLeading(group)) {
       if (node.now < group.hashes.askAt) continue;
@@ -87,7 +88,7 @@ export function tickHashes(node: NodeState): void {
 }
 
 export function receiveHash(
-  node: NodeState,
+  node: RepairView,
   group: Group,
   view: PeerFrameView,
   from: Member,

@@ -18,29 +18,30 @@ import { newRepairOut, type RepairConfig, type RepairEvent } from '../../core/re
 import { repair } from '../../core/repair/step.ts';
 import type { WalDamage } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
+import { advance, failNode } from '../common.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
-import { advance, failNode, type NodeState } from '../state.ts';
 import { stepIdentity } from '../storage/identity.ts';
 import { noteFinding } from './set-back.ts';
+import type { RepairView } from './view.ts';
 
 const FAILED_ROUNDS_MAX = 12;
 const TIMEOUT_MS = 60_000;
 
-export function beginRepair(node: NodeState, { missing, isRepairable }: WalDamage): void {
+export function beginRepair(node: RepairView, { missing, isRepairable }: WalDamage): void {
   startMachine(node, { missing, isRepairable, timeoutMs: TIMEOUT_MS });
   supplyEntries(node, []);
 }
 
 /** Like an empty store, it waits for the leaders without a limit. A restart would change nothing. */
-export function beginDiscard(node: NodeState): void {
+export function beginDiscard(node: RepairView): void {
   startMachine(node, { missing: [], isRepairable: false, timeoutMs: NEVER });
   const condition = 'once every group has a quorum without this node';
   noteFinding(node, `this store is an older copy, so an empty one replaces it ${condition}`);
 }
 
 function startMachine(
-  node: NodeState,
+  node: RepairView,
   loss: Pick<RepairConfig, 'missing' | 'isRepairable' | 'timeoutMs'>,
 ): void {
   const { id, announceMs } = node.config;
@@ -55,7 +56,7 @@ function startMachine(
 }
 
 /** Passes a peer's entries to the WAL. The list is empty if the log only needs rewriting. */
-export function supplyEntries(node: NodeState, entries: readonly Uint8Array[]): void {
+export function supplyEntries(node: RepairView, entries: readonly Uint8Array[]): void {
   // A discarded store is never repaired: the directory already has a new store id.
   if (node.phase !== 'repairing' || node.repair!.isOver) return;
   stepWal(node, { kind: 'repair', entries });
@@ -64,7 +65,7 @@ export function supplyEntries(node: NodeState, entries: readonly Uint8Array[]): 
 }
 
 export function receiveDiscardApproval(
-  node: NodeState,
+  node: RepairView,
   group: GroupId,
   approval: DiscardMessage,
 ): void {
@@ -72,7 +73,7 @@ export function receiveDiscardApproval(
     stepRepair(node, { kind: 'discard-approval', group, ...approval });
 }
 
-function stepRepair(node: NodeState, event: RepairEvent): void {
+function stepRepair(node: RepairView, event: RepairEvent): void {
   const out = newRepairOut();
   repair.step(node.repair!, event, node.now, out);
   if (out.ask !== null) send(node, out.ask.peer, REPAIR_TYPE.WANT, encodeWant(out.ask.wanted));
@@ -83,25 +84,25 @@ function stepRepair(node: NodeState, event: RepairEvent): void {
 }
 
 /** Addresses any store of the peer, because the store ids are in the damaged log. */
-function send(node: NodeState, to: NodeId, type: number, body: Uint8Array): void {
+function send(node: RepairView, to: NodeId, type: number, body: Uint8Array): void {
   const head = { channel: CHANNEL.REPAIR, type, group: 0 };
   node.peers!.send({ id: to, store: ANY_STORE }, head, [body]);
 }
 
 /** Once the new store id is durable, the old store's data is never read again. */
-function discardStore(node: NodeState): void {
+function discardStore(node: RepairView): void {
   const word = (): number => node.ports.entropy.word();
   node.storedIdentity = null;
   stepIdentity(node, { kind: 'reformat', storeWords: [word(), word(), word(), word()] });
 }
 
-export function tickRepair(node: NodeState): void {
+export function tickRepair(node: RepairView): void {
   if (node.now >= repair.deadline(node.repair!)) stepRepair(node, { kind: 'tick' });
   if (node.phase === 'repairing' && node.now >= wal.deadline(node.wal!)) {
     stepWal(node, { kind: 'tick' });
   }
 }
 
-export function repairDeadline(node: NodeState): Millis {
+export function repairDeadline(node: RepairView): Millis {
   return millis(Math.min(repair.deadline(node.repair!), wal.deadline(node.wal!)));
 }

@@ -15,15 +15,16 @@ import {
   REPAIR_TYPE,
 } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
-import { findGroup, type NodeState, wake } from '../state.ts';
+import { findGroup, wake } from '../common.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
 import { answerSnapshotRequest } from './rebuild.ts';
 import { receivePositions } from './set-back.ts';
 import { supplyPeer } from './supply.ts';
+import type { RepairView } from './view.ts';
 
-export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member): void {
+export function receiveRepair(node: RepairView, view: PeerFrameView, from: Member): void {
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   switch (view.type) {
     case REPAIR_TYPE.WANT:
@@ -66,13 +67,13 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
   }
 }
 
-function sendEntries(node: NodeState, from: Member, body: Uint8Array): void {
+function sendEntries(node: RepairView, from: Member, body: Uint8Array): void {
   const wanted = decodeWant(body);
   if (wanted === null) node.counters.badFrames++;
   else supplyPeer(node, from, wanted);
 }
 
-function receiveDiscardRequest(node: NodeState, from: Member, body: Uint8Array): void {
+function receiveDiscardRequest(node: RepairView, from: Member, body: Uint8Array): void {
   const request = decodeDiscard(body);
   if (request === null) node.counters.badFrames++;
   else for (const group of node.groups) noteDiscardRequest(node, group, from, request.nonce);

@@ -14,13 +14,13 @@ import type { Member } from '../../core/types.ts';
 import { type Group, isLeading, type Rebuild } from '../group.ts';
 import { refuseUnrunReads } from '../reads/leader-reads.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuse } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { refuse } from '../requests/replies.ts';
+import type { RepairView } from './view.ts';
 
 const REQUEST_MS = 500;
 
 export function beginRebuild(
-  node: NodeState,
+  node: RepairView,
   group: Group,
   code: Rebuild['code'],
   detail: string,
@@ -33,7 +33,7 @@ export function beginRebuild(
 }
 
 /** Raft enters quarantine by itself when the leader's log contradicts entries that we applied. */
-export function rebuildIfQuarantined(node: NodeState, group: Group): void {
+export function rebuildIfQuarantined(node: RepairView, group: Group): void {
   const { raft, rebuild, store } = group;
   // A replica that catches up is in quarantine already, so only its applied index shows that.
   const isNew = rebuild === null || (rebuild.isCatchUp && raft.appliedIndex < store.appliedIndex);
@@ -43,7 +43,7 @@ export function rebuildIfQuarantined(node: NodeState, group: Group): void {
   beginRebuild(node, group, 'STATE_DIVERGED', detail);
 }
 
-export function tickRebuilds(node: NodeState): void {
+export function tickRebuilds(node: RepairView): void {
   for (const group of node.awake) {
     const { rebuild } = group;
     if (rebuild === null || node.now < rebuild.requestAt) continue;

@@ -42,10 +42,11 @@ import {
 import { LEVEL_7 } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { comparePositions, LOG_START, type Position } from '../../core/wal/flush.ts';
+import { failNode, findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { leastLevel, levelKnownBy } from '../replication/feature-level.ts';
-import { failNode, findGroup, type NodeState } from '../state.ts';
 import { stepIdentity } from '../storage/identity.ts';
+import type { RepairView } from './view.ts';
 
 /** The furthest position to which a peer's store has synced its log. */
 interface Seen {
@@ -94,7 +95,7 @@ export const newSetBackWatch = (reportMs: number): SetBackWatch => ({
 });
 
 /** Needs no deadline: Raft's timers and the peers' messages cause enough turns. */
-export function tickSetBack(node: NodeState): void {
+export function tickSetBack(node: RepairView): void {
   const { setBack, config, now } = node;
   if (setBack.witness !== NOBODY) {
     giveUpStore(node);
@@ -110,7 +111,7 @@ export function tickSetBack(node: NodeState): void {
 }
 
 /** Below level 7 a node only repeats the report of rule 4, in case it was lost. */
-function reportsTo(node: NodeState, configuration: Configuration, member: Member): boolean {
+function reportsTo(node: RepairView, configuration: Configuration, member: Member): boolean {
   const { end } = seenOf(node.setBack, member);
   if (leastLevel(node) < LEVEL_7) {
     return end === BEYOND_EVERY_LOG && (levelKnownBy(node, member) ?? 0) >= LEVEL_7;
@@ -118,7 +119,7 @@ function reportsTo(node: NodeState, configuration: Configuration, member: Member
   return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
 }
 
-function report({ setBack, nonce, peers }: NodeState, to: Member): void {
+function report({ setBack, nonce, peers }: RepairView, to: Member): void {
   const { found, synced } = setBack;
   const seen = seenOf(setBack, to);
   const body = { nonce, found, synced, seenNonce: seen.nonce, seen: seen.end };
@@ -131,7 +132,7 @@ function seenOf({ seen }: SetBackWatch, { id, store }: Member): Seen {
   return known?.store === store ? known : { store, nonce: NO_RUN, end: LOG_START };
 }
 
-export function receivePositions(node: NodeState, from: Member, positions: Positions): void {
+export function receivePositions(node: RepairView, from: Member, positions: Positions): void {
   const { setBack } = node;
   if (node.phase !== 'serving' || setBack.witness !== NOBODY) return;
   notePeer(setBack, from, positions);
@@ -167,7 +168,7 @@ function isOneOfTwoVoters({ raft }: Group): boolean {
 }
 
 /** Rule 4. Raft resends the entries in any case, which is all that helps an older version. */
-export function followerLostEntries(node: NodeState, group: Group, follower: Member): void {
+export function followerLostEntries(node: RepairView, group: Group, follower: Member): void {
   const fact = `node ${follower.id} has lost entries of group ${group.id} that it had synced`;
   if (levelKnownBy(node, follower)! < LEVEL_7) {
     const outcome = 'Its version cannot replace its store, so it only catches up';
@@ -181,7 +182,7 @@ export function followerLostEntries(node: NodeState, group: Group, follower: Mem
 }
 
 /** Rule 7. */
-export function noteRejection(node: NodeState, group: Group, append: Append): void {
+export function noteRejection(node: RepairView, group: Group, append: Append): void {
   const { from, term, previousIndex } = append;
   if (levelKnownBy(node, from)! >= LEVEL_7) return;
   const { setBack, now, config } = node;
@@ -200,13 +201,13 @@ export function noteRejection(node: NodeState, group: Group, append: Append): vo
   noteFinding(node, `${fact}, which this store lacks. ${causes}. ${remedy}`);
 }
 
-export function noteFinding(node: NodeState, finding: string): void {
+export function noteFinding(node: RepairView, finding: string): void {
   node.counters.storesSetBack++;
   node.setBack.finding = finding;
 }
 
 /** Rule 5. It runs in every turn until the identity is durable. */
-function giveUpStore(node: NodeState): void {
+function giveUpStore(node: RepairView): void {
   if (node.adopting !== null || node.identity.draft !== null) return;
   if (!node.storedIdentity!.isSetBack) {
     stepIdentity(node, { kind: 'set-back' });

@@ -4,14 +4,15 @@ import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { REPAIR_TYPE } from '../../core/repair/codec.ts';
 import type { Member, MissingEntry } from '../../core/types.ts';
 import { heldEntry } from '../../core/wal/recovery/repair.ts';
+import { findGroup } from '../common.ts';
 import { readFromWal } from '../entries/reads.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { RepairView } from './view.ts';
 
 /** Limits the entry bytes sent in response to one request. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 /** A request that arrives while the last one is being read is dropped. The peer repeats it. */
-export function supplyPeer(node: NodeState, to: Member, wanted: readonly MissingEntry[]): void {
+export function supplyPeer(node: RepairView, to: Member, wanted: readonly MissingEntry[]): void {
   const { repairing } = node.entries;
   if (repairing.has(to.id)) return;
   const onDisk: MissingEntry[] = [];
@@ -26,12 +27,12 @@ export function supplyPeer(node: NodeState, to: Member, wanted: readonly Missing
   readNext(node, to, onDisk);
 }
 
-function inMemory(node: NodeState, { group, index }: MissingEntry): Uint8Array | undefined {
+function inMemory(node: RepairView, { group, index }: MissingEntry): Uint8Array | undefined {
   const log = findGroup(node, group)?.raft.log;
   return log?.entries[index - log.unloadedIndex - 1];
 }
 
-function readNext(node: NodeState, to: Member, wanted: MissingEntry[]): void {
+function readNext(node: RepairView, to: Member, wanted: MissingEntry[]): void {
   const missing = wanted.shift();
   if (missing === undefined) {
     node.entries.repairing.delete(to.id);
@@ -47,7 +48,7 @@ function readNext(node: NodeState, to: Member, wanted: MissingEntry[]): void {
 
 /** Returns false, and sends nothing, unless `entry` is the missing one. */
 function send(
-  node: NodeState,
+  node: RepairView,
   to: Member,
   missing: MissingEntry,
   entry: Uint8Array | undefined,

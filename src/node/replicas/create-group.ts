@@ -17,14 +17,15 @@ import {
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
+import { findGroup } from '../common.ts';
 import { GroupReads } from '../entries/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
 import { readExtendsTimeouts } from '../requests/store-jobs.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 import { routeOf } from './create-route.ts';
+import type { ReplicasView } from './view.ts';
 
 /** About as many groups have their leader on one node and a follower on another. */
 const WINDOWS_MAX = 4;
@@ -32,7 +33,7 @@ const WINDOWS_MAX = 4;
 const SNAPSHOT_READS_BYTES_MAX = 16 * 1024 * 1024;
 const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
 
-export function newStore(node: NodeState, group: GroupId): StoreState {
+export function newStore(node: ReplicasView, group: GroupId): StoreState {
   const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
   const { memory } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
@@ -43,7 +44,7 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
 }
 
 /** Every replica runs the scripts of an entry, and only the leader logs their lines. */
-function scriptServices(node: NodeState, id: GroupId): ScriptServices {
+function scriptServices(node: ReplicasView, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
   const isOwn = (isLogged: boolean): boolean => {
     const group = findGroup(node, id);
@@ -65,7 +66,7 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
 }
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
-export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {
+export function openFiles(node: ReplicasView, group: GroupId, mark: LogIndex): SnapshotsState {
   const groups = Math.max(1, node.routes.length, node.recovery?.groups.length ?? 0);
   const shareBytes = Math.floor(SNAPSHOT_READS_BYTES_MAX / groups);
   const files = snapshots.init({
@@ -80,7 +81,7 @@ export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): Snap
 }
 
 /** Returns the group, and creates an empty one if it does not exist yet. */
-export function ensureGroup(node: NodeState, id: GroupId): Group {
+export function ensureGroup(node: ReplicasView, id: GroupId): Group {
   const known = findGroup(node, id);
   if (known !== null) return known;
   return addGroup(node, {
@@ -98,7 +99,7 @@ export function ensureGroup(node: NodeState, id: GroupId): Group {
 
 /** Adds a recovered group. Its store holds the state at the snapshot's index. */
 export function addGroup(
-  node: NodeState,
+  node: ReplicasView,
   parts: {
     readonly recovered: RecoveredGroup;
     readonly storeState: StoreState;

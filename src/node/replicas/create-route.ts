@@ -3,7 +3,7 @@ import type { GroupId } from '../../base/units.ts';
 import { Feed, Journal } from '../feeds/state.ts';
 import { KeptResults } from '../forwarding/kept-results.ts';
 import type { Route, Routing } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { ReplicasView } from './view.ts';
 
 const newRouting = (): Routing => ({
   parked: [],
@@ -18,7 +18,7 @@ const newRouting = (): Routing => ({
 });
 
 /** Creates the routes up to `id` if they are new. */
-export function routeOf({ routes }: NodeState, id: GroupId): Route {
+export function routeOf({ routes }: ReplicasView, id: GroupId): Route {
   while (routes.length <= id) {
     routes.push({
       id: routes.length as GroupId,

@@ -15,17 +15,18 @@ import { DURABILITIES, LEVEL_6 } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { guessWorkOf } from '../requests/guesses.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import { routeOf } from './create-route.ts';
 import { applyTimeouts } from './timeouts.ts';
+import type { ReplicasView } from './view.ts';
 
 const GROUP_ZERO = groupId(0);
 
-export function applySettings(node: NodeState): void {
+export function applySettings(node: ReplicasView): void {
   const zero = findGroup(node, GROUP_ZERO);
   if (node.wal === null) return;
   for (let at = 0; at < node.awake.length; at++) {
@@ -55,7 +56,7 @@ export function applySettings(node: NodeState): void {
 }
 
 /** The catalog may have no quorum. No request is parsed before this and routed after it. */
-function learnRing(node: NodeState): void {
+function learnRing(node: ReplicasView): void {
   const known = node.groups.find(({ store }) => store.settings !== null);
   node.ring = known === undefined ? node.placement.ring : ringOf(known.store.settings!);
   if (node.ring !== null) routeOf(node, groupId(node.ring.groups - 1));
@@ -65,7 +66,7 @@ function learnRing(node: NodeState): void {
  * Uses at least 'durable' while the settings are unknown, lost or possibly outdated. They may be
  * outdated on a node without a leader, and on a leader until its first entry is committed.
  */
-function requiredDurability({ config, now }: NodeState, zero: Group | null): Durability {
+function requiredDurability({ config, now }: ReplicasView, zero: Group | null): Durability {
   const settings = zero?.store.settings ?? null;
   if (zero === null || settings === null) return strongerOf(config.settings.durability, 'durable');
   const { leading, leader, lastLeaderContact, demanded } = zero.raft;
@@ -75,7 +76,7 @@ function requiredDurability({ config, now }: NodeState, zero: Group | null): Dur
   return strongerOf(settings.durability, isCurrent ? demanded : 'durable');
 }
 
-function applyDurability(node: NodeState, wal: WalState, durability: Durability): void {
+function applyDurability(node: ReplicasView, wal: WalState, durability: Durability): void {
   let wanted = durability;
   // A sleeping group may have made the log as strong as it is.
   const asking = wal.durability === durability ? node.awake : node.groups;

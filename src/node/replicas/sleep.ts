@@ -9,14 +9,15 @@ import { raft } from '../../core/raft/step.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { logicalBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
+import { wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { expiryDeadline } from '../proposals/expiry.ts';
 import { hasSnapshotWork } from '../snapshots/snapshots.ts';
-import { type NodeState, wake } from '../state.ts';
 import { isReplicaBusy } from './replica-changes.ts';
+import type { ReplicasView } from './view.ts';
 
 /** The turn's first step. */
-export function wakeDueGroups(node: NodeState): void {
+export function wakeDueGroups(node: ReplicasView): void {
   const { sleepers, now } = node;
   const isLogBehind = node.throttle.credit.isBehind && node.awake.length < node.groups.length;
   if (now < sleepers.wakeAt && !isLogBehind) return;
@@ -29,7 +30,7 @@ export function wakeDueGroups(node: NodeState): void {
 }
 
 /** The turn's last step, with several groups. */
-export function restIdleGroups(node: NodeState): void {
+export function restIdleGroups(node: ReplicasView): void {
   if (node.phase !== 'serving' || node.throttle.credit.isBehind) return;
   const { awake } = node;
   for (let at = awake.length - 1; at >= 0; at--) {
@@ -41,7 +42,7 @@ export function restIdleGroups(node: NodeState): void {
   }
 }
 
-function hasWork(node: NodeState, group: Group): boolean {
+function hasWork(node: ReplicasView, group: Group): boolean {
   const { unsynced, raft: state } = group;
   if (unsynced.turnTicket + unsynced.tickets.length > 0) return true;
   if (group.rebuild !== null || state.isQuarantined) return true;
@@ -53,7 +54,7 @@ function hasWork(node: NodeState, group: Group): boolean {
   return group.membership.discardRequests.length > 0 || hasSnapshotWork(node, group);
 }
 
-function putToSleep(node: NodeState, group: Group): void {
+function putToSleep(node: ReplicasView, group: Group): void {
   const { sleepers } = node;
   const until = Math.min(
     raft.deadline(group.raft),

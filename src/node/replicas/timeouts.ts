@@ -11,7 +11,7 @@ import { USUAL_NAMED } from '../../core/named-settings.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import type { ReplicasView } from './view.ts';
 
 /** The limits that must outlast an election fit election timeouts up to this one. */
 const FITTING_MS_MAX = 1000;
@@ -24,7 +24,7 @@ export const stretched = (
   { electionTimeoutMs }: Pick<NodeConfig, 'electionTimeoutMs'>,
 ): number => Math.ceil(limitMs * Math.max(1, electionTimeoutMs / FITTING_MS_MAX));
 
-export function applyTimeouts(node: NodeState, zero: Group | null): void {
+export function applyTimeouts(node: ReplicasView, zero: Group | null): void {
   const { config, givenConfig: given } = node;
   let settingMs = given.settings.named.electionTimeoutMs;
   if (zero !== null && zero.store.settings !== null) {

@@ -10,8 +10,8 @@ import { LEVEL_5 } from '../../core/settings.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
-import type { NodeState } from '../state.ts';
 import { levelSetBy } from './feature-level.ts';
+import type { ReplicationView } from './view.ts';
 
 /** A cache of `inheritsLevel`, by the state of a leadership. */
 const INHERITED = new WeakMap<object, boolean>();
@@ -38,7 +38,11 @@ function inheritsLevel({ raft: { leading, log }, store }: Group): boolean {
 }
 
 /** At a follower, for a request with an author. A leader of an older version would log it as it is. */
-export function forLeader(node: NodeState, leader: Member, request: RoutedRequest): RoutedRequest {
+export function forLeader(
+  node: ReplicationView,
+  leader: Member,
+  request: RoutedRequest,
+): RoutedRequest {
   const level = node.levels.of(leader) ?? node.routes[0]!.replica?.store.settings?.featureLevel;
   return (level ?? 0) >= LEVEL_5 ? request : withoutAuthor(request);
 }

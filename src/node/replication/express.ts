@@ -11,14 +11,19 @@ import type { Append, Message } from '../../core/raft/message.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { overtakingHeartbeat } from '../../core/raft/replicate.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
 import { BULK_BYTES } from './peers.ts';
+import type { ReplicationView } from './view.ts';
 
 /** A follower that is silent for this many intervals has not answered the last heartbeat. */
 const OVERDUE_HEARTBEATS = 1.5;
 
 /** Sends a message of the step for `event`. `node.frame` is the frame that brought the event. */
-export function sendOnLinks(node: NodeState, group: Group, event: RaftEvent, message: Message) {
+export function sendOnLinks(
+  node: ReplicationView,
+  group: Group,
+  event: RaftEvent,
+  message: Message,
+) {
   const peers = node.peers!;
   const cause = event.kind === 'message' ? event.message : null;
   if (cause?.type === 'append' && cause.entries.length === 0) {
@@ -32,7 +37,12 @@ export function sendOnLinks(node: NodeState, group: Group, event: RaftEvent, mes
   if (event.kind !== 'tell-commit') overtake(node, group, message, event.kind === 'tick');
 }
 
-function overtake(node: NodeState, { id, raft }: Group, heartbeat: Append, isTimed: boolean): void {
+function overtake(
+  node: ReplicationView,
+  { id, raft }: Group,
+  heartbeat: Append,
+  isTimed: boolean,
+): void {
   const { peers, now, config } = node;
   const progress = findProgress(raft.leading!, heartbeat.to)!;
   const mayWait =

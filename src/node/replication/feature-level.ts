@@ -33,7 +33,7 @@ import {
 import { isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import type { NodeState } from '../state.ts';
+import type { ReplicationView } from './view.ts';
 
 export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
@@ -60,12 +60,12 @@ export function levelSetBy(entry: Uint8Array): number {
 }
 
 /** Null: the member has sent no frame since this node started. */
-export function levelKnownBy(node: NodeState, member: Member): number | null {
+export function levelKnownBy(node: ReplicationView, member: Member): number | null {
   return sameMember(member, node.self!) ? FEATURE_LEVEL_MAX : node.levels.of(member);
 }
 
 /** Why the group may not go to `level` now, or null. */
-export function checkLevel(node: NodeState, group: Group, level: number): Failure | null {
+export function checkLevel(node: ReplicationView, group: Group, level: number): Failure | null {
   if (level <= (group.store.settings?.featureLevel ?? 0)) return null;
   for (const member of allMembers(currentConfiguration(group.raft))) {
     const known = levelKnownBy(node, member);
@@ -80,7 +80,7 @@ export function checkLevel(node: NodeState, group: Group, level: number): Failur
 }
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
-function isWithin(node: NodeState, level: number, request: RoutedRequest): boolean {
+function isWithin(node: ReplicationView, level: number, request: RoutedRequest): boolean {
   if (level >= ALL_COMMANDS_LEVEL) return true;
   if (level >= COMMANDS_LEVEL && !isCommandList(request.operation)) return true;
   return node.summary.read(request).level <= level;
@@ -91,7 +91,7 @@ const isCurrent = ({ store, raft }: Group): boolean =>
   raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
-export function knownLevel({ groups, routes }: Pick<NodeState, 'groups' | 'routes'>): number {
+export function knownLevel({ groups, routes }: Pick<ReplicationView, 'groups' | 'routes'>): number {
   // Several groups form at this level, and a replica that is being filled shows none.
   if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
@@ -106,7 +106,7 @@ export function knownLevel({ groups, routes }: Pick<NodeState, 'groups' | 'route
  * The level that this node has applied, or that its log held at the boot. 0: it has no settings.
  * A level never falls, so this needs no leader. If the logged raise is lost, rule 3 refuses the request.
  */
-export function leastLevel({ routes, loggedRaise }: NodeState): number {
+export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
   const group = routes[0]?.replica ?? null;
   const applied = group?.store.settings?.featureLevel ?? 0;
   if (applied === 0 || loggedRaise === null || loggedRaise.level <= applied) return applied;
@@ -120,13 +120,13 @@ export function leastLevel({ routes, loggedRaise }: NodeState): number {
  * overwrite a collection. A node without settings refuses the request when it routes it, whereas a
  * translation into steps might answer by itself.
  */
-export function takesWords(node: NodeState): boolean {
+export function takesWords(node: ReplicationView): boolean {
   const level = leastLevel(node);
   return level === 0 || level >= COMMANDS_LEVEL;
 }
 
 /** Finds the last entry of a recovered log that sets a level. */
-export function findLoggedRaise({ raft, store }: Group): NodeState['loggedRaise'] {
+export function findLoggedRaise({ raft, store }: Group): ReplicationView['loggedRaise'] {
   const entries = controlEntriesAfter(raft.log, store.appliedIndex);
   const entry = entries.findLast((control) => levelSetBy(control) > 0);
   if (entry === undefined) return null;
@@ -134,7 +134,7 @@ export function findLoggedRaise({ raft, store }: Group): NodeState['loggedRaise'
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */
-export function offeredLevel({ routes }: NodeState): number {
+export function offeredLevel({ routes }: ReplicationView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
@@ -143,7 +143,7 @@ export function offeredLevel({ routes }: NodeState): number {
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
 export function levelRefusal(
-  node: NodeState,
+  node: ReplicationView,
   { store, raft }: Group,
   request: RoutedRequest,
 ): ErrorCode | null {
@@ -154,6 +154,10 @@ export function levelRefusal(
 }
 
 /** A leader of an older version would propose the operation without a check. */
-export function isUnknownTo(node: NodeState, leader: Member, request: RoutedRequest): boolean {
+export function isUnknownTo(
+  node: ReplicationView,
+  leader: Member,
+  request: RoutedRequest,
+): boolean {
   return !isWithin(node, node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
 }

@@ -14,7 +14,7 @@
 import { type LogIndex, type Millis, type Term, ZERO_INDEX } from '../../base/units.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { ReplicationView } from './view.ts';
 
 /** The wire value for an unknown age. */
 const UNKNOWN_AGE = 0xffff_ffff;
@@ -22,7 +22,7 @@ const UNKNOWN_AGE = 0xffff_ffff;
 /** A deposed leader may not notice for this many election timeouts. */
 export const STEP_DOWN_TIMEOUTS = 2;
 
-type Clock = Pick<NodeState, 'now' | 'awakeSince' | 'config'>;
+type Clock = Pick<ReplicationView, 'now' | 'awakeSince' | 'config'>;
 
 export interface Freshness {
   /** Every entry committed by this time is applied. Null: no such time is known. */
@@ -72,7 +72,7 @@ function moveGoal({ store, freshness: { goal } }: Group, index: LogIndex, now: M
  * Detects, before a turn, that the process was stopped or the host was suspended. Only the wall
  * clock shows a suspension. By the monotonic clock, the state would still look fresh.
  */
-export function detectPause(node: NodeState, now: Millis, wall: number): void {
+export function detectPause(node: ReplicationView, now: Millis, wall: number): void {
   const isFirst = node.wall === 0;
   const stoppedMs = now - node.now;
   const suspendedMs = wall - node.wall - stoppedMs;

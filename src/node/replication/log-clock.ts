@@ -19,8 +19,8 @@ import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { entryOf } from '../requests/batch.ts';
-import type { NodeState } from '../state.ts';
 import { stepRaft } from './step-raft.ts';
+import type { ReplicationView } from './view.ts';
 
 /** A smaller step back only pauses log time. */
 const STEP_MS_MIN = 2_000;
@@ -36,7 +36,7 @@ export interface LogClock {
 }
 
 /** The stamp that an entry written now would get; a follower knows only what it has applied. */
-export function stampOf(node: NodeState, group: Group): number {
+export function stampOf(node: ReplicationView, group: Group): number {
   const { leading } = group.raft;
   return leading === null
     ? group.store.logTime
@@ -44,14 +44,14 @@ export function stampOf(node: NodeState, group: Group): number {
 }
 
 /** For how long a leader's log time will stand still, because the clocks are behind it or unknown. */
-export function pauseOf(node: NodeState, group: Group): number {
+export function pauseOf(node: ReplicationView, group: Group): number {
   const leading = group.raft.leading!;
   const median = clusterTime(group.raft, leading, node.wall, node.now);
   return stampOf(node, group) - Math.max(median, leading.stampFloor);
 }
 
 /** Runs before a turn's proposals. Without an offset it checks only once for each heartbeat. */
-export function followClocks(node: NodeState, group: Group): void {
+export function followClocks(node: ReplicationView, group: Group): void {
   const { raft, logClock: clock } = group;
   const { leading } = raft;
   if (leading === null) return;
@@ -85,7 +85,7 @@ function beginTerm({ raft, store, logClock: clock }: Group): void {
 
 /** Rules 2 and 3. */
 function offsetFor(
-  { wall, now }: NodeState,
+  { wall, now }: ReplicationView,
   { raft, logClock: { offset, reading } }: Group,
   { median, expected }: { readonly median: number; readonly expected: number },
 ): number {
@@ -98,7 +98,7 @@ function offsetFor(
   return reading === null ? offset : fitting;
 }
 
-function proposeOffset(node: NodeState, group: Group, offset: number): boolean {
+function proposeOffset(node: ReplicationView, group: Group, offset: number): boolean {
   const value = new Uint8Array(8);
   putU64(value, 0, offset);
   const command = encodeCommand({ operation: OPERATION.CLOCK, value });

@@ -10,17 +10,18 @@ import { type Ticket, ticket } from '../../base/units.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
+import { failNode, findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
-import { failNode, findGroup, type NodeState } from '../state.ts';
 import { stepRaft } from './step-raft.ts';
+import type { ReplicationView } from './view.ts';
 
-export function persistRecords(node: NodeState): void {
+export function persistRecords(node: ReplicationView): void {
   // A completed sync may win an election, and the new leader's no-op is another record.
   while (node.records.length > 0) appendRecords(node);
 }
 
-function appendRecords(node: NodeState): void {
+function appendRecords(node: ReplicationView): void {
   const records = node.records.slice();
   clearList(node.records);
   node.reservedBytes = 0;
@@ -40,7 +41,7 @@ function appendRecords(node: NodeState): void {
   stepWal(node, { kind: 'append', ticket: node.lastTicket, records });
 }
 
-export function stepWal(node: NodeState, event: WalEvent): void {
+export function stepWal(node: ReplicationView, event: WalEvent): void {
   const out = node.walOut;
   clearWalOut(out);
   wal.step(node.wal!, event, node.now, out);
@@ -57,7 +58,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
 }
 
 /** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
-function markDurable(node: NodeState, durable: Ticket): void {
+function markDurable(node: ReplicationView, durable: Ticket): void {
   noteDurable(node, durable);
   node.setBack.synced = node.wal!.durableEnd;
   for (const group of node.awake) {
@@ -69,7 +70,7 @@ function markDurable(node: NodeState, durable: Ticket): void {
   }
 }
 
-function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
+function groupDurable(node: ReplicationView, group: Group, raftTicket: number): void {
   const { log } = group.raft;
   assert(raftTicket <= group.raft.lastTicket, 'durable-quorum', 'durable before written');
   stepRaft(node, group, {
@@ -86,15 +87,15 @@ function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
   }
 }
 
-function sendHeld(node: NodeState, group: Group, raftTicket: number): void {
+function sendHeld(node: ReplicationView, group: Group, raftTicket: number): void {
   group.unsynced.held.release(raftTicket, (message) => node.peers!.sendRaft(group.id, message));
 }
 
 /** The WAL's outbox is being read: its next event waits until that is done. */
-function stepWalLater(node: NodeState, event: WalEvent): void {
+function stepWalLater(node: ReplicationView, event: WalEvent): void {
   node.walEvents.push(event);
 }
 
-export function stepWaitingWal(node: NodeState): void {
+export function stepWaitingWal(node: ReplicationView): void {
   while (node.walEvents.length > 0) stepWal(node, node.walEvents.shift()!);
 }

@@ -9,11 +9,12 @@ import type { RaftEvent } from '../../core/raft/event.ts';
 import { ENTRY_OVERHEAD_BYTES } from '../../core/raft/log.ts';
 import type { ProposalOutcome } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
+import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
-import { type NodeState, wake } from '../state.ts';
 import { sendOnLinks } from './express.ts';
+import type { ReplicationView } from './view.ts';
 
-export function stepRaft(node: NodeState, group: Group, event: RaftEvent): ProposalOutcome {
+export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent): ProposalOutcome {
   wake(node, group);
   const out = group.raftOut;
   out.clear();

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { addOrigin, ORIGIN_BYTES, readOrigins } from '../../core/forward/origins.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
+import type { Requester } from '../requester.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from './batch.ts';
-import type { Requester } from './requester.ts';
 
 const WRITER = { kind: 'client', id: 1 } as Requester;
 const READER = { kind: 'client', id: 2 } as Requester;

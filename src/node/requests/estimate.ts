@@ -24,10 +24,10 @@ import { isCall } from '../../core/protocol/wire.ts';
 import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import { RecentCells } from './recent-cells.ts';
 import type { KeyName } from './recent-sizes.ts';
 import { LARGE_BYTES, ValueSizes } from './value-sizes.ts';
+import type { RequestsView } from './view.ts';
 
 /** A report such as CLIENT LIST has a line for each connection. */
 const LINE_WORK = 4 * WORK.KEY;
@@ -60,7 +60,7 @@ const WORK_MAX = 2 ** 28;
 const NO_BYTES = new Uint8Array(0);
 
 /** For a row that the node answers itself. */
-export function localWork(node: NodeState, requests: RequestLane, row: number): number {
+export function localWork(node: RequestsView, requests: RequestLane, row: number): number {
   const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
   const isReport = isBlocking || isCall(requests.command[row]!);
   return isReport ? WORK.REPORT + LINE_WORK * node.connections.count : 0;
@@ -72,7 +72,7 @@ export class Estimator {
   readonly #recent = new RecentCells();
   readonly #key: KeyName = { source: NO_BYTES, at: 0, bytes: 0, database: 0 };
 
-  plainWork(node: NodeState, source: Uint8Array, head: CommandView): number {
+  plainWork(node: RequestsView, source: Uint8Array, head: CommandView): number {
     const { operation, valueBytes } = head;
     this.#key.source = source;
     this.#key.database = head.database;
@@ -85,14 +85,14 @@ export class Estimator {
     return isDirect ? work : SLOW_PATH_WORK + work;
   }
 
-  stepWork(node: NodeState, step: TxReader, database: number): number {
+  stepWork(node: RequestsView, step: TxReader, database: number): number {
     this.#key.source = step.bytes;
     this.#key.database = database;
     if (usesKey(step.operation)) return WORK.KEY + this.#keyStepWork(node, step);
     return this.#isShortScan(node, step) ? WORK.KEY * step.second : node.config.limits.openWorkMax;
   }
 
-  wordsWork(node: NodeState, command: Command, args: Arguments, database: number): number {
+  wordsWork(node: RequestsView, command: Command, args: Arguments, database: number): number {
     this.#key.source = args.source;
     this.#key.database = database;
     if (command.cost === 'script') return this.#scriptWork(node, command, args);
@@ -113,12 +113,12 @@ export class Estimator {
   }
 
   /** With short keys and a short pattern, a SCAN costs about as much as finding its keys. */
-  #isShortScan(node: NodeState, { operation, second, valueBytes }: TxReader): boolean {
+  #isShortScan(node: RequestsView, { operation, second, valueBytes }: TxReader): boolean {
     if (operation !== TX.SCAN || this.sizes.hasLarge(node)) return false;
     return second <= SCAN_KEYS_MAX && valueBytes <= SHORT_PATTERN_BYTES;
   }
 
-  #keyStepWork(node: NodeState, step: TxReader): number {
+  #keyStepWork(node: RequestsView, step: TxReader): number {
     const { sizes } = this;
     const { operation, valueBytes } = step;
     const key = this.#keyAt(step.keyAt, step.keyBytes);
@@ -136,7 +136,7 @@ export class Estimator {
   }
 
   /** The bytes that a value gains if it is made at least this long. */
-  #grow(node: NodeState, key: KeyName, bytes: number): number {
+  #grow(node: RequestsView, key: KeyName, bytes: number): number {
     if (bytes < LARGE_BYTES) return 0;
     const size = Math.min(bytes, VALUE_BYTES_MAX);
     const gained = Math.max(0, size - this.sizes.sizeOf(node, key));
@@ -145,7 +145,7 @@ export class Estimator {
   }
 
   /** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
-  #scriptWork(node: NodeState, command: Command, args: Arguments): number {
+  #scriptWork(node: RequestsView, command: Command, args: Arguments): number {
     if ((command.flags & COMMAND.SCRIPT) === 0)
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
     const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
@@ -153,7 +153,7 @@ export class Estimator {
   }
 
   /** Returns the size of the largest value that a script's first words name. Any argument may be a key. */
-  #largestNamed(node: NodeState, { count, at, bytes }: Arguments): number {
+  #largestNamed(node: RequestsView, { count, at, bytes }: Arguments): number {
     let largest = 0;
     for (let word = 3; word < Math.min(count, SCRIPT_WORDS_MAX); word++) {
       if (bytes[word]! >= LARGE_BYTES) continue;
@@ -162,30 +162,30 @@ export class Estimator {
     return largest;
   }
 
-  #pageWork(node: NodeState, args: Arguments): number {
+  #pageWork(node: RequestsView, args: Arguments): number {
     const keys = limitIn(args) + 1;
     const bytes = this.sizes.hasLarge(node) ? RANGE_BYTES_MAX : keys * LARGE_BYTES;
     return WORK.KEY * keys + Math.min(bytes, RANGE_BYTES_MAX);
   }
 
-  #mayFindManyCells(node: NodeState): boolean {
+  #mayFindManyCells(node: RequestsView): boolean {
     return this.sizes.hasTrees(node) || this.#recent.hasAny(node.now);
   }
 
-  #copyWork(node: NodeState, key: KeyName): number {
+  #copyWork(node: RequestsView, key: KeyName): number {
     if (!this.#mayFindManyCells(node)) return 0;
     const { count, bytes } = this.sizes.cellsOf(node, key);
     return Math.min(ADDED_CELL_WORK * this.#cellsToCopy(node, key, count) + bytes, WORK_MAX);
   }
 
   /** Copying is so slow that the estimate allows for a replica that lags behind its leader. */
-  #cellsToCopy({ now }: NodeState, key: KeyName, stored: number): number {
+  #cellsToCopy({ now }: RequestsView, key: KeyName, stored: number): number {
     this.#recent.note(now, key, stored);
     return Math.max(stored, this.#recent.countOf(now, key));
   }
 
   /** Each word may add or find a cell. The row says how much of the stored ones it visits. */
-  #cellsWork(node: NodeState, command: Command, args: Arguments): number {
+  #cellsWork(node: RequestsView, command: Command, args: Arguments): number {
     const { sizes } = this;
     const { portion } = command;
     let work = ADDED_CELL_WORK * (args.count - 1);
@@ -205,7 +205,7 @@ export class Estimator {
     return Math.min(work + this.#visitsWork(node, command, args, visitsMax), WORK_MAX);
   }
 
-  #pendingWork(node: NodeState, command: Command, args: Arguments): number {
+  #pendingWork(node: RequestsView, command: Command, args: Arguments): number {
     let work = 0;
     someKey(command, args, ({ at, bytes }, word) => {
       const stream = this.sizes.groupsOf(node, this.#keyAt(at[word]!, bytes[word]!));
@@ -216,7 +216,7 @@ export class Estimator {
   }
 
   /** The command visits at most `visitsMax` cells of each key. */
-  #visitsWork(node: NodeState, command: Command, args: Arguments, visitsMax: number): number {
+  #visitsWork(node: RequestsView, command: Command, args: Arguments, visitsMax: number): number {
     const { sizes } = this;
     const { portion } = command;
     let work = 0;
@@ -240,7 +240,7 @@ export class Estimator {
     return work;
   }
 
-  #valuesWork(node: NodeState, command: Command, args: Arguments): number {
+  #valuesWork(node: RequestsView, command: Command, args: Arguments): number {
     const [first, , step] = command.keys;
     const counted = countedKeys(command, args) ?? 0;
     if (first === 0) {
@@ -268,7 +268,7 @@ export class Estimator {
   }
 
   /** A value follows each of the keys after `numkeys`. */
-  #noteCounted(node: NodeState, command: Command, args: Arguments): void {
+  #noteCounted(node: RequestsView, command: Command, args: Arguments): void {
     someKey(command, args, ({ at, bytes }, word) => {
       this.sizes.noteValue(node, this.#keyAt(at[word]!, bytes[word]!), bytes[word + 1] ?? 0);
       return false;
@@ -279,7 +279,7 @@ export class Estimator {
    * Notes how large the command may leave its values, and returns the bytes that it pads. `moved`:
    * the largest value that may come from another of its keys.
    */
-  #growKeys(node: NodeState, command: Command, args: Arguments, moved: number): number {
+  #growKeys(node: RequestsView, command: Command, args: Arguments, moved: number): number {
     if (!hasFlag(command, COMMAND.WRITES) || hasFlag(command, COMMAND.FREES)) return 0;
     const [first, , step] = command.keys;
     const last = lastKey(command, args);

@@ -4,13 +4,13 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
 import type { Parked } from '../group.ts';
 import { leaderOf, type Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
-import { refuseOne } from './requester.ts';
+import { refuseOne } from './replies.ts';
+import type { RequestsView } from './view.ts';
 
 /** Why it is no use to wait for the group's leader, or null. */
 export const lostQuorumOf = (
-  node: Pick<NodeState, 'now' | 'config'>,
+  node: Pick<RequestsView, 'now' | 'config'>,
   route: Route,
 ): string | null =>
   route.routing.lostQuorum !== null && leaderOf(node, route) === null
@@ -19,7 +19,7 @@ export const lostQuorumOf = (
 
 /** Only requests of this node's clients may wait. Forwarded ones are refused. */
 export function park(
-  node: NodeState,
+  node: RequestsView,
   route: Route,
   request: RoutedRequest,
   since = node.now,
@@ -44,7 +44,7 @@ export function park(
 
 /** Parks requests ahead of those that already wait. */
 export function parkFirst(
-  node: NodeState,
+  node: RequestsView,
   route: Route,
   earlier: readonly { readonly request: RoutedRequest; readonly since: Millis }[],
 ): void {
@@ -65,7 +65,7 @@ export function requestOf({ requester, slot, operation, command }: Parked): Rout
 }
 
 /** A closing node refuses its parked requests, so that clients try another node. */
-export function refuseParked(node: NodeState): void {
+export function refuseParked(node: RequestsView): void {
   node.heldPublishes.refuseAll(node);
   for (const route of node.routes) refuseParkedOf(route, 'UNAVAILABLE', null);
 }

@@ -13,10 +13,10 @@ import type { ForwardRequest } from '../../core/forward/codec.ts';
 import { readLeaderAddress } from '../../core/forward/leader-address.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { RequestsView } from './view.ts';
 
 export function receiveLeaderAddress(
-  node: NodeState,
+  node: RequestsView,
   route: Route,
   { bytes, bodyAt, bodyBytes }: PeerFrameView,
   { term, count }: ForwardRequest,
@@ -28,7 +28,7 @@ export function receiveLeaderAddress(
 }
 
 /** Null: no address is known for `leader`. */
-export function redirectAddress(node: NodeState, leader: NodeId): string | null {
+export function redirectAddress(node: RequestsView, leader: NodeId): string | null {
   if (leader === NOBODY) return null;
   for (const route of node.routes) {
     const { advertised } = route.routing;

@@ -9,7 +9,7 @@ import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
 import { leaderOf } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import type { RequestsView } from './view.ts';
 
 export interface PausedJob {
   readonly group: Group;
@@ -24,18 +24,18 @@ const RESUME = { kind: 'resume' } as const;
 const LONG_SHARE = 1 / 10;
 
 /** Every step of a store goes through here, so that the reader never sees a table change. */
-export function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void {
+export function stepStore(node: RequestsView, state: StoreState, event: StoreEvent): void {
   node.direct.beforeStoreStep(state, event);
   store.step(state, event, node.now, node.storeOut);
 }
 
-export function runJob(node: NodeState, group: Group, event: StoreEvent, end: () => void): void {
+export function runJob(node: RequestsView, group: Group, event: StoreEvent, end: () => void): void {
   stepStore(node, group.store, event);
   node.pausedJob = group.store.paused === null ? null : { group, since: node.now, end };
   if (node.pausedJob === null) end();
 }
 
-export function resumeJob(node: NodeState, { group, since, end }: PausedJob): void {
+export function resumeJob(node: RequestsView, { group, since, end }: PausedJob): void {
   const { running, storeBudget } = node;
   const { spent } = storeBudget;
   const isLong = node.now - since >= LONG_SHARE * node.config.requestTimeoutMs;
@@ -57,14 +57,14 @@ export function resumeJob(node: NodeState, { group, since, end }: PausedJob): vo
  * Whether a long read of the group extends the timeouts of requests, as a long entry always does. Stale
  * reads go on without a quorum, and must not put off the timeouts that report that.
  */
-export const readExtendsTimeouts = (node: NodeState, id: GroupId): boolean =>
+export const readExtendsTimeouts = (node: RequestsView, id: GroupId): boolean =>
   leaderOf(node, node.routes[id]!) !== null;
 
 /**
  * Runs `replace`, which gives up the group's state, once the group has no paused job. To end that job
  * at once could take seconds.
  */
-export function afterJob(node: NodeState, group: Group, replace: () => void): void {
+export function afterJob(node: RequestsView, group: Group, replace: () => void): void {
   const { pausedJob } = node;
   if (pausedJob?.group !== group) {
     replace();

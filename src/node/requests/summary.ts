@@ -43,11 +43,11 @@ import {
   OPERATION,
   VALUE_BYTES_MAX,
 } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
 import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
 import { isGuessed } from './guesses.ts';
 import { LARGE_BYTES } from './value-sizes.ts';
+import type { RequestsView } from './view.ts';
 
 export const NO_OWNER = -1;
 export const SEVERAL_OWNERS = -2;
@@ -118,7 +118,7 @@ export class Summary {
   }
 
   /** Rules 1 and 2, for the row that the protocol has just validated. Returns its whole cost. */
-  accept(node: NodeState, requests: RequestLane, row: number, call: Call): number {
+  accept(node: RequestsView, requests: RequestLane, row: number, call: Call): number {
     const operation = requests.operation[row]!;
     const bytes = requests.bytes[row]!;
     const base = WORK.KEY + bytes;
@@ -158,7 +158,7 @@ export class Summary {
   }
 
   /** A request that fills a connection's limit alone may not have been read to its end. */
-  #isOrdinary({ config }: NodeState): boolean {
+  #isOrdinary({ config }: RequestsView): boolean {
     const isSpecial = this.spanning + this.scripts.count > 0 || (this.flags & COMMAND.CATALOG) > 0;
     return this.owner > CATALOG_GROUP && !isSpecial && this.cost < config.limits.openWorkMax;
   }
@@ -273,7 +273,7 @@ export class Summary {
   }
 
   /** With a node, it also estimates, and stops once the rest makes no difference to the intake. */
-  #readSteps(node: NodeState | null): void {
+  #readSteps(node: RequestsView | null): void {
     const { step } = this;
     const { database, valueAt, valueBytes } = this.#head;
     step.begin(this.#source, valueAt, valueAt + valueBytes);
@@ -287,7 +287,7 @@ export class Summary {
   }
 
   /** The same for valid words. */
-  #readWords(node: NodeState | null): void {
+  #readWords(node: RequestsView | null): void {
     const list = this.#list;
     const { valueAt, valueBytes } = this.#head;
     list.begin(this.#source, valueAt, valueAt + valueBytes);
@@ -316,7 +316,7 @@ export class Summary {
   }
 
   /** Once the cost fills a connection's limit, each command only adds a key to it. */
-  #endsEarly(node: NodeState | null): boolean {
+  #endsEarly(node: RequestsView | null): boolean {
     if (node === null || this.cost < node.config.limits.openWorkMax) return false;
     this.cost += WORK.KEY * this.commands;
     return true;

@@ -12,8 +12,9 @@ import { peekCollection, peekStream } from '../../core/store/collections/peek.ts
 import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { HUGE_BYTES } from '../../core/store/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup } from '../common.ts';
 import { type KeyName, RecentSizes } from './recent-sizes.ts';
+import type { RequestsView } from './view.ts';
 
 /** A smaller value costs about as much as its key. */
 export const LARGE_BYTES = 2048;
@@ -37,7 +38,7 @@ export class ValueSizes {
   #hugeUntil = 0;
 
   /** False: every value is small. */
-  hasLarge({ groups, now }: NodeState): boolean {
+  hasLarge({ groups, now }: RequestsView): boolean {
     if (now < this.#largeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
       if (groups[at]!.store.slab.largeRecords > 0) return true;
@@ -46,7 +47,7 @@ export class ValueSizes {
   }
 
   /** False: no value has HUGE_BYTES. */
-  hasHuge({ groups, now }: NodeState): boolean {
+  hasHuge({ groups, now }: RequestsView): boolean {
     if (now < this.#hugeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
       if (groups[at]!.store.slab.hugeRecords > 0) return true;
@@ -55,13 +56,13 @@ export class ValueSizes {
   }
 
   /** False: no collection has left its key's record. */
-  hasTrees({ groups }: NodeState): boolean {
+  hasTrees({ groups }: RequestsView): boolean {
     for (let at = 0; at < groups.length; at++) if (!groups[at]!.store.pages.isUnused) return true;
     return false;
   }
 
   /** The cells of a collection and their bytes, with the large writes that it may still get. */
-  cellsOf(node: NodeState, key: KeyName): CellSizes {
+  cellsOf(node: RequestsView, key: KeyName): CellSizes {
     const store = storeOf(node, key);
     const stored = store && peekCollection(store, key.database, key);
     const isCollection = stored != null && stored.type !== TYPE.STRING;
@@ -80,7 +81,7 @@ export class ValueSizes {
   }
 
   /** Counts a stream's groups and pending entries. Null: the key holds no stream. */
-  groupsOf(node: NodeState, key: KeyName): { groups: number; pending: number } | null {
+  groupsOf(node: RequestsView, key: KeyName): { groups: number; pending: number } | null {
     const store = storeOf(node, key);
     const stream = store ? peekStream(store, key.database, key) : null;
     // The request that has paused the store may be delivering every entry.
@@ -89,34 +90,34 @@ export class ValueSizes {
   }
 
   /** The collection has a cell of this size, or a write may add one. */
-  noteCell(node: NodeState, key: KeyName, bytes: number): void {
+  noteCell(node: RequestsView, key: KeyName, bytes: number): void {
     if (bytes < OUTSIZED_BYTES) return;
     this.#remember(~this.#recent.slotOf(node.now, key), bytes);
   }
 
-  #notedCell(node: NodeState, key: KeyName): number {
+  #notedCell(node: RequestsView, key: KeyName): number {
     if (node.now >= this.#largeUntil) return 0;
     return this.#recent.highest(~this.#recent.slotOf(node.now, key));
   }
 
-  sizeOf(node: NodeState, key: KeyName): number {
+  sizeOf(node: RequestsView, key: KeyName): number {
     if (!this.hasLarge(node)) return 0;
     return Math.min(this.#storedSize(node, key) + this.#addedTo(node, key), VALUE_BYTES_MAX);
   }
 
-  #addedTo(node: NodeState, key: KeyName): number {
+  #addedTo(node: RequestsView, key: KeyName): number {
     if (node.now >= this.#largeUntil) return 0;
     const slot = this.#recent.slotOf(node.now, key);
     return this.#recent.current(slot) + this.#recent.previous(slot);
   }
 
   /** A write may give the key a value of this size. */
-  noteValue(node: NodeState, key: KeyName, bytes: number): void {
+  noteValue(node: RequestsView, key: KeyName, bytes: number): void {
     if (bytes < LARGE_BYTES) return;
     this.#remember(this.#recent.slotOf(node.now, key), bytes);
   }
 
-  noteAppend(node: NodeState, key: KeyName, bytes: number): void {
+  noteAppend(node: RequestsView, key: KeyName, bytes: number): void {
     const slot = this.#recent.slotOf(node.now, key);
     this.#remember(slot, Math.min(this.#recent.current(slot) + bytes, VALUE_BYTES_MAX));
   }
@@ -128,7 +129,7 @@ export class ValueSizes {
     if (bytes >= HUGE_BYTES) this.#hugeUntil = this.#largeUntil;
   }
 
-  #storedSize(node: NodeState, key: KeyName): number {
+  #storedSize(node: RequestsView, key: KeyName): number {
     const { source, at, bytes, database } = key;
     const store = storeOf(node, key);
     if (!store || store.slab.largeRecords === 0) return 0;
@@ -142,7 +143,7 @@ export class ValueSizes {
   }
 }
 
-const storeOf = (node: NodeState, { source, at, bytes }: KeyName) =>
+const storeOf = (node: RequestsView, { source, at, bytes }: KeyName) =>
   node.ring && findGroup(node, node.ring.ownerOf(source, at, at + bytes))?.store;
 
 const NO_BYTES = new Uint8Array(0);

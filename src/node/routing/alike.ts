@@ -12,15 +12,16 @@ import type { RequestLane } from '../../core/protocol/requests.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { findGroup } from '../common.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { RoutingView } from './view.ts';
 
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
 export function batchAlike(
-  node: NodeState,
+  node: RoutingView,
   connection: Connection,
   row: number,
   request: RoutedRequest,
@@ -63,7 +64,7 @@ export function batchAlike(
 }
 
 /** Whether a row of such a kind is followed by another like it. */
-export function startsAlike(node: NodeState, row: number): boolean {
+export function startsAlike(node: RoutingView, row: number): boolean {
   const { requests, call } = node.connections.out;
   const operation = requests.operation[row]!;
   if (operation !== OPERATION.GET && operation !== OPERATION.PUT && !isCommandList(operation)) {

@@ -2,7 +2,7 @@
 import type { Connection } from '../clients/connection.ts';
 import { HTTP_ADDRESS } from '../config.ts';
 import { namedOf } from '../directory/topology.ts';
-import type { NodeState } from '../state.ts';
+import type { RoutingView } from './view.ts';
 
 /** The others wait for the next sweep. */
 const CLOSES_MAX = 1000;
@@ -10,7 +10,7 @@ const CLOSES_MAX = 1000;
 const WAKING_MS = 1000;
 
 /** Call it after `loans.count`, which adds the reader's answers to each client's activity. */
-export function closeIdleClients(node: NodeState): void {
+export function closeIdleClients(node: RoutingView): void {
   const timeoutMs = 1000 * namedOf(node).timeout;
   if (timeoutMs === 0 || node.now - node.awakeSince < WAKING_MS) return;
   let closes = 0;
@@ -22,7 +22,7 @@ export function closeIdleClients(node: NodeState): void {
 }
 
 /** A client is not idle while it waits for the node. */
-function isSpared({ connections, watch }: NodeState, connection: Connection): boolean {
+function isSpared({ connections, watch }: RoutingView, connection: Connection): boolean {
   const { id, address, slots, unsent, isPaused, protocol } = connection;
   const { mode, resp, http, login, backlog } = protocol;
   if (address === HTTP_ADDRESS || mode === 'peer') return true;

@@ -13,6 +13,7 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
+import { isClosing, wake } from '../common.ts';
 import { hold } from '../directory/polls.ts';
 import { endStaleStreams } from '../forwarding/follower.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
@@ -22,18 +23,18 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { park, requestOf, takeParked } from '../requests/park.ts';
-import { refuseOne } from '../requests/requester.ts';
+import { refuseOne } from '../requests/replies.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
 import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
-import { isClosing, type NodeState, wake } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import { mayHoldRequests } from './users.ts';
+import type { RoutingView } from './view.ts';
 
 const REMOVED = 'this node was removed from the cluster';
 
-export function routeRequests(node: NodeState): void {
+export function routeRequests(node: RoutingView): void {
   endStaleStreams(node);
   node.planner.hasParkedParts = false;
   for (const route of node.routes) unpark(node, route);
@@ -58,7 +59,7 @@ export function routeRequests(node: NodeState): void {
 }
 
 function routeRow(
-  node: NodeState,
+  node: RoutingView,
   connection: Connection,
   row: number,
   request: RoutedRequest,
@@ -84,7 +85,7 @@ function routeRow(
 }
 
 function routeCommand(
-  node: NodeState,
+  node: RoutingView,
   connection: Connection,
   row: number,
   request: RoutedRequest,
@@ -127,7 +128,7 @@ function routeCommand(
 }
 
 function routePlanned(
-  node: NodeState,
+  node: RoutingView,
   connection: Connection,
   request: RoutedRequest,
   plan: GroupId | Spread,
@@ -157,7 +158,7 @@ function routePlanned(
 const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
   isRead(operation) && (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0;
 
-function routeTo(node: NodeState, route: Route, connection: Connection, request: RoutedRequest) {
+function routeTo(node: RoutingView, route: Route, connection: Connection, request: RoutedRequest) {
   if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
@@ -165,7 +166,7 @@ function routeTo(node: NodeState, route: Route, connection: Connection, request:
 }
 
 /** With several groups no node leads them all. So a connection is redirected only for its home group. */
-function wantsRedirect({ ring }: NodeState, { id }: Route, connection: Connection, slot: number) {
+function wantsRedirect({ ring }: RoutingView, { id }: Route, connection: Connection, slot: number) {
   const { slots, protocol } = connection;
   if ((slots.flags[slots.at(slot)]! & FLAG.REDIRECT) === 0) return false;
   return !ring!.isSplit || (id !== CATALOG_GROUP && id === protocol.home);
@@ -173,13 +174,13 @@ function wantsRedirect({ ring }: NodeState, { id }: Route, connection: Connectio
 
 const isLeadingHere = ({ replica }: Route): boolean => replica !== null && isLeading(replica);
 
-function send(node: NodeState, group: GroupId, request: RoutedRequest): void {
+function send(node: RoutingView, group: GroupId, request: RoutedRequest): void {
   if (node.connections.logins.users.isKnown) execute(node, node.routes[group]!, request);
   else park(node, node.routes[group]!, request);
 }
 
 /** A node without the group's keys reads through the leader. A reply is as old as its oldest part. */
-function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
+function sendStale(node: RoutingView, id: GroupId, request: RoutedRequest): void {
   const group = servingReplica(node.routes[id]!);
   const isLoading = group !== null && isCatchingUp(group) && hasLeader(node, group.route);
   if (group === null || isLoading || (node.ring!.isSplit && group.store.settings === null)) {
@@ -201,10 +202,10 @@ function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
 }
 
 /** A client that takes a stale read or a redirect is better served by another node. */
-const mayHold = (node: NodeState, flags: number): boolean =>
+const mayHold = (node: RoutingView, flags: number): boolean =>
   (flags & (FLAG.STALE | FLAG.REDIRECT)) === 0 && mayHoldRequests(node);
 
-function count(node: NodeState, operation: number): void {
+function count(node: RoutingView, operation: number): void {
   if (isRead(operation)) node.counters.gets++;
   else node.counters.puts++;
 }
@@ -219,7 +220,7 @@ function faultOf(group: Group): Failure | null {
 }
 
 /** Once there is a leader and the users are current, parked requests run before new ones. */
-function unpark(node: NodeState, route: Route): void {
+function unpark(node: RoutingView, route: Route): void {
   if (route.routing.parked.length === 0 || !hasLeader(node, route)) return;
   for (const parked of takeParked(route)) {
     // A request that was refused meanwhile must not be applied.

@@ -9,17 +9,17 @@ import { millis } from '../../base/units.ts';
 import { sweepDirectory } from '../directory/step.ts';
 import { expireForwards } from '../forwarding/follower.ts';
 import type { Group } from '../group.ts';
-import { sampleStatus } from '../metrics/server-status.ts';
+import { sampleStatus } from '../metrics/data-figures.ts';
 import { refuseBlockedReads } from '../reads/blocked-reads.ts';
 import { refuseExpiring } from '../reads/expiring-reads.ts';
-import { endUnknown, refuse } from '../requests/requester.ts';
+import { endUnknown, refuse } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { closeIdleClients } from './idle-clients.ts';
+import type { RoutingView } from './view.ts';
 
 const SWEEP_MS = 100;
 
-export function expireRequests(node: NodeState): void {
+export function expireRequests(node: RoutingView): void {
   if (node.phase !== 'serving' || node.now < node.nextSweep) return;
   node.nextSweep = millis(node.now + SWEEP_MS);
   node.requestTimeout.sweep();
@@ -39,10 +39,10 @@ export function expireRequests(node: NodeState): void {
 }
 
 /** Only a node with clients wakes up for the sweep. */
-export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
+export const sweepDeadline = ({ connections, nextSweep }: RoutingView): number =>
   connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
 
-function expireGroup(node: NodeState, group: Group, before: number): void {
+function expireGroup(node: RoutingView, group: Group, before: number): void {
   const hasReadExpired =
     group.proposals.waiting.some(({ since, reads }) => since < before && reads !== null) ||
     (group.readRounds.requested[0]?.since ?? before) < before;
@@ -71,7 +71,7 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);
 }
 
-function expireParked(node: NodeState, { id, routing }: Route, before: number): void {
+function expireParked(node: RoutingView, { id, routing }: Route, before: number): void {
   while (routing.parked.length > 0 && routing.parked[0]!.since < before) {
     const { requester, slot, command } = routing.parked.shift()!;
     routing.parkedBytes -= command.length;

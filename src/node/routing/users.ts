@@ -29,12 +29,13 @@ import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { RoutingView } from './view.ts';
 
 /** Rule 4 lasts this long, and at least until the next turn has routed its requests. */
 const CLOSING_MS = 100;
@@ -90,7 +91,7 @@ export const newUserWatch = (): UserWatch => ({
 const isGuarded = (watch: UserWatch): boolean => watch.exist || watch.hasRevocations;
 
 /** Whether the node has read the record of users or, in a cluster without users, of revocations. */
-const hasRecord = ({ userWatch, connections }: NodeState): boolean =>
+const hasRecord = ({ userWatch, connections }: RoutingView): boolean =>
   (userWatch.exist ? connections.logins.users : userWatch.revoked).revision > 0;
 
 /** Rules 2 and 4. */
@@ -101,7 +102,7 @@ const refusesAll = (watch: UserWatch): boolean =>
  * Marks the users as unknown if the node may have missed a change of them. It runs before routing,
  * because this turn's frames may have shown that the node is behind.
  */
-export function invalidateStaleUsers(node: NodeState): void {
+export function invalidateStaleUsers(node: RoutingView): void {
   const { logins } = node.connections;
   logins.flush();
   if (!isGuarded(node.userWatch) || !logins.users.isKnown || knowsUsers(node)) return;
@@ -110,11 +111,11 @@ export function invalidateStaleUsers(node: NodeState): void {
 }
 
 /** Whether a node whose users may be stale has had a record of them, and only needs to catch up. */
-export const mayHoldRequests = (node: NodeState): boolean =>
+export const mayHoldRequests = (node: RoutingView): boolean =>
   !refusesAll(node.userWatch) && hasRecord(node);
 
 /** After apply. */
-export function followUsers(node: NodeState): void {
+export function followUsers(node: RoutingView): void {
   if (node.phase !== 'serving') return;
   const { userWatch: watch, config } = node;
   const { logins } = node.connections;
@@ -133,7 +134,7 @@ export function followUsers(node: NodeState): void {
   logins.users.isKnown ||= watch.hasJustLearnt;
 }
 
-function loadRevoked(node: NodeState, { store, raft }: Group): void {
+function loadRevoked(node: RoutingView, { store, raft }: Group): void {
   const record = readCatalog(store, REVOKED_RECORD);
   if (record === null || record.revision <= node.userWatch.revoked.revision) return;
   node.userWatch.hasRevocations = true;
@@ -148,7 +149,7 @@ function loadRevoked(node: NodeState, { store, raft }: Group): void {
   node.userWatch.revoked = { revision: record.revision, digests };
 }
 
-function loadUsers(node: NodeState, group: Group): void {
+function loadUsers(node: RoutingView, group: Group): void {
   loadRevoked(node, group);
   const { store, raft } = group;
   const { userWatch: watch } = node;
@@ -170,9 +171,9 @@ const wasAway = ({
   userWatch: { leaderAt, foundAt, lagMsMax },
   now,
   awakeSince,
-}: NodeState): boolean => now - leaderAt > lagMsMax || awakeSince > (foundAt ?? now);
+}: RoutingView): boolean => now - leaderAt > lagMsMax || awakeSince > (foundAt ?? now);
 
-function noteProgress(node: NodeState, group: Group): void {
+function noteProgress(node: RoutingView, group: Group): void {
   const { userWatch: watch, now } = node;
   const { raft, store, freshness, rebuild } = group;
   if (rebuild !== null || wasAway(node)) {
@@ -191,7 +192,7 @@ function noteProgress(node: NodeState, group: Group): void {
   watch.lacksCatalog = false;
 }
 
-function knowsUsers(node: NodeState): boolean {
+function knowsUsers(node: RoutingView): boolean {
   const { userWatch: watch, now } = node;
   if (refusesAll(watch)) return false;
   if (!isGuarded(watch)) return true;
@@ -205,7 +206,7 @@ function knowsUsers(node: NodeState): boolean {
 }
 
 /** Only a leader that has applied its whole log knows that no earlier leader has done this. */
-function proposeFirstUsers(node: NodeState, group: Group): void {
+function proposeFirstUsers(node: RoutingView, group: Group): void {
   const { raft, store } = group;
   const isIdle = store.appliedIndex === lastIndex(raft.log);
   if (!isLeading(group) || !isIdle) return;

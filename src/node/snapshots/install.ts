@@ -24,12 +24,12 @@ import { refuseUnrunReads } from '../reads/leader-reads.ts';
 import { noteInstalled } from '../repair/hash-checks.ts';
 import { beginRebuild, rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { endUnknown, refuse } from '../requests/requester.ts';
+import { endUnknown, refuse } from '../requests/replies.ts';
 import { stepStore } from '../requests/store-jobs.ts';
-import type { NodeState } from '../state.ts';
+import type { SnapshotsView } from './view.ts';
 
 /** Rule 1. All groups may load at once, so each has an equal share of the limit. */
-export const mayKeepState = ({ config, groups }: NodeState, { store }: Group): boolean =>
+export const mayKeepState = ({ config, groups }: SnapshotsView, { store }: Group): boolean =>
   store.vacated === null && storedBytes(store) * groups.length <= config.oldStateBytesMax;
 
 /** Rule 4. */
@@ -51,7 +51,7 @@ export function isStageOver(group: Group, { stage, meta }: Incoming): boolean {
 }
 
 /** Takes the state out of service. storage/reclaim.ts then frees it in slices. */
-export function freeState(node: NodeState, group: Group): void {
+export function freeState(node: SnapshotsView, group: Group): void {
   rebuildIfQuarantined(node, group);
   if (group.rebuild === null) {
     beginRebuild(node, group, 'UNAVAILABLE', 'this node is loading a snapshot from its leader');
@@ -61,7 +61,7 @@ export function freeState(node: NodeState, group: Group): void {
 }
 
 /** Rule 5. Without a `failure`, the snapshot does not fit the log any more. */
-export function abortInstall(node: NodeState, group: Group, failure: Failure | null): void {
+export function abortInstall(node: SnapshotsView, group: Group, failure: Failure | null): void {
   stepStore(node, group.store, { kind: 'load-abort' });
   if (!isCatchingUp(group)) return;
   const detail = failure?.detail ?? "the received snapshot does not match the new leader's log";
@@ -69,7 +69,7 @@ export function abortInstall(node: NodeState, group: Group, failure: Failure | n
 }
 
 /** The store holds the snapshot's state. Raft and the group go on from there. */
-export function adoptState(node: NodeState, group: Group, { meta, from }: Incoming): void {
+export function adoptState(node: SnapshotsView, group: Group, { meta, from }: Incoming): void {
   const stamp = group.store.logTime;
   const { wall } = node;
   if (isSnapshotUseful(group.raft, meta.index)) {
@@ -104,7 +104,7 @@ export const isLoadSuperseded = ({ rebuild, store }: Group): boolean =>
  * apply those. Confirmed reads are refused too: the new state may include later writes of their own
  * connections.
  */
-export function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
+export function endWaiting(node: SnapshotsView, group: Group, meta: SnapshotMeta): void {
   const { waiting } = group.proposals;
   refuseUnrunReads(node, group);
   const { safe } = group.readRounds;

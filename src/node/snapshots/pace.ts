@@ -14,9 +14,9 @@
  */
 import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
 import { dueWork } from '../storage/replay-work.ts';
+import type { SnapshotsView } from './view.ts';
 
 /** A small slice is this fraction of `snapshotSliceBytes`. */
 const SMALL_SLICES = 16;
@@ -27,7 +27,7 @@ const IDLE_MS = 20;
 /** Snapshot bytes for each byte of new entries, at least. Pre-images then do not pile up. */
 const ENTRY_RATIO = 2;
 
-export function beginPace(node: NodeState, { saving }: Group, isUrgent: boolean): void {
+export function beginPace(node: SnapshotsView, { saving }: Group, isUrgent: boolean): void {
   saving.pace = {
     isUrgent,
     logBytes: loggedBytes(node),
@@ -40,7 +40,7 @@ export function beginPace(node: NodeState, { saving }: Group, isUrgent: boolean)
 }
 
 /** The size of this turn's slice. 0: none. */
-export function nextSliceBytes(node: NodeState, group: Group): number {
+export function nextSliceBytes(node: SnapshotsView, group: Group): number {
   const { saving, store } = group;
   const { now, config } = node;
   const pace = saving.pace!;
@@ -88,7 +88,7 @@ export function nextSliceBytes(node: NodeState, group: Group): number {
  * Whether the group's pre-images do not fit beside those of the snapshots that began earlier. The
  * first snapshot never gives way, so groups cannot keep each other from finishing.
  */
-export function mustGiveWay({ awake, config }: NodeState, group: Group): boolean {
+export function mustGiveWay({ awake, config }: SnapshotsView, group: Group): boolean {
   const ownBytes = group.store.snapshot?.pendingBytes ?? 0;
   if (ownBytes === 0) return false;
   let earlierBytes = 0;
@@ -99,4 +99,4 @@ export function mustGiveWay({ awake, config }: NodeState, group: Group): boolean
   return earlierBytes > 0 && earlierBytes + ownBytes > config.preimageBytesMax;
 }
 
-const requestsOf = ({ counters }: NodeState): number => counters.gets + counters.puts;
+const requestsOf = ({ counters }: SnapshotsView): number => counters.gets + counters.puts;

@@ -18,13 +18,13 @@ import { snapshots } from '../../core/snapshots/step.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
+import { failNode, findGroup, wake } from '../common.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
 import { awaitsConfirmation, type Group, type Incoming, isLeading } from '../group.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob, stepStore } from '../requests/store-jobs.ts';
-import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
 import {
@@ -41,8 +41,13 @@ import {
 } from './install.ts';
 import { beginPace, mustGiveWay, nextSliceBytes } from './pace.ts';
 import { CUE_TYPE, cueFollowers, receiveCue } from './stagger.ts';
+import type { Loading, SnapshotsView } from './view.ts';
 
-export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
+export function snapshotsCompleted(
+  node: SnapshotsView,
+  id: number,
+  completion: DiskCompletion,
+): void {
   const event = { kind: 'disk', completion } as const;
   const loading = node.loading.find(({ recovered }) => recovered.group === id);
   const swept = node.placement.vacancies.get(id as GroupId)?.files ?? null;
@@ -55,7 +60,7 @@ const SLICE_FACTOR_MAX = 4096;
 const SAVE_RETRY_MS = 1000;
 
 /** At boot, loads the newest marked snapshot as the initial state. */
-function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): void {
+function stepLoading(node: SnapshotsView, loading: Loading, event: SnapshotsEvent): void {
   const { files, storeState, recovered } = loading;
   const out = stepMachine(node, files, event);
   if (out.failed !== null) return;
@@ -66,7 +71,7 @@ function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): 
   else stepLoading(node, loading, { kind: 'load', index: recovered.snapshotIndex });
 }
 
-function bootLoaded(node: NodeState, loading: Loading, done: LoadEnd): void {
+function bootLoaded(node: SnapshotsView, loading: Loading, done: LoadEnd): void {
   const failure = done.failure ?? historyFault(loading, done) ?? endLoad(node, loading.storeState);
   const isAlone = node.roster.ids.length === 1;
   if (failure !== null && (failure.code !== 'SNAPSHOT_DAMAGED' || isAlone)) {
@@ -87,7 +92,11 @@ function historyFault({ recovered }: Loading, { index, meta }: LoadEnd): Failure
   return { code: 'SNAPSHOT_DAMAGED', detail };
 }
 
-function stepMachine(node: NodeState, files: SnapshotsState, event: SnapshotsEvent): SnapshotsOut {
+function stepMachine(
+  node: SnapshotsView,
+  files: SnapshotsState,
+  event: SnapshotsEvent,
+): SnapshotsOut {
   const out = node.snapshotsOut;
   clearSnapshotsOut(out);
   snapshots.step(files, event, node.now, out);
@@ -97,13 +106,18 @@ function stepMachine(node: NodeState, files: SnapshotsState, event: SnapshotsEve
 }
 
 /** Streams the bytes read from the file into the store. */
-function feedStore(node: NodeState, state: StoreState, out: SnapshotsOut, rebuild: boolean): void {
+function feedStore(
+  node: SnapshotsView,
+  state: StoreState,
+  out: SnapshotsOut,
+  rebuild: boolean,
+): void {
   if (out.loadBegun) stepStore(node, state, { kind: 'load-begin', rebuild });
   for (const bytes of out.loaded) stepStore(node, state, { kind: 'load', bytes });
 }
 
 /** Returns null if the store now holds the snapshot's state. */
-function endLoad(node: NodeState, state: StoreState): Failure | null {
+function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   node.storeOut.failed = null;
   node.storeOut.loaded = null;
   stepStore(node, state, { kind: 'load-end' });
@@ -117,7 +131,7 @@ function endLoad(node: NodeState, state: StoreState): Failure | null {
   return { code: 'SNAPSHOT_DAMAGED', detail };
 }
 
-function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
+function stepFiles(node: SnapshotsView, group: Group, event: SnapshotsEvent): void {
   wake(node, group);
   const out = stepMachine(node, group.files, event);
   if (out.failed !== null) return;
@@ -137,14 +151,14 @@ function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
   if (loadDone !== null) installAfterJob(node, group, loadDone);
 }
 
-function installAfterJob(node: NodeState, group: Group, done: LoadEnd): void {
+function installAfterJob(node: SnapshotsView, group: Group, done: LoadEnd): void {
   const { incoming } = group.install;
   afterJob(node, group, () => {
     if (group.install.incoming === incoming) finishInstall(node, group, done.failure);
   });
 }
 
-function finishSave(node: NodeState, group: Group, meta: SnapshotMeta): void {
+function finishSave(node: SnapshotsView, group: Group, meta: SnapshotMeta): void {
   const { index } = meta;
   if (isFromAbandonedHistory(group.raft, meta)) {
     stepFiles(node, group, { kind: 'discard', index });
@@ -159,7 +173,7 @@ function finishSave(node: NodeState, group: Group, meta: SnapshotMeta): void {
 }
 
 /** Schedules a retry after a full disk or a bad write. Earlier snapshots are unaffected. */
-function postpone(node: NodeState, group: Group, { code }: Failure): void {
+function postpone(node: SnapshotsView, group: Group, { code }: Failure): void {
   stepStore(node, group.store, { kind: 'snapshot-abort' });
   group.saving.retryAt = millis(node.now + SAVE_RETRY_MS);
   if (code === 'DISK_FULL') group.saving.isOutOfSpace = true;
@@ -167,7 +181,7 @@ function postpone(node: NodeState, group: Group, { code }: Failure): void {
 }
 
 /** A leader's snapshot is complete on disk. Loads it if it is still needed. */
-function receive(node: NodeState, group: Group, received: Omit<Incoming, 'stage'>): void {
+function receive(node: SnapshotsView, group: Group, received: Omit<Incoming, 'stage'>): void {
   const { index } = received.meta;
   if (isNeeded(group, received.meta)) {
     const stage = mayKeepState(node, group) ? 'loading' : 'received';
@@ -181,7 +195,7 @@ function receive(node: NodeState, group: Group, received: Omit<Incoming, 'stage'
 }
 
 /** Ends a stage that has nothing left to wait for (install.ts). */
-function continueInstall(node: NodeState, group: Group, incoming: Incoming): void {
+function continueInstall(node: SnapshotsView, group: Group, incoming: Incoming): void {
   const { meta, stage } = incoming;
   if (stage === 'loaded') finishInstall(node, group, null);
   else if (stage === 'freeing') {
@@ -198,7 +212,7 @@ function continueInstall(node: NodeState, group: Group, incoming: Incoming): voi
   }
 }
 
-function finishInstall(node: NodeState, group: Group, readFailure: Failure | null): void {
+function finishInstall(node: SnapshotsView, group: Group, readFailure: Failure | null): void {
   const { incoming } = group.install;
   if (incoming === null) return;
   const { meta } = incoming;
@@ -221,7 +235,7 @@ function finishInstall(node: NodeState, group: Group, readFailure: Failure | nul
 }
 
 export function receiveSnapshotMessage(
-  node: NodeState,
+  node: SnapshotsView,
   group: Group,
   view: PeerFrameView,
   from: Member,
@@ -239,7 +253,7 @@ export function receiveSnapshotMessage(
 }
 
 /** Each turn: sends requested snapshots, releases old files, and saves one slice. */
-export function takeSnapshots(node: NodeState): void {
+export function takeSnapshots(node: SnapshotsView): void {
   for (const group of node.awake) {
     if (group.install.targets.length + group.files.transfers.length > 0) sendWanted(node, group);
     // Wait if a leader's snapshot of the same index is being installed. It may have replaced the
@@ -264,13 +278,13 @@ export function takeSnapshots(node: NodeState): void {
 }
 
 /** Whether `takeSnapshots` must visit the group in the next turn. */
-export function hasSnapshotWork(node: NodeState, group: Group): boolean {
+export function hasSnapshotWork(node: SnapshotsView, group: Group): boolean {
   const { files, saving, install } = group;
   if (isSaving(files) || saving.releasable > 0 || saving.pinned !== null) return true;
   return install.targets.length + files.transfers.length > 0 || isDue(node, group);
 }
 
-function sendWanted(node: NodeState, group: Group): void {
+function sendWanted(node: SnapshotsView, group: Group): void {
   const wanted = group.install.targets;
   group.install.targets = [];
   const term = group.raft.currentTerm;
@@ -281,7 +295,7 @@ function sendWanted(node: NodeState, group: Group): void {
   }
 }
 
-function isDue(node: NodeState, group: Group): boolean {
+function isDue(node: SnapshotsView, group: Group): boolean {
   const { store, saving } = group;
   if (store.paused !== null || node.now < saving.retryAt) return false;
   if (!isAskedFor(group) && !isLogLong(node, group)) return false;
@@ -299,7 +313,7 @@ function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }
  * Groups write their snapshots one after the other, so a node needs the memory for one. The group
  * whose last is oldest goes first. All may go at once if writers wait for them.
  */
-function hasTurn(node: NodeState, group: Group): boolean {
+function hasTurn(node: SnapshotsView, group: Group): boolean {
   if (node.throttle.credit.isBehind) return true;
   const goesFirst = (other: Group): boolean => {
     if (isSaving(other.files)) return !awaitsConfirmation(other);
@@ -312,10 +326,10 @@ function hasTurn(node: NodeState, group: Group): boolean {
 }
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
-const hasSpaceAgain = ({ space, config }: NodeState, { store }: Group): boolean =>
+const hasSpaceAgain = ({ space, config }: SnapshotsView, { store }: Group): boolean =>
   space.freeBytes >= storedBytes(store) + config.segmentBytes;
 
-function beginSave(node: NodeState, group: Group): void {
+function beginSave(node: SnapshotsView, group: Group): void {
   beginPace(node, group, group.saving.isWanted || group.saving.isDamaged);
   group.saving.isWanted = false;
   group.saving.coveredBytes = group.saving.newBytes;
@@ -330,7 +344,7 @@ function beginSave(node: NodeState, group: Group): void {
   beginConfirmation(node, group);
 }
 
-function continueSave(node: NodeState, group: Group): void {
+function continueSave(node: SnapshotsView, group: Group): void {
   if (mustGiveWay(node, group)) {
     stepStore(node, group.store, { kind: 'snapshot-abort' });
     abandon(node, group);
@@ -343,7 +357,7 @@ function continueSave(node: NodeState, group: Group): void {
   stepFiles(node, group, { kind: 'save-end' });
 }
 
-function saveSlice(node: NodeState, group: Group): void {
+function saveSlice(node: SnapshotsView, group: Group): void {
   if (!wantsBytes(group.files)) return;
   const bytesMax = nextSliceBytes(node, group);
   if (bytesMax === 0) return;
@@ -362,7 +376,7 @@ function saveSlice(node: NodeState, group: Group): void {
  * Aborts the save of a state that is wrong, lost or replaced. The file would be useless, and could
  * overwrite the leader's snapshot of the same index.
  */
-function stopSaving(node: NodeState, group: Group): void {
+function stopSaving(node: SnapshotsView, group: Group): void {
   if (!isSaving(group.files)) return;
   stepStore(node, group.store, { kind: 'snapshot-abort' });
   stepFiles(node, group, { kind: 'save-abort' });
@@ -372,17 +386,22 @@ function stopSaving(node: NodeState, group: Group): void {
  * Too much changed between two slices, so the next attempt uses larger ones. It runs even if writes
  * stop, because the snapshot may have been requested.
  */
-function abandon(node: NodeState, group: Group): void {
+function abandon(node: SnapshotsView, group: Group): void {
   stepFiles(node, group, { kind: 'save-abort' });
   group.saving.isWanted = true;
   group.saving.sliceFactor = Math.min(group.saving.sliceFactor * 2, SLICE_FACTOR_MAX);
 }
 
-export function pinSnapshot(node: NodeState, group: Group, index: number, isPinned: boolean): void {
+export function pinSnapshot(
+  node: SnapshotsView,
+  group: Group,
+  index: number,
+  isPinned: boolean,
+): void {
   stepFiles(node, group, { kind: 'pin', index: logIndex(index), isPinned });
 }
 
-export function tickSnapshots(node: NodeState): void {
+export function tickSnapshots(node: SnapshotsView): void {
   for (const group of node.awake) {
     if (node.now >= snapshots.deadline(group.files)) stepFiles(node, group, { kind: 'tick' });
     const { incoming } = group.install;
@@ -391,7 +410,7 @@ export function tickSnapshots(node: NodeState): void {
 }
 
 /** A running save continues in the next turn, or when its state is confirmed. */
-export function snapshotsDeadline(node: NodeState, group: Group): number {
+export function snapshotsDeadline(node: SnapshotsView, group: Group): number {
   const { files, install } = group;
   if (install.incoming !== null && isStageOver(group, install.incoming)) return node.now;
   const deadline = snapshots.deadline(files);

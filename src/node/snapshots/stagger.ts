@@ -11,9 +11,10 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import type { Member } from '../../core/types.ts';
+import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
-import { type NodeState, wake } from '../state.ts';
 import { dueShare } from '../storage/log-limits.ts';
+import type { SnapshotsView } from './view.ts';
 
 /** An empty message on the SNAPSHOT channel. */
 export const CUE_TYPE = 16;
@@ -21,7 +22,7 @@ export const CUE_TYPE = 16;
 const PART_MIN = 0.75;
 
 /** Runs on a leader, and looks once for each heartbeat. */
-export function cueFollowers(node: NodeState, group: Group): void {
+export function cueFollowers(node: SnapshotsView, group: Group): void {
   const { raft, store } = group;
   const { cues } = group.saving;
   if (cues.heartbeat === raft.heartbeatDeadline) return;
@@ -44,7 +45,7 @@ export function cueFollowers(node: NodeState, group: Group): void {
 const placeOf = (voters: readonly Member[], member: Member): number =>
   voters.findIndex((voter) => sameMember(voter, member));
 
-export function receiveCue(node: NodeState, group: Group): void {
+export function receiveCue(node: SnapshotsView, group: Group): void {
   const parts = currentConfiguration(group.raft).voters.length;
   if (isSaving(group.files) || dueShare(node, group) * parts < PART_MIN) return;
   group.saving.cuedAfter = group.raft.snapshotIndex;

@@ -13,8 +13,8 @@ import type { ScriptObserver } from '../../core/store/state.ts';
 import { isTransaction } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { NO_OWNER } from '../requests/summary.ts';
-import type { NodeState } from '../state.ts';
 import { mustStayTogether } from './planner.ts';
+import type { SpreadingView } from './view.ts';
 
 /** Any split ring makes a summary list the keys. */
 const SOME_GROUP_COUNT = 3;
@@ -54,14 +54,14 @@ export class Crossings implements CrossingCounter, ScriptObserver {
   unlisted = 0;
   /** By command and by the shapes of its keys. */
   readonly kinds = new Map<string, Crossing>();
-  readonly #node: () => NodeState;
+  readonly #node: () => SpreadingView;
   #ring: Ring | null = null;
   #until = 0;
   /** What the running script has used: keys, and a command or flag that needs all keys. */
   #used = new Tags();
   #spanning: string | null = null;
 
-  constructor(node: () => NodeState) {
+  constructor(node: () => SpreadingView) {
     this.#node = node;
   }
 

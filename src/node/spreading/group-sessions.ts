@@ -11,10 +11,11 @@ import { getU64, putU64 } from '../../base/bytes.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import { leaderOf } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import type { Part, Spread } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 /** A renewal counts for one or two periods. */
 const PERIODS_PER_IDLE_TIME = 8;
@@ -28,11 +29,11 @@ const NO_PARTS: readonly Part[] = [];
 export const sessionOf = ({ source, at }: RoutedRequest): number =>
   (source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0 ? 0 : getU64(source, at + SESSION_AT);
 
-const toAll = ({ routes }: NodeState, command: Uint8Array): Part[] =>
+const toAll = ({ routes }: SpreadingView, command: Uint8Array): Part[] =>
   routes.map(({ id }) => ({ group: id, command }));
 
 /** Waits for the groups that have a leader, or else for the catalog's. */
-function toLedGroups(node: NodeState, command: Uint8Array): Spread {
+function toLedGroups(node: SpreadingView, command: Uint8Array): Spread {
   const all = toAll(node, command);
   const led = all.filter(({ group }) => leaderOf(node, node.routes[group]!) !== null);
   const parts = led.length > 0 ? led : all.slice(0, 1);
@@ -41,7 +42,7 @@ function toLedGroups(node: NodeState, command: Uint8Array): Spread {
 }
 
 /** An id is a bearer secret, so nothing in the store may tell it. */
-const drawId = ({ ports: { entropy } }: NodeState): number =>
+const drawId = ({ ports: { entropy } }: SpreadingView): number =>
   Math.max(1, (entropy.word() & ID_HIGH_BITS) * 2 ** 32 + entropy.word());
 
 function commandToOpen(id: number): Uint8Array {
@@ -51,7 +52,7 @@ function commandToOpen(id: number): Uint8Array {
 }
 
 /** An OPEN_SESSION for a cluster of one group. Below level 5 the store makes the id. */
-export function withDrawnId(node: NodeState, request: RoutedRequest): RoutedRequest {
+export function withDrawnId(node: SpreadingView, request: RoutedRequest): RoutedRequest {
   const level = findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
   if (level < LEVEL_5) return request;
   const { requester, slot, operation } = request;
@@ -67,13 +68,13 @@ export class SessionSpread {
   #last = 0;
   readonly #ending = new Set<number>();
 
-  open(node: NodeState): Spread {
+  open(node: SpreadingView): Spread {
     const id = drawId(node);
     this.#isNew(node, id);
     return toLedGroups(node, commandToOpen(id));
   }
 
-  close(node: NodeState, request: RoutedRequest): Spread {
+  close(node: SpreadingView, request: RoutedRequest): Spread {
     const [first, ...errands] = toAll(node, commandOf(request));
     return { parts: [first!], errands, merge: (results) => results[0]! };
   }
@@ -86,7 +87,7 @@ export class SessionSpread {
   }
 
   /** What must be sent ahead of the request. */
-  errandsFor(node: NodeState, { source, at, operation }: RoutedRequest): readonly Part[] {
+  errandsFor(node: SpreadingView, { source, at, operation }: RoutedRequest): readonly Part[] {
     if ((source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0) return NO_PARTS;
     const session = getU64(source, at + SESSION_AT);
     if (session === this.#last && node.now < this.#periodEnd) return NO_PARTS;
@@ -104,7 +105,7 @@ export class SessionSpread {
     );
   }
 
-  #isNew(node: NodeState, session: number): boolean {
+  #isNew(node: SpreadingView, session: number): boolean {
     if (node.now >= this.#periodEnd || this.#renewed.size >= RENEWED_MAX) {
       const idleMs = findGroup(node, CATALOG_GROUP)?.store.settings?.sessionIdleMs ?? 0;
       const periodMs = Math.ceil(idleMs / PERIODS_PER_IDLE_TIME);

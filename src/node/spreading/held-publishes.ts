@@ -7,9 +7,10 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { copyOf, type RoutedRequest } from '../requests/batch.ts';
-import { refuseOne } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { refuseOne } from '../requests/replies.ts';
+import type { RequestsView } from '../requests/view.ts';
 import type { Send } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 /** The intake bounds each connection's. */
 export class HeldPublishes {
@@ -36,7 +37,7 @@ export class HeldPublishes {
     return false;
   }
 
-  release(node: NodeState, send: Send): void {
+  release<Node extends SpreadingView>(node: Node, send: Send<Node>): void {
     for (const [connection, held] of this.byConnection) {
       const { slots, id } = connection;
       let count = node.connections.find(id) === connection ? 0 : held.length;
@@ -53,7 +54,7 @@ export class HeldPublishes {
     }
   }
 
-  refuseAll(node: NodeState): void {
+  refuseAll(node: RequestsView): void {
     for (const { requester, slot } of [...this.byConnection.values()].flat()) {
       refuseOne(node, requester, slot, 'UNAVAILABLE');
     }

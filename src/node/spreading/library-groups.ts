@@ -14,8 +14,8 @@ import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { Summary } from '../requests/summary.ts';
-import type { NodeState } from '../state.ts';
 import type { Result, Spread } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 const OFFER = ['FUNCTION', 'OFFER'].map(asciiBytes);
 
@@ -25,7 +25,7 @@ export function commandToAdopt(revision: number, records: readonly Uint8Array[])
 }
 
 /** The request has one command, which changes the libraries. */
-export function changeLibraries({ routes }: NodeState, summary: Summary): Spread {
+export function changeLibraries({ routes }: SpreadingView, summary: Summary): Spread {
   const { args } = summary;
   const words = Array.from({ length: args.count }, (_, word) => args.view(word));
   const parts = [{ group: CATALOG_GROUP, command: summary.withWords(words, OFFER) }];

@@ -11,11 +11,11 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { CATALOG_GROUP, isTransaction, OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { NO_OWNER, SEVERAL_OWNERS, type Summary } from '../requests/summary.ts';
-import type { NodeState } from '../state.ts';
 import { SessionSpread } from './group-sessions.ts';
 import { ScriptSpread } from './script-groups.ts';
 import { splitStep, splitWords, toAllGroups } from './splits.ts';
 import type { Spread } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 export type Plan = GroupId | Spread | 'CROSSSLOT';
 
@@ -29,7 +29,7 @@ export class Planner {
   mayLoadScripts = false;
 
   /** The request is that of `row` in the turn's requests. */
-  plan(node: NodeState, request: RoutedRequest, row: number): Plan {
+  plan(node: SpreadingView, request: RoutedRequest, row: number): Plan {
     const { requests } = node.connections.out;
     const { operation } = request;
     this.publishes = false;

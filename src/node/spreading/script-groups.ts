@@ -12,9 +12,10 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { loadedSource } from '../../core/store/scripts/library.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
-import { findGroup, type NodeState } from '../state.ts';
 import type { Part, Spread } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 /** The bytes of the sources that are remembered, and what each counts beyond them. */
 const SEEN_BYTES_MAX = 4 * 1024 * 1024;
@@ -27,7 +28,7 @@ export class ScriptSpread {
   #seenBytes = 0;
   #seenUntil = 0;
 
-  toAll({ routes }: NodeState, request: RoutedRequest): Spread {
+  toAll({ routes }: SpreadingView, request: RoutedRequest): Spread {
     const command = commandOf(request);
     this.#seenUntil = 0;
     const parts = routes.map(({ id }) => ({ group: id, command }));
@@ -35,7 +36,7 @@ export class ScriptSpread {
   }
 
   /** Rule 2, and the same for a SCRIPT LOAD among other commands. The request runs in `home`. */
-  errandsFor(node: NodeState, request: RoutedRequest, home: GroupId): Part[] {
+  errandsFor(node: SpreadingView, request: RoutedRequest, home: GroupId): Part[] {
     const { scripts, isPinned } = node.summary.read(request, node.ring);
     const loads = [];
     for (let n = 0; n < scripts.count && loads.length < LOADED_PER_REQUEST_MAX; n++) {
@@ -49,7 +50,7 @@ export class ScriptSpread {
     return node.routes.filter(({ id }) => id !== home).map(({ id }) => ({ group: id, command }));
   }
 
-  #isNew(node: NodeState, source: Uint8Array): boolean {
+  #isNew(node: SpreadingView, source: Uint8Array): boolean {
     if (node.now >= this.#seenUntil || this.#seenBytes > SEEN_BYTES_MAX) {
       this.#seen.clear();
       this.#seenBytes = 0;

@@ -10,10 +10,10 @@ import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import type { Summary } from '../requests/summary.ts';
-import type { NodeState } from '../state.ts';
 import { changeLibraries } from './library-groups.ts';
 import { scanStep, scanWords } from './scans.ts';
 import type { Part, Result, Spread } from './spread.ts';
+import type { SpreadingView } from './view.ts';
 
 type Merge = Spread['merge'];
 
@@ -21,13 +21,17 @@ const DBSIZE = asciiBytes('DBSIZE');
 const ROW_LENGTH_AT = 12;
 
 /** One part for each group of keys. By default, each reply is the sum of the groups' numbers. */
-export function toAllGroups({ routes }: NodeState, request: RoutedRequest, merge = sums): Spread {
+export function toAllGroups(
+  { routes }: SpreadingView,
+  request: RoutedRequest,
+  merge = sums,
+): Spread {
   const command = commandOf(request);
   return { parts: routes.slice(1).map(({ id }) => ({ group: id, command })), errands: [], merge };
 }
 
 /** The request has one step, which acts on every group. */
-export function splitStep(node: NodeState, request: RoutedRequest, summary: Summary): Spread {
+export function splitStep(node: SpreadingView, request: RoutedRequest, summary: Summary): Spread {
   const { operation } = summary.step;
   if (operation === TX.SCAN) return scanStep(node.ring!, request, summary);
   if (operation === TX.COUNT) return toAllGroups(node, request, sumOfRows);
@@ -38,7 +42,7 @@ export function splitStep(node: NodeState, request: RoutedRequest, summary: Summ
 }
 
 /** The request has one command. Its row says how it splits and merges. */
-export function splitWords(node: NodeState, request: RoutedRequest, summary: Summary): Spread {
+export function splitWords(node: SpreadingView, request: RoutedRequest, summary: Summary): Spread {
   const { split, merge, scope } = summary.command!;
   if (scope === 'libraries') return changeLibraries(node, summary);
   if (split === 'by-key') return splitKeys(node, summary);
@@ -57,7 +61,7 @@ function mergeFor({ command, args, isResp3 }: Summary): Merge {
     : (results) => resultOf(0, merge(results.map(({ value }) => value)));
 }
 
-function splitKeys({ ring }: NodeState, summary: Summary): Spread {
+function splitKeys({ ring }: SpreadingView, summary: Summary): Spread {
   const { args } = summary;
   const groups: GroupId[] = [];
   const words: Uint8Array[][] = [];
@@ -89,13 +93,17 @@ const resultOf = (revision: number, value: Uint8Array): Result => ({
 const latest: Merge = (results) =>
   results.reduce((best, result) => (result.revision > best.revision ? result : best));
 
-function anyOf(node: NodeState, results: readonly Result[], test: (it: Result) => boolean): Result {
+function anyOf(
+  node: SpreadingView,
+  results: readonly Result[],
+  test: (it: Result) => boolean,
+): Result {
   const found = results.filter(test);
   return found[node.ports.entropy.word() % found.length] ?? results[0]!;
 }
 
 /** Each group tells its number of keys and one of them. Its key is chosen in proportion. */
-function randomKey(node: NodeState, summary: Summary): Spread {
+function randomKey(node: SpreadingView, summary: Summary): Spread {
   const command = summary.withWords([DBSIZE], [summary.args.view(0)]);
   const merge: Merge = (results) =>
     replies(results, (readers, out) => {

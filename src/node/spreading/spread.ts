@@ -14,11 +14,12 @@ import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
 import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
+import type { Requester } from '../requester.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
-import { ERRAND_ID, type Requester } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { ERRAND_ID } from '../requests/replies.ts';
 import { sessionOf } from './group-sessions.ts';
+import type { SpreadingView } from './view.ts';
 
 const MINUS = 0x2d;
 const NONE = new Uint8Array(0);
@@ -44,7 +45,12 @@ export interface Spread {
   next?(first: Result): Spread;
 }
 
-export type Send = (node: NodeState, group: GroupId, request: RoutedRequest) => void;
+/** Routes a part. `Node` is the caller's view of the node, which this folder passes back to it. */
+export type Send<Node = SpreadingView> = (
+  node: Node,
+  group: GroupId,
+  request: RoutedRequest,
+) => void;
 
 const requestOf = (requester: Requester, slot: number, source: Uint8Array): RoutedRequest => ({
   requester,
@@ -55,7 +61,12 @@ const requestOf = (requester: Requester, slot: number, source: Uint8Array): Rout
   bytes: source.length,
 });
 
-export function sendParts(node: NodeState, whole: RoutedRequest, spread: Spread, send: Send): void {
+export function sendParts<Node extends SpreadingView>(
+  node: Node,
+  whole: RoutedRequest,
+  spread: Spread,
+  send: Send<Node>,
+): void {
   new Outcome(node, whole, spread).send(whole.slot, send);
 }
 
@@ -65,18 +76,18 @@ const sendLater: Send = (node, group, request) => {
   node.planner.hasParkedParts = true;
 };
 
-export function sendErrands(
-  node: NodeState,
+export function sendErrands<Node extends SpreadingView>(
+  node: Node,
   whole: Requester | null,
   parts: readonly Part[],
-  send: Send,
+  send: Send<Node>,
 ) {
   for (const { group, command } of parts)
     send(node, group, requestOf(new Errand(whole), 0, command));
 }
 
-class Outcome {
-  readonly node: NodeState;
+class Outcome<Node extends SpreadingView = SpreadingView> {
+  readonly node: Node;
   readonly client: Requester;
   spread: Spread;
   readonly #operation: number;
@@ -87,7 +98,7 @@ class Outcome {
   #code: ErrorCode | null = null;
   #detail: string | null = null;
 
-  constructor(node: NodeState, whole: RoutedRequest, spread: Spread) {
+  constructor(node: Node, whole: RoutedRequest, spread: Spread) {
     this.node = node;
     this.client = whole.requester;
     this.spread = spread;
@@ -95,7 +106,7 @@ class Outcome {
     this.#session = sessionOf(whole);
   }
 
-  send(slot: number, send: Send): void {
+  send(slot: number, send: Send<Node>): void {
     const { parts } = this.spread;
     this.#results = parts.map(() => null);
     this.#open = parts.length;

@@ -32,10 +32,10 @@ import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import type { NodeState } from '../state.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
 import { forgetRefusals } from './quota-alarm.ts';
 import { limitRetention } from './retention.ts';
+import type { StorageView } from './view.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
@@ -85,7 +85,7 @@ export const newDiskSpace = (): DiskSpace => ({
 });
 
 /** Runs every turn and polls the disk at intervals. */
-export function watchDiskSpace(node: NodeState): void {
+export function watchDiskSpace(node: StorageView): void {
   const { space, now } = node;
   if (node.phase !== 'serving') return;
   if (now >= space.pollAt) {
@@ -104,7 +104,7 @@ export function watchDiskSpace(node: NodeState): void {
   space.reportedAt = now;
 }
 
-function levelOf(node: NodeState): SpaceLevel {
+function levelOf(node: StorageView): SpaceLevel {
   node.space.freeBytes = node.ports.disk.freeBytes();
   if (node.space.freeBytes >= node.config.diskReserveBytes && !isSnapshotOutOfSpace(node))
     return 'ample';
@@ -112,7 +112,7 @@ function levelOf(node: NodeState): SpaceLevel {
 }
 
 /** Twice the log's limit is enough for a full log and the next snapshot (rule 7). */
-function limitRecycling(node: NodeState): void {
+function limitRecycling(node: StorageView): void {
   const limitBytes = logLimitBytes(node);
   const isFarFromShort = node.space.freeBytes >= node.config.diskReserveBytes + 2 * limitBytes;
   const bytesMax = isFarFromShort ? limitBytes : 0;
@@ -120,7 +120,7 @@ function limitRecycling(node: NodeState): void {
 }
 
 /** Reports a nearly full disk at once, while the entries in flight still fit. */
-function noteNearlyFull(node: NodeState): void {
+function noteNearlyFull(node: StorageView): void {
   const { space, config, now } = node;
   const isNearlyFull = space.level !== 'ample' && !isSpaceGuaranteed(node, config.segmentBytes / 8);
   if (isNearlyFull && !space.isNearlyFull) space.reportAt = now;
@@ -128,12 +128,12 @@ function noteNearlyFull(node: NodeState): void {
 }
 
 /** Whether the disk has space for `bytes` of entries now (rule 3). */
-export function hasDiskSpace(node: NodeState, bytes: number): boolean {
+export function hasDiskSpace(node: StorageView, bytes: number): boolean {
   return node.space.level === 'ample' || isSpaceGuaranteed(node, bytes);
 }
 
 /** A leader's first entry is small and comes once a term, so it may use the space for votes. */
-export function hasVoteSpace(node: NodeState, bytes: number): boolean {
+export function hasVoteSpace(node: StorageView, bytes: number): boolean {
   const neededBytes = reservedBytes(node) + bytes + VOTE_BYTES_MAX;
   return bytes <= VOTE_BYTES_MAX && neededBytes <= writableBytes(node.wal!);
 }
@@ -143,7 +143,7 @@ export function hasVoteSpace(node: NodeState, bytes: number): boolean {
  * for votes and marks. These writes free the other segments. Only half of the free disk space
  * counts, because snapshots need it too.
  */
-function isSpaceGuaranteed(node: NodeState, bytes: number): boolean {
+function isSpaceGuaranteed(node: StorageView, bytes: number): boolean {
   const { segmentBytes } = node.config;
   const neededBytes = reservedBytes(node) + bytes + (segmentBytes * 3) / 8;
   if (neededBytes <= writableBytes(node.wal!)) return true;
@@ -154,14 +154,14 @@ function isSpaceGuaranteed(node: NodeState, bytes: number): boolean {
  * Requests snapshots of all groups, because they share the log. Only entries that no snapshot
  * covers yet make a new one worthwhile.
  */
-function requestSnapshots({ groups, config }: NodeState): void {
+function requestSnapshots({ groups, config }: StorageView): void {
   let bytes = 0;
   for (const { saving } of groups) bytes += saving.newBytes;
   if (bytes * 4 <= config.segmentBytes) return;
   for (const group of groups) if (group.saving.newBytes > 0) group.saving.isWanted = true;
 }
 
-function reportToLeaders(node: NodeState): void {
+function reportToLeaders(node: StorageView): void {
   const report = encodeShort(node.space.isNearlyFull);
   const notified = new Set<string>();
   for (const { raft } of node.groups) {
@@ -176,7 +176,7 @@ function reportToLeaders(node: NodeState): void {
 export const nameOf = ({ id, store }: Member): string => `${id}/${store}`;
 
 export function noteLowSpace(
-  { space, now }: NodeState,
+  { space, now }: StorageView,
   member: Member,
   isExhausted: boolean,
 ): void {
@@ -186,12 +186,12 @@ export function noteLowSpace(
 }
 
 /** A follower learns only from such refusals that its leader or a quorum is short of space. */
-export function noteRefusedForward({ space, now }: NodeState): void {
+export function noteRefusedForward({ space, now }: StorageView): void {
   space.refusedUntil = millis(now + REFUSAL_VALID_MS);
 }
 
 /** For reports: this node's disk is short of space, or it knows that writes fail because others are. */
-export function lacksDiskSpace(node: NodeState): boolean {
+export function lacksDiskSpace(node: StorageView): boolean {
   const { space, now, groups } = node;
   if (space.level !== 'ample' || now < space.refusedUntil) return true;
   return groups.some((group) => isLeading(group) && isRefusedForSpace(node, group, OPERATION.PUT));
@@ -205,7 +205,7 @@ const FREEING: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether the leader must refuse the command because of its own or its followers' disk space. */
-export function isRefusedForSpace(node: NodeState, group: Group, operation: number): boolean {
+export function isRefusedForSpace(node: StorageView, group: Group, operation: number): boolean {
   const { level, shortUntil, exhaustedUntil } = node.space;
   if ((level === 'ample' && shortUntil.size === 0) || isRead(operation)) return false;
   if (level === 'exhausted') return true;
@@ -228,7 +228,7 @@ export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
 }
 
 function quorumHasSpace(
-  node: NodeState,
+  node: StorageView,
   group: Group,
   shortUntil = node.space.shortUntil,
 ): boolean {

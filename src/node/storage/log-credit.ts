@@ -20,8 +20,8 @@
 import { type Millis, millis } from '../../base/units.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
-import type { NodeState } from '../state.ts';
 import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';
+import type { StorageView } from './view.ts';
 
 const HELD_SHARE = 3 / 4;
 const BEHIND_SHARE = 1 / 8;
@@ -72,7 +72,7 @@ export const newLogCredit = (): LogCredit => ({
 });
 
 /** Once a turn, after the throttle has measured the log. */
-export function updateLogCredit(node: NodeState, fullBytes: number): void {
+export function updateLogCredit(node: StorageView, fullBytes: number): void {
   const { now, config } = node;
   const { credit, fillBytes } = node.throttle;
   const wholeBytes = Math.floor(fullBytes * (1 - MARGIN_SHARE));
@@ -98,20 +98,20 @@ export function updateLogCredit(node: NodeState, fullBytes: number): void {
   credit.spanMs = Math.ceil(Math.min(durationMs, config.requestTimeoutMs) / SPANS_PER_SNAPSHOT);
 }
 
-function isSavingAny({ awake }: NodeState): boolean {
+function isSavingAny({ awake }: StorageView): boolean {
   for (const { files, saving } of awake) if (isSaving(files) && saving.pinned === null) return true;
   return false;
 }
 
 /** Once these have their replies, their writers probably send as much again. */
-export function uncommittedBytes({ awake }: NodeState): number {
+export function uncommittedBytes({ awake }: StorageView): number {
   let bytes = 0;
   for (const { raft } of awake) bytes += raft.leading?.uncommittedBytes ?? 0;
   return bytes;
 }
 
 /** The progress of the slowest running snapshot, from 0 to 1. */
-function progressOf({ awake }: NodeState): number {
+function progressOf({ awake }: StorageView): number {
   let least = 1;
   for (const { files, store, saving } of awake) {
     const { tempFile } = files.own;
@@ -126,7 +126,7 @@ function progressOf({ awake }: NodeState): number {
   return least;
 }
 
-function noteProgress({ groups, now }: NodeState, credit: LogCredit, wasBehind: boolean): void {
+function noteProgress({ groups, now }: StorageView, credit: LogCredit, wasBehind: boolean): void {
   let savedIndexes = 0;
   let doneBytes = 0;
   for (const { raft, files } of groups) {

@@ -9,7 +9,7 @@ import { fillOf } from '../../core/store/cache/fill.ts';
 import { FULL_BYTES } from '../../core/store/etcd/space.ts';
 import type { QuotaRefusal } from '../../core/store/quota-refusals.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import type { NodeState } from '../state.ts';
+import type { StorageView } from './view.ts';
 
 /** A refusal is remembered at least this long, so that the log and the metrics see it. */
 const REMEMBERED_MS = 5000;
@@ -43,7 +43,7 @@ export function lacksQuota(store: StoreState): boolean {
   );
 }
 
-export function forgetRefusals({ groups, wall }: NodeState): void {
+export function forgetRefusals({ groups, wall }: StorageView): void {
   for (const { store } of groups) {
     if (!remembersRefusal(store) || store.settings === null) continue;
     const { keys, etcd } = store.quotaRefusals;

@@ -10,14 +10,15 @@
 
 import { millis } from '../../base/units.ts';
 import { store } from '../../core/store/step.ts';
+import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
-import { type NodeState, wake } from '../state.ts';
+import type { StorageView } from './view.ts';
 
 /** A load waits for the memory of a vacated store, so its slices are this many times as large. */
 const VACATED_FACTOR = 128;
 
-export function reclaimMemory(node: NodeState): void {
+export function reclaimMemory(node: StorageView): void {
   if (node.phase !== 'serving') return;
   const isDue = node.now >= node.nextReclaim;
   if (isDue) node.nextReclaim = millis(node.now + node.config.reclaimMs);
@@ -28,11 +29,11 @@ export function reclaimMemory(node: NodeState): void {
   }
 }
 
-function reclaimSlice(node: NodeState, group: Group): void {
+function reclaimSlice(node: StorageView, group: Group): void {
   const budget = node.config.reclaimRecords * (group.store.vacated === null ? 1 : VACATED_FACTOR);
   stepStore(node, group.store, { kind: 'background', budget });
   if (isReclaimUrgent(node, group)) wake(node, group);
 }
 
-export const isReclaimUrgent = (node: NodeState, group: Group): boolean =>
+export const isReclaimUrgent = (node: StorageView, group: Group): boolean =>
   group.store.retired.length > 0 && store.deadline(group.store) <= node.now;

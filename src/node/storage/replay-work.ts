@@ -13,7 +13,7 @@ import { WORK } from '../../core/budget.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { liveKeys, type ReadBatch, storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import type { StorageView } from './view.ts';
 
 /** A byte of a cheap entry pays for this much earlier work, such as the removal of expired keys. */
 const REPAID_WORK_PER_BYTE = 32;
@@ -34,7 +34,7 @@ export function addWork({ saving }: Group, { length }: Uint8Array, unpaid: numbe
 }
 
 /** The unpaid work that makes the group's next snapshot due. */
-export function dueWork({ config, groups }: NodeState, { store }: Group): number {
+export function dueWork({ config, groups }: StorageView, { store }: Group): number {
   const snapshotWork = WORK.KEY * liveKeys(store) + SNAPSHOT_WORK_PER_BYTE * storedBytes(store);
   const leastWork = config.snapshotLogWork / Math.min(groups.length, SHARES_MAX);
   return Math.max(leastWork, WORK_PER_SNAPSHOT_WORK * snapshotWork);

@@ -13,13 +13,13 @@ import { storedBytes } from '../../core/store/state.ts';
 import { footprintBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import type { NodeState } from '../state.ts';
 import { logLimitBytes } from './log-limits.ts';
+import type { StorageView } from './view.ts';
 
 const CATCH_UP_FACTOR = 3;
 
 /** Runs after each poll of the free disk space. */
-export function limitRetention(node: NodeState): void {
+export function limitRetention(node: StorageView): void {
   const { space, config, groups, wal } = node;
   const limitBytes = logLimitBytes(node);
   // The margin is for what the node writes until the next poll has freed files.

@@ -5,8 +5,8 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import { refuseOne } from '../requests/requester.ts';
-import type { NodeState } from '../state.ts';
+import { refuseOne } from '../requests/replies.ts';
+import type { WaitersView } from './view.ts';
 import { bytesOf, Waiter } from './waiter.ts';
 
 /** A waiter's keys are handled in one slice. */
@@ -21,7 +21,7 @@ export function takeWait({ protocol: { resp } }: Connection, flags: number): Wai
 }
 
 export function addWaiter(
-  node: NodeState,
+  node: WaitersView,
   connection: Connection,
   wait: Wait,
   { requester, slot, source, at, bytes }: RoutedRequest,
@@ -46,7 +46,7 @@ export function addWaiter(
 /** The earlier requests of its connection are answered. */
 export const mayStart = ({ connection, slot }: Waiter): boolean => connection.slots.head >= slot;
 
-export function start(node: NodeState, waiter: Waiter): void {
+export function start(node: WaitersView, waiter: Waiter): void {
   const { waiters, now, ring } = node;
   const { args, from, to, type, timeoutMs } = waiter.wait;
   const keys = Array.from({ length: to - from }, (_, n) => args.view(from + n));

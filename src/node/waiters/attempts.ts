@@ -6,11 +6,11 @@ import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { lostQuorumOf } from '../requests/park.ts';
-import type { NodeState } from '../state.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
 import { deliver, fail, hasClient } from './replies.ts';
 import type { Result } from './requests.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 import {
   countWords,
@@ -24,14 +24,14 @@ import {
   wordsOf,
 } from './words.ts';
 
-export function block({ waiters }: NodeState, waiter: Waiter): void {
+export function block({ waiters }: WaitersView, waiter: Waiter): void {
   if (!waiter.isBlocked) waiters.blocked++;
   waiter.isBlocked = true;
   waiter.isProbed = true;
 }
 
 /** A blocked waiter outlasts any outage. A new one has the patience of an ordinary request. */
-export function retry(node: NodeState, waiter: Waiter, code: ErrorCode): void {
+export function retry(node: WaitersView, waiter: Waiter, code: ErrorCode): void {
   const isPatient =
     waiter.isBlocked || node.now - waiter.startedAt < node.requestTimeout.patienceMs();
   if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code))) fail(node, waiter, code);
@@ -39,18 +39,18 @@ export function retry(node: NodeState, waiter: Waiter, code: ErrorCode): void {
 }
 
 /** The same if it cannot be sent. A new waiter does not wait for a group without a quorum. */
-export function awaitLeader(node: NodeState, waiter: Waiter, queues: readonly Queue[]): void {
+export function awaitLeader(node: WaitersView, waiter: Waiter, queues: readonly Queue[]): void {
   const lost = queues.map(({ route }) => lostQuorumOf(node, route)).find((why) => why !== null);
   if (lost === undefined || waiter.isBlocked) retry(node, waiter, 'NO_LEADER');
   else fail(node, waiter, 'NO_LEADER', lost);
 }
 
-function markKeys({ waiters }: NodeState, { queues }: Waiter): void {
+function markKeys({ waiters }: WaitersView, { queues }: Waiter): void {
   for (const queue of queues) waiters.queues.mark(queue);
 }
 
 /** Counts the elements of a pop's keys, with one read for each group. */
-export function probe(node: NodeState, waiter: Waiter): void {
+export function probe(node: WaitersView, waiter: Waiter): void {
   const routes = new Set(waiter.queues.map(({ route }) => route));
   /** NaN: the key has another type. */
   const counts = new Map<Queue, number>();
@@ -72,7 +72,7 @@ export function probe(node: NodeState, waiter: Waiter): void {
   }
 }
 
-function takeCounts(node: NodeState, waiter: Waiter, counts: ReadonlyMap<Queue, number>): void {
+function takeCounts(node: WaitersView, waiter: Waiter, counts: ReadonlyMap<Queue, number>): void {
   const first = waiter.queues.find((queue) => counts.get(queue) !== 0);
   waiter.isProbed = true;
   waiter.review();
@@ -86,7 +86,7 @@ function takeCounts(node: NodeState, waiter: Waiter, counts: ReadonlyMap<Queue, 
 }
 
 /** Runs a pop, a move or XREADGROUP as an ordinary write. */
-export function attempt(node: NodeState, waiter: Waiter, queue: Queue): void {
+export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   const { requests, queues, returns } = node.waiters;
   const { kind, type, group: consumers, count } = waiter.wait;
   const isStream = type === TYPE.STREAM;
@@ -117,7 +117,7 @@ export function attempt(node: NodeState, waiter: Waiter, queue: Queue): void {
   });
 }
 
-function takeResult(node: NodeState, waiter: Waiter, result: Result): void {
+function takeResult(node: WaitersView, waiter: Waiter, result: Result): void {
   if (!isNothing(result)) {
     deliver(node, waiter, result);
     return;
@@ -130,7 +130,7 @@ function takeResult(node: NodeState, waiter: Waiter, result: Result): void {
 }
 
 /** Runs XREAD. The first time, the same read finds the ids that `$` stands for. */
-export function read(node: NodeState, waiter: Waiter, { route }: Queue): void {
+export function read(node: WaitersView, waiter: Waiter, { route }: Queue): void {
   const { args, to } = waiter.wait;
   const latest = waiter.isBlocked ? [] : waiter.queues.filter((_, at) => args.is(to + at, '$'));
   const infos = latest.map(({ key }) => ['XINFO', 'STREAM', key]);
@@ -155,7 +155,7 @@ export function read(node: NodeState, waiter: Waiter, { route }: Queue): void {
   });
 }
 
-function fixIds(node: NodeState, waiter: Waiter, result: Result): void {
+function fixIds(node: WaitersView, waiter: Waiter, result: Result): void {
   const { args, to } = waiter.wait;
   const infos = repliesOf(result).slice(1).reverse();
   const ids = waiter.queues.map((_, at) =>

@@ -1,12 +1,12 @@
 /** Invariants of one node's waiters. They hold between the turns of a serving node. */
 import { assert } from '../../base/assert.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
-import type { NodeState } from '../state.ts';
 import type { Queue } from './queues.ts';
 import type { Waiters } from './state.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 
-export function checkWaiters({ waiters, storeOut, now }: NodeState): void {
+export function checkWaiters({ waiters, storeOut, now }: WaitersView): void {
   let [bytes, blocked] = [0, 0];
   for (const waiter of waiters.all) {
     checkWaiter(waiters, waiter, now);

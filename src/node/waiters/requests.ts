@@ -17,13 +17,14 @@ import { encodeCommand, LABEL_BYTES } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { wake } from '../common.ts';
 import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, KIND, readResults } from '../feeds/report.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import type { Group } from '../group.ts';
-import type { Requester } from '../requests/requester.ts';
+import type { Requester } from '../requester.ts';
 import type { Route } from '../route.ts';
-import { type NodeState, wake } from '../state.ts';
+import type { WaitersView } from './view.ts';
 
 /** It is valid only during the call that gets it. */
 export interface Result {
@@ -60,7 +61,7 @@ interface Lost {
  * Whether a request would go to a leader now, and its result be reported. A parked one could run
  * after its waiter has gone.
  */
-export function maySend(node: NodeState, route: Route): boolean {
+export function maySend(node: WaitersView, route: Route): boolean {
   wantReports(node, route, KIND.CHANGES);
   const isReported = route.id === CATALOG_GROUP || isFollowed(route, KIND.CHANGES);
   return isReported && route.routing.parked.length === 0 && hasLeader(node, route);
@@ -90,13 +91,13 @@ export class Requests implements Requester {
   }
 
   /** A linearizable read. */
-  read(node: NodeState, route: Route, value: Uint8Array, answered: Answered): void {
+  read(node: WaitersView, route: Route, value: Uint8Array, answered: Answered): void {
     this.#reads.set(this.#next, answered);
     this.#send(node, route, { operation: OPERATION.READ_COMMANDS, value });
   }
 
   /** A read of this node's replica. */
-  look(node: NodeState, group: Group, value: Uint8Array, answered: Answered): void {
+  look(node: WaitersView, group: Group, value: Uint8Array, answered: Answered): void {
     const { staleReads } = group.batch;
     wake(node, group);
     const command = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
@@ -105,14 +106,14 @@ export class Requests implements Requester {
     staleReads.rows.push(this, this.#next++);
   }
 
-  write(node: NodeState, route: Route, value: Uint8Array, handlers: WriteHandlers): void {
+  write(node: WaitersView, route: Route, value: Uint8Array, handlers: WriteHandlers): void {
     const number = this.#next;
     const open = { fence: Number.POSITIVE_INFINITY, isHidden: false, answeredAt: null };
     this.#writes.set(number, { ...handlers, number, route, ...open });
     this.#sendLabelled(node, route, value);
   }
 
-  #sendLabelled(node: NodeState, route: Route, value: Uint8Array): void {
+  #sendLabelled(node: WaitersView, route: Route, value: Uint8Array): void {
     const key = new Uint8Array(LABEL_BYTES);
     putU32(key, 0, node.config.id);
     putU32(key, 4, node.nonce);
@@ -120,7 +121,7 @@ export class Requests implements Requester {
     this.#send(node, route, { operation: OPERATION.COMMANDS, key, value });
   }
 
-  #send(node: NodeState, route: Route, command: Parameters<typeof encodeCommand>[0]): void {
+  #send(node: WaitersView, route: Route, command: Parameters<typeof encodeCommand>[0]): void {
     const source = encodeCommand(command);
     const bytes = { source, at: 0, bytes: source.length };
     const { operation } = command;
@@ -128,7 +129,7 @@ export class Requests implements Requester {
   }
 
   /** Sends the empty writes that are due, and stops waiting for a replica that lags. */
-  step(node: NodeState): void {
+  step(node: WaitersView): void {
     const { now, config } = node;
     this.#now = now;
     for (const write of this.#unapplied) {
@@ -144,7 +145,7 @@ export class Requests implements Requester {
   }
 
   /** The entry has been applied. Its results start at row `first` of the store's writes. */
-  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void {
+  noteApplied(node: WaitersView, route: Route, entry: Uint8Array, first: number): void {
     const lane = node.storeOut.writes;
     forEachLabel(entry, first, (label, row) => {
       if (label.node !== node.config.id || label.nonce !== node.nonce) return;
@@ -154,7 +155,7 @@ export class Requests implements Requester {
 
   /** The same for the results in another node's report. */
   noteReported(
-    { config, nonce, forwarded: lane }: NodeState,
+    { config, nonce, forwarded: lane }: WaitersView,
     route: Route,
     results: Uint8Array,
   ): void {

@@ -5,8 +5,8 @@
 import { type Budget, WORK } from '../../core/budget.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { maySend, type Result } from './requests.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 import { payloadOf, repliesOf, undoing } from './words.ts';
 
@@ -32,7 +32,7 @@ export class Returns {
     if (pieces.length > 0) this.#unsent.add({ route, pieces, sendAt: 0 });
   }
 
-  step(node: NodeState, budget: Budget): void {
+  step(node: WaitersView, budget: Budget): void {
     if (this.#unsent.size === 0) return;
     for (const one of [...this.#unsent]) {
       if (budget.isSpent) return;
@@ -43,7 +43,7 @@ export class Returns {
     }
   }
 
-  #send(node: NodeState, one: Return): void {
+  #send(node: WaitersView, one: Return): void {
     node.waiters.requests.write(node, one.route, one.pieces[0]!, {
       answered: (outcome) => {
         const isRefused = typeof outcome === 'string';

@@ -17,11 +17,11 @@ import { forEachChange } from '../../core/store/history.ts';
 import type { Report } from '../feeds/report.ts';
 import type { ChangeReaders } from '../feeds/state.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { ClaimTimers } from './claims.ts';
 import { type Queue, Queues } from './queues.ts';
 import { Requests } from './requests.ts';
 import { Returns } from './returns.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 
 export class Waiters implements ChangeReaders {
@@ -58,11 +58,11 @@ export class Waiters implements ChangeReaders {
     return this.#timeouts.peek()?.timeoutAt ?? Number.POSITIVE_INFINITY;
   }
 
-  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void {
+  noteApplied(node: WaitersView, route: Route, entry: Uint8Array, first: number): void {
     if (this.requests.hasWrites) this.requests.noteApplied(node, route, entry, first);
   }
 
-  takeReport(node: NodeState, route: Route, { changes, results }: Report): void {
+  takeReport(node: WaitersView, route: Route, { changes, results }: Report): void {
     if (this.queues.countIn(route.id) > 0) forEachChange(changes, this.queues.takeChange);
     if (this.requests.hasWrites) this.requests.noteReported(node, route, results);
   }

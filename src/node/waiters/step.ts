@@ -12,17 +12,17 @@
 import { Budget, WORK } from '../../core/budget.ts';
 import { failureText } from '../../core/commands/failures.ts';
 import { error, type Reply } from '../../core/commands/replies.ts';
+import { isClosing } from '../common.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
-import type { NodeState } from '../state.ts';
-import { isClosing } from '../state.ts';
 import { mayStart, start } from './arrival.ts';
 import { attempt, awaitLeader, block, probe, read } from './attempts.ts';
 import { later, pauseEnd } from './later.ts';
 import { answer, hangUp, hasClient } from './replies.ts';
 import { maySend } from './requests.ts';
 import type { Waiters } from './state.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 import { wake } from './wake.ts';
 
@@ -38,11 +38,11 @@ const workOf = ({ wait, payload }: Waiter): number =>
 const isIdle = ({ all, requests, returns }: Waiters): boolean =>
   all.size === 0 && !requests.hasWrites && returns.bytes === 0;
 
-const isLeaving = ({ stopping, roster }: NodeState): boolean =>
+const isLeaving = ({ stopping, roster }: WaitersView): boolean =>
   isClosing(stopping) || roster.standing !== 'member';
 
 /** Runs after the turn's requests are routed, and adds to the same batches. */
-export function serveWaiters(node: NodeState): void {
+export function serveWaiters(node: WaitersView): void {
   const { waiters, config } = node;
   if (isIdle(waiters) || node.phase !== 'serving') return;
   waiters.tick(node.now);
@@ -65,7 +65,7 @@ export function serveWaiters(node: NodeState): void {
   askForCommits(node);
 }
 
-function startArrived(node: NodeState, budget: Budget): void {
+function startArrived(node: WaitersView, budget: Budget): void {
   for (const waiter of node.waiters.arrived) {
     if (budget.isSpent) return;
     if (!mayStart(waiter)) continue;
@@ -75,7 +75,7 @@ function startArrived(node: NodeState, budget: Budget): void {
   }
 }
 
-function wakeChanged(node: NodeState, budget: Budget): void {
+function wakeChanged(node: WaitersView, budget: Budget): void {
   const { changed } = node.waiters.queues;
   // A paused store may show half a request, and has not reported all its changes.
   if (node.pausedJob !== null) return;
@@ -86,7 +86,7 @@ function wakeChanged(node: NodeState, budget: Budget): void {
   }
 }
 
-function advance(node: NodeState, waiter: Waiter): void {
+function advance(node: WaitersView, waiter: Waiter): void {
   if (!hasClient(node, waiter)) hangUp(node, waiter);
   else if (waiter.isAttempting) return;
   else if (waiter.connection.isClosing || isLeaving(node)) hangUp(node, waiter);
@@ -98,7 +98,7 @@ function advance(node: NodeState, waiter: Waiter): void {
 }
 
 /** The reply that ends the wait without an element, or null. */
-function endOf(node: NodeState, waiter: Waiter): Reply | null {
+function endOf(node: WaitersView, waiter: Waiter): Reply | null {
   const { login } = waiter.connection.protocol;
   const { accessControl } = node.connections.logins;
   if (login.rights !== waiter.rights && accessControl.users.isKnown) {
@@ -115,7 +115,7 @@ function endOf(node: NodeState, waiter: Waiter): Reply | null {
   return waiter.isBlocked && node.now >= waiter.timeoutAt ? TIMED_OUT : null;
 }
 
-function proceed(node: NodeState, waiter: Waiter): void {
+function proceed(node: WaitersView, waiter: Waiter): void {
   const { wanted, queues, wait } = waiter;
   const { mode } = node.connections.out.call.activity.pause;
   const isPaused = mode === 'ALL' || (mode === 'WRITE' && wait.kind !== 'read');
@@ -139,7 +139,7 @@ function proceed(node: NodeState, waiter: Waiter): void {
 }
 
 /** Runs after the stores. */
-export function followChanges(node: NodeState): void {
+export function followChanges(node: WaitersView): void {
   const { waiters, storeOut } = node;
   if (storeOut.changes === null || node.pausedJob !== null) return;
   waiters.queues.takeChanges(waiters.lane);
@@ -147,7 +147,7 @@ export function followChanges(node: NodeState): void {
   if (waiters.queues.size === 0) storeOut.changes = null;
 }
 
-export function waitersDeadline(node: NodeState): number {
+export function waitersDeadline(node: WaitersView): number {
   const { waiters, now } = node;
   if (isIdle(waiters)) return Number.POSITIVE_INFINITY;
   if (waiters.due.size + waiters.queues.changed.size > 0) return now;

@@ -15,16 +15,16 @@ import { peekCollection } from '../../core/store/collections/peek.ts';
 import { reportingReplica } from '../feeds/progress.ts';
 import type { Group } from '../group.ts';
 import { servingReplica } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
 import { type Answered, maySend } from './requests.ts';
+import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 import { fieldOf, idOf, payloadOf, repliesOf } from './words.ts';
 
 const LOOK_WORK = 16 * WORK.KEY;
 
-export function wake(node: NodeState, queue: Queue, budget: Budget): void {
+export function wake(node: WaitersView, queue: Queue, budget: Budget): void {
   const { route, waiters, readers } = queue;
   const replica = servingReplica(route) && reportingReplica(route);
   if (waiters.size > readers) wakePoppers(queue, replica && peek(replica, queue), budget);
@@ -79,7 +79,7 @@ function wakePoppers(queue: Queue, found: Found | null, budget: Budget): void {
 }
 
 /** A stream changes with every XACK too, so its last id is read first, and its groups' places. */
-function look(node: NodeState, queue: Queue, replica: Group | null): void {
+function look(node: WaitersView, queue: Queue, replica: Group | null): void {
   const { route, database, key } = queue;
   const { requests, queues } = node.waiters;
   const commands = [
@@ -119,7 +119,7 @@ function claimingGroups({ waiters }: Queue, replica: Group | null): string[] {
 
 /** `idle` has XINFO IDLE's reply for each group. One waiter of a group tries now, and its attempt wakes the next. */
 function wakeClaimers(
-  { waiters, now }: NodeState,
+  { waiters, now }: WaitersView,
   queue: Queue,
   idle: Map<string, RespReply>,
 ): void {

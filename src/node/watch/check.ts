@@ -1,10 +1,10 @@
 /** Invariants of one node's watchers and trackers. They hold between the turns of a serving node. */
 import { assert } from '../../base/assert.ts';
-import type { NodeState } from '../state.ts';
 import type { WatchState } from './state.ts';
+import type { WatchView } from './view.ts';
 import { covers, type Watcher } from './watcher.ts';
 
-export function checkWatch({ watch, routes }: NodeState): void {
+export function checkWatch({ watch, routes }: WatchView): void {
   const { watchers, trackers, history } = watch;
   assert(watchers.position <= history.end, 'watch', 'woken for changes beyond the history');
   let [bytes, count, started] = [0, watchers.all.size, 0];

@@ -1,10 +1,10 @@
 /** The groups that a watcher depends on. So a group without a quorum ends only its own watches. */
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Scope } from '../../core/protocol/resp/watching.ts';
+import { isClosing } from '../common.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import { isClosing } from '../state.ts';
 import type { EndCode, WatchNode } from './state.ts';
 import { ALL_GROUPS, covers } from './watcher.ts';
 

@@ -1,5 +1,5 @@
 /** The names under which routes and logs report a node's phase. */
-import type { Phase } from '../../node/state.ts';
+import type { Phase } from '../../node/charts/lifecycle.ts';
 
 export interface PhaseNames {
   /** Programs match this value, so it never changes. */

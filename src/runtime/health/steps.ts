@@ -3,7 +3,8 @@ import type { Scan } from '../../core/snapshots/scan.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { SHARDS } from '../../core/store/table/shard.ts';
 import type { Group } from '../../node/group.ts';
-import type { Loading, NodeState } from '../../node/state.ts';
+import type { Loading } from '../../node/snapshots/view.ts';
+import type { NodeState } from '../../node/state.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { listText } from '../groups/texts.ts';
 

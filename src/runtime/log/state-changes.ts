@@ -6,9 +6,10 @@
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { Policy } from '../../core/placement/record.ts';
 import type { Settings } from '../../core/types.ts';
+import type { Phase } from '../../node/charts/lifecycle.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState, Phase } from '../../node/state.ts';
+import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { explainNoLeader, stateCheck } from '../health/health.ts';

@@ -7,7 +7,7 @@
 import { Duplex } from 'node:stream';
 import type { Behalf } from '../../core/protocol/authors.ts';
 import { HTTP_ADDRESS } from '../../node/config.ts';
-import { ERRAND_ID } from '../../node/requests/requester.ts';
+import { ERRAND_ID } from '../../node/requests/replies.ts';
 import type { ConnectionId, NetEvent, NetPort } from '../../ports/net.ts';
 
 type Deliver = (event: NetEvent) => void;

@@ -1,46 +1,15 @@
 /** Replies to requesters: client connections, and peers that forwarded requests. */
 
 import type { ErrorCode } from '../../base/errors.ts';
-import type { GroupId, LogIndex } from '../../base/units.ts';
-import type { BatchName } from '../../core/forward/origins.ts';
+import type { LogIndex } from '../../base/units.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ReadBatch } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
-import type { NodeState } from '../state.ts';
+import type { Requester } from '../requester.ts';
 import type { Rows } from './batch.ts';
-
-/**
- * Where a request came from, and where its reply goes. `slot` is the request's number there.
- *
- * There is one requester for each connection and for each forwarded batch. It is a small handle
- * that keeps no buffer alive. Once its connection or batch is gone, calls have no effect.
- */
-export interface Requester {
-  /** A client connection of this node, or a batch that a peer forwarded. */
-  readonly kind: 'client' | 'peer';
-  /** The number of the connection or batch. It is unique within its kind. */
-  readonly id: number;
-  /** The forwarded batch, if its sender wants it named in the entries of its writes. */
-  readonly origin: BatchName | null;
-  /** For a part of a request (spread.ts): the connection's own requester. */
-  readonly whole?: Requester;
-  /** Whether the request still waits for its reply. */
-  isOpen(slot: number): boolean;
-  /** Replies with the result in `row` of `lane`. */
-  complete(slot: number, lane: ResultLane, row: number): void;
-  /** Replies that the request was not applied. `detail` reaches only this node's own clients. */
-  refuse(slot: number, code: ErrorCode, detail?: string | null): void;
-  /** Replies that the request may or may not be applied. */
-  endUnknown(slot: number): void;
-  /** Records that one of its requests runs with the group's entry at `index`. */
-  noteEntry(group: GroupId, index: LogIndex): void;
-  /** Records that this entry holds one of its writes. */
-  noteWrite(group: GroupId, index: LogIndex): void;
-  /** The newest entry of the group that its next read must see. */
-  lastEntry(group: GroupId): LogIndex;
-}
+import type { RequestsView } from './view.ts';
 
 /** The id of a requester that works for no connection, and is asked for nothing. */
 export const ERRAND_ID = -2;
@@ -49,13 +18,13 @@ export const ERRAND_ID = -2;
 export const wholeOf = (requester: Requester): Requester => requester.whole ?? requester;
 
 /** Answers the rows with the results in `lane`, starting at `first`. */
-export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {
+export function answerAll(node: RequestsView, rows: Rows, lane: ResultLane, first: number): void {
   const results = { lane, first };
   for (let row = 0; row < rows.count; row++) answerRow(node, rows, row, results);
 }
 
 export function answerRow(
-  node: NodeState,
+  node: RequestsView,
   { requester, slot }: Rows,
   row: number,
   { lane, first }: { readonly lane: ResultLane; readonly first: number },
@@ -69,21 +38,21 @@ export function answerRow(
  * Handles a value that exceeded the turn's budget. An applied write is reported without its value.
  * Returns false for a read or a failed compare-and-swap, which changed nothing and can be refused.
  */
-function tryDropValue({ storeOut }: NodeState, lane: ResultLane, row: number): boolean {
+function tryDropValue({ storeOut }: RequestsView, lane: ResultLane, row: number): boolean {
   if (lane === storeOut.reads || lane.status[row] === STATUS.CONDITION_FAILED) return false;
   lane.drop(row, STATUS.APPLIED_RESULT_DROPPED);
   return true;
 }
 
 /** Replies that none of the rows was applied. */
-export function refuse(node: NodeState, rows: Rows, code: ErrorCode): void {
+export function refuse(node: RequestsView, rows: Rows, code: ErrorCode): void {
   for (let row = 0; row < rows.count; row++) {
     refuseOne(node, rows.requester[row]!, rows.slot[row]!, code);
   }
 }
 
 export function refuseOne(
-  node: NodeState,
+  node: RequestsView,
   requester: Requester,
   slot: number,
   code: ErrorCode,
@@ -98,7 +67,7 @@ export function endUnknown(rows: Rows): void {
 }
 
 /** The rows are in the group's entry at `index`. If it is lost, their outcome is unknown. */
-export function markProposed(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
+export function markProposed(node: RequestsView, rows: Rows, group: Group, index: LogIndex): void {
   markSent(node, rows);
   noteEntry(rows, group, index);
   noteWrites(rows, group, index);
@@ -114,7 +83,7 @@ export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
 }
 
 /** Marks clients' requests as proposed or forwarded. Peers track that for their own clients. */
-export function markSent(node: NodeState, rows: Rows): void {
+export function markSent(node: RequestsView, rows: Rows): void {
   for (let row = 0; row < rows.count; row++) {
     const { kind, id } = rows.requester[row]!;
     if (kind === 'client') node.connections.markSent(id, rows.slot[row]!);
@@ -146,7 +115,7 @@ function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
 }
 
 /** After blocked reads were refused, each requester must see only its own writes. */
-export function forgetReads(node: NodeState, group: Group): void {
+export function forgetReads(node: RequestsView, group: Group): void {
   for (const { lastEntries, lastWrites } of node.connections.all()) {
     const { id } = group;
     if (id >= lastEntries.length) continue;
@@ -155,7 +124,7 @@ export function forgetReads(node: NodeState, group: Group): void {
   node.served.forgetReads(group);
 }
 
-export function sendReplies(node: NodeState): void {
+export function sendReplies(node: RequestsView): void {
   const hasReplies = node.connections.hasReplies;
   const since = hasReplies ? readStopwatch(node) : 0;
   node.connections.flush(node.now);

@@ -1,15 +1,14 @@
 /** What Redis' INFO and its relatives report about this node. */
 
-import { isVoter } from '../../core/members.ts';
-import type { ServerStatus } from '../../core/protocol/resp/server.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
-import { databaseCounts, logicalBytes } from '../../core/store/state.ts';
-import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
-import type { Heard, Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
-import { isCutOff } from './leader-contact.ts';
+import type { ServerStatus } from '../core/protocol/resp/server.ts';
+import { currentConfiguration } from '../core/raft/state.ts';
+import { dataGroupCount } from '../core/router/ring.ts';
+import { incompletenessOf } from '../core/store/completeness.ts';
+import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
+import { figuresOf, peakBytesOf } from './metrics/data-figures.ts';
+import { isCutOff } from './metrics/leader-contact.ts';
+import type { Route } from './route.ts';
+import type { NodeState } from './state.ts';
 
 /** The smallest quorum of any group, without its leader. */
 function syncedReplicas(routes: readonly Route[]): number {
@@ -19,31 +18,6 @@ function syncedReplicas(routes: readonly Route[]): number {
     return voters === 0 ? [] : [Math.floor(voters / 2)];
   });
   return counts.length === 0 ? 0 : Math.min(...counts);
-}
-
-/** A voter's own figures, or else those that the group's leader has announced. */
-function figuresOf({ replica, heard }: Route): Pick<Heard, 'databases' | 'bytes'> {
-  const isVoting =
-    replica !== null && heard !== null && isVoter(heard.configuration, replica.raft.config.self);
-  if (replica === null || (heard !== null && !isVoting))
-    return heard ?? { databases: [], bytes: 0 };
-  return { databases: databaseCounts(replica.store), bytes: logicalBytes(replica.store) };
-}
-
-/** The most that `storeBytes` has been. Peaks that groups reach between two samples add up. */
-function peakBytesOf({ routes, peakBytes }: NodeState): number {
-  let bytes = 0;
-  for (const route of routes)
-    bytes += Math.max(figuresOf(route).bytes, route.replica?.store.peakBytes ?? 0);
-  return Math.max(peakBytes, bytes);
-}
-
-/** Takes the samples for INFO's peak and rates. Call it after the reader's answers were counted. */
-export function sampleStatus(node: NodeState): void {
-  const { counts } = node.connections.out.call.activity;
-  counts.rates.sample(node.now, counts);
-  node.peakBytes = peakBytesOf(node);
-  for (const { store } of node.groups) store.peakBytes = 0;
 }
 
 function incompletenessAt({ groups, routes }: NodeState): string | null {

@@ -1,0 +1,116 @@
+/**
+ * The part of the node's state that every folder sees: its configuration, its clocks, its phase and
+ * its groups. Each folder adds to it in its view.ts, and state.ts joins all views (ADR 0055).
+ */
+
+import type { Failure } from '../base/errors.ts';
+import type { ClusterId, GroupId, Millis } from '../base/units.ts';
+import type { Refusal } from '../core/raft/out.ts';
+import type { Ring } from '../core/router/ring.ts';
+import type { Member } from '../core/types.ts';
+import { type Lifecycle, type LifecycleEvent, type Phase, phaseOf } from './charts/lifecycle.ts';
+import type { NodeConfig } from './config.ts';
+import type { NodePorts, StepObserver } from './contract.ts';
+import type { Group } from './group.ts';
+import type { Route } from './route.ts';
+
+export interface Counters {
+  gets: number;
+  puts: number;
+  /** Reads that a lease has confirmed, and linearizable reads that this node ran as a follower. */
+  leaseReads: number;
+  followerReads: number;
+  proposals: number;
+  badFrames: number;
+  foreignFrames: number;
+  /** Requests refused with OVERLOADED. */
+  overloaded: number;
+  /** Failed proposals by reason. */
+  readonly proposalsFailed: Record<ProposalFailure, number>;
+  /** Hash chains that differed from the majority's, or from each other. */
+  stateHashMismatches: number;
+  /** Times that this node's store, or a follower's, turned out to be an older copy. */
+  storesSetBack: number;
+}
+
+/** no-room: the log is full. disk-full: the disk is. lost: another leader overwrote the entry. */
+export type ProposalFailure = Refusal | 'no-room' | 'disk-full' | 'lost';
+
+/** A graceful stop (lifecycle/stopping.ts). */
+export interface Stopping {
+  readonly transferUntil: Millis;
+  closeUntil: Millis | null;
+}
+
+export interface CommonView {
+  /** Its timeouts follow the cluster's setting (replicas/timeouts.ts), so do not keep their values. */
+  readonly config: NodeConfig;
+  /** The configuration with which the node was started. */
+  readonly givenConfig: NodeConfig;
+  readonly ports: NodePorts;
+  readonly observer: StepObserver | null;
+  readonly lifecycle: Lifecycle;
+  /** The lifecycle's top-level state, cached for the request path. Only `advance` writes it. */
+  phase: Phase;
+  failure: Failure | null;
+  now: Millis;
+  /** When the previous turn began. */
+  previousTurnAt: Millis;
+  /** When the node last resumed after a pause (freshness.ts). */
+  awakeSince: Millis;
+  wall: number;
+  /** Random, new with every boot. */
+  readonly nonce: number;
+  self: Member | null;
+  cluster: ClusterId | null;
+  /** The replicas on this node, ordered by id. */
+  groups: Group[];
+  /** Those of them that may have work in this turn (replicas/sleep.ts). */
+  readonly awake: Group[];
+  /** Of the others: no timer is earlier than `wakeAt`, and the sums of their `sleep`. */
+  readonly sleepers: { wakeAt: number; contentBytes: number; entries: number };
+  /** By id. Once `ring` is known, there is one for every group. */
+  readonly routes: Route[];
+  ring: Ring | null;
+  /** Null until a stop is requested. */
+  stopping: Stopping | null;
+  readonly counters: Counters;
+}
+
+/** This node's replica of the group. */
+export function findGroup(node: Pick<CommonView, 'routes'>, id: GroupId): Group | null {
+  return node.routes[id]?.replica ?? null;
+}
+
+/** Call it before the group gets work. */
+export function wake(
+  { awake, sleepers }: Pick<CommonView, 'awake' | 'sleepers'>,
+  group: Group,
+): void {
+  const { sleep } = group;
+  if (sleep === null) return;
+  group.sleep = null;
+  sleepers.contentBytes -= sleep.contentBytes;
+  sleepers.entries -= sleep.entries;
+  awake.push(group);
+}
+
+/** False too while the node does not know. */
+export const hasSeveralGroups = ({ ring }: CommonView): boolean => ring?.isSplit === true;
+
+/** Sends an event to the lifecycle chart and updates the phase. */
+export function advance(node: CommonView, event: LifecycleEvent): void {
+  node.phase = phaseOf(node.lifecycle.send(event));
+}
+
+/** Records a fatal failure. The first one stays, and the driver stops the node. */
+export function failNode(node: CommonView, failure: Failure): void {
+  // Disk errors after a requested stop do not matter.
+  if (node.failure !== null || node.phase === 'stopped') return;
+  node.failure = failure;
+  advance(node, 'fail');
+}
+
+/** A closing node refuses new requests. */
+export const isClosing = (stopping: Stopping | null): boolean =>
+  stopping !== null && stopping.closeUntil !== null;

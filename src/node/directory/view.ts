@@ -1,0 +1,11 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { MembershipView } from '../membership/view.ts';
+import type { PubsubView } from '../pubsub/view.ts';
+import type { DirectoryState } from './state.ts';
+
+interface Owned {
+  readonly directory: DirectoryState;
+}
+
+export type DirectoryView = Owned & PubsubView & MembershipView;

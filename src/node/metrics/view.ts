@@ -1,0 +1,29 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { Millis } from '../../base/units.ts';
+import type { Activity } from '../../core/protocol/resp/activity/activity.ts';
+import type { CommonView } from '../common.ts';
+import type { Latencies } from './latencies.ts';
+import type { SlowStages } from './slow-stage.ts';
+import type { Timings } from './stages.ts';
+
+interface Owned {
+  /** The most data that all groups have held since this node started, as of the last sweep. */
+  peakBytes: number;
+  /** When every group last had a leader that this node heard. Null: not since the start. */
+  leaderContactAt: Millis | null;
+  readonly timings: Timings;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly connections: {
+    readonly micros: number;
+    readonly stages: SlowStages;
+    readonly latencies: Latencies;
+    readonly out: { readonly call: { readonly activity: Activity } };
+  };
+  readonly roster: { readonly standing: string };
+}
+
+export type MetricsView = Owned & Needed & CommonView;

@@ -1,0 +1,27 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { Millis } from '../../base/units.ts';
+import type { Member } from '../../core/types.ts';
+import type { CacheView } from '../cache/view.ts';
+import type { Group } from '../group.ts';
+import type { ReadsView } from '../reads/view.ts';
+import type { Throttle } from './throttle.ts';
+
+interface Owned {
+  readonly throttle: Throttle;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly served: {
+    pauseAskedAt: Millis | null;
+    streams(): Iterable<{
+      readonly from: Member;
+      readonly group: Group;
+      readonly term: number;
+      readonly requestBytes: number;
+    }>;
+  };
+}
+
+export type ProposalsView = Owned & Needed & CacheView & ReadsView;

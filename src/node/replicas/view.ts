@@ -1,0 +1,22 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { Ring } from '../../core/router/ring.ts';
+import type { Durability } from '../../core/types.ts';
+import type { ForwardingView } from '../forwarding/view.ts';
+import type { SnapshotsView } from '../snapshots/view.ts';
+
+interface Owned {
+  /** What the Raft machines were last told: the required durability, and the log's. */
+  toldDurability: { readonly durability: Durability; readonly kept: Durability } | null;
+  /** A setting limits etcd's history. The leader must then compact it, even if it has had no call. */
+  compactsEtcd: boolean;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly placement: { readonly ring: Ring | null };
+  readonly pubsub: { readonly subscribers: { admitStrangers(isAdmitted: boolean): void } };
+  readonly userWatch: { lagMsMax: number };
+}
+
+export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView;

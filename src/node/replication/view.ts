@@ -1,0 +1,45 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { LogIndex, Term, Ticket } from '../../base/units.ts';
+import type { DiskSubmission } from '../../core/disk.ts';
+import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { RaftState } from '../../core/raft/state.ts';
+import type { WalRecord } from '../../core/types.ts';
+import type { Position } from '../../core/wal/flush.ts';
+import type { ReadResult } from '../../core/wal/reads.ts';
+import type { WalEvent, WalOut, WalRecovery, WalState } from '../../core/wal/state.ts';
+import type { RequestsView } from '../requests/view.ts';
+import type { PeerLevels } from './peer-levels.ts';
+import type { Peers } from './peers.ts';
+
+interface Owned {
+  /** The peer frame that is being read. */
+  readonly frame: PeerFrameView;
+  wal: WalState | null;
+  readonly walOut: WalOut;
+  /** Events that came up while the WAL's outbox was being read. */
+  walEvents: WalEvent[];
+  recovery: WalRecovery | null;
+  /** The highest feature level that each peer knows, by its last frame. */
+  readonly levels: PeerLevels;
+  /** An entry that sets a feature level, and that was logged but not applied at the boot. */
+  loggedRaise: { readonly index: LogIndex; readonly term: Term; readonly level: number } | null;
+  peers: Peers | null;
+  /** This turn's records of all groups. */
+  records: WalRecord[];
+  /** Bytes of the entries in `records`. They count as reserved log space. */
+  reservedBytes: number;
+  lastTicket: Ticket;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly setBack: { synced: Position };
+  readonly diskRouter: {
+    submit(user: 'wal', group: 0, submissions: readonly DiskSubmission[]): void;
+  };
+  readonly entries: { addedBytes: number; readonly results: ReadResult[] };
+  readonly direct: { afterRaftStep(raft: RaftState): void };
+}
+
+export type ReplicationView = Owned & Needed & RequestsView;

@@ -1,0 +1,36 @@
+/** The handle through which any folder replies to a request. requests/replies.ts has the functions that use it. */
+import type { ErrorCode } from '../base/errors.ts';
+import type { GroupId, LogIndex } from '../base/units.ts';
+import type { BatchName } from '../core/forward/origins.ts';
+import type { ResultLane } from '../core/results.ts';
+
+/**
+ * Where a request came from, and where its reply goes. `slot` is the request's number there.
+ *
+ * There is one requester for each connection and for each forwarded batch. It is a small handle
+ * that keeps no buffer alive. Once its connection or batch is gone, calls have no effect.
+ */
+export interface Requester {
+  /** A client connection of this node, or a batch that a peer forwarded. */
+  readonly kind: 'client' | 'peer';
+  /** The number of the connection or batch. It is unique within its kind. */
+  readonly id: number;
+  /** The forwarded batch, if its sender wants it named in the entries of its writes. */
+  readonly origin: BatchName | null;
+  /** For a part of a request (spread.ts): the connection's own requester. */
+  readonly whole?: Requester;
+  /** Whether the request still waits for its reply. */
+  isOpen(slot: number): boolean;
+  /** Replies with the result in `row` of `lane`. */
+  complete(slot: number, lane: ResultLane, row: number): void;
+  /** Replies that the request was not applied. `detail` reaches only this node's own clients. */
+  refuse(slot: number, code: ErrorCode, detail?: string | null): void;
+  /** Replies that the request may or may not be applied. */
+  endUnknown(slot: number): void;
+  /** Records that one of its requests runs with the group's entry at `index`. */
+  noteEntry(group: GroupId, index: LogIndex): void;
+  /** Records that this entry holds one of its writes. */
+  noteWrite(group: GroupId, index: LogIndex): void;
+  /** The newest entry of the group that its next read must see. */
+  lastEntry(group: GroupId): LogIndex;
+}

@@ -1,0 +1,37 @@
+/** The parts of the node's state that this folder may touch. */
+
+import type { NodeId } from '../../base/units.ts';
+import type { Budget } from '../../core/budget.ts';
+import type { StoreEvent, StoreOut, StoreState } from '../../core/store/state.ts';
+import type { Connections } from '../clients/connection-table.ts';
+import type { Group } from '../group.ts';
+import type { MetricsView } from '../metrics/view.ts';
+import type { RunningEntry } from '../running-entry.ts';
+import type { RequestTimeout } from './request-timeout.ts';
+import type { ScriptCosts } from './script-costs.ts';
+import type { PausedJob } from './store-jobs.ts';
+import type { Summary } from './summary.ts';
+
+interface Owned {
+  readonly connections: Connections;
+  /** Of the request that was read last. */
+  readonly summary: Summary;
+  readonly storeOut: StoreOut;
+  /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
+  readonly storeBudget: Budget;
+  readonly scriptCosts: ScriptCosts;
+  readonly requestTimeout: RequestTimeout;
+  pausedJob: PausedJob | null;
+  readonly running: RunningEntry;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly heldPublishes: { refuseAll(node: RequestsView): void };
+  readonly cache: { readonly guessWork: number };
+  readonly served: { forgetReads(group: Group): void };
+  readonly roster: { readonly addresses: ReadonlyMap<NodeId, string> };
+  readonly direct: { beforeStoreStep(store: StoreState, event: StoreEvent): void };
+}
+
+export type RequestsView = Owned & Needed & MetricsView;

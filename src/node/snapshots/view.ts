@@ -1,0 +1,34 @@
+/** The parts of the node's state that this folder may touch. */
+import type { Failure } from '../../base/errors.ts';
+import type { GroupId } from '../../base/units.ts';
+import type { SnapshotsOut } from '../../core/snapshots/out.ts';
+import type { SnapshotsState } from '../../core/snapshots/state.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import type { RecoveredGroup } from '../../core/types.ts';
+import type { ProposalsView } from '../proposals/view.ts';
+import type { RepairView } from '../repair/view.ts';
+
+/** A group at boot, while its files are opened and its snapshot is loaded. */
+export interface Loading {
+  readonly recovered: RecoveredGroup;
+  readonly storeState: StoreState;
+  readonly files: SnapshotsState;
+  isDone: boolean;
+  /** Why the snapshot could not be loaded, or null. */
+  fault: Failure | null;
+}
+
+interface Owned {
+  /** Groups whose snapshot is still being read at boot. */
+  loading: Loading[];
+  readonly snapshotsOut: SnapshotsOut;
+}
+
+/** What it needs of folders that it may not import. */
+interface Needed {
+  readonly placement: {
+    readonly vacancies: ReadonlyMap<GroupId, { readonly files: SnapshotsState | null }>;
+  };
+}
+
+export type SnapshotsView = Owned & Needed & RepairView & ProposalsView;

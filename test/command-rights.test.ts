@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { CLASS_CATEGORIES, categoriesOf, classOf } from '../src/core/access/categories.ts';
 import { mayMonitor } from '../src/core/access/check.ts';
 import { accountOf, rightsOf } from '../src/core/access/rules.ts';
+import { FEATURE_LEVEL_MAX } from '../src/core/capabilities.ts';
 import { Arguments, latin1Bytes } from '../src/core/commands/arguments.ts';
 import { COMMANDS, isCommandName, mayRun } from '../src/core/protocol/resp/table.ts';
-import { FEATURE_LEVEL_MAX } from '../src/core/settings.ts';
 import { findCallable } from '../src/core/store/scripts/callable.ts';
 
 const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);

@@ -8,7 +8,7 @@ import { STORE_SCRIPTS } from '../sim/world/scripts.ts';
 import { encodeCommand } from '../src/core/command.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { REQUEST } from '../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS, encodeChanges, LEVEL_5 } from '../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeChanges } from '../src/core/settings.ts';
 import { Replica } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
 import { copySettings } from '../src/node/placement/settings.ts';
@@ -23,7 +23,7 @@ const UNKNOWN = 'LCZ';
 const KEYS = ['{k}a', '{k}b'];
 const RAISE = {
   operation: OPERATION.SETTINGS,
-  value: encodeChanges([{ name: 'featureLevel', value: LEVEL_5 }]),
+  value: encodeChanges([{ name: 'featureLevel', value: 5 }]),
 };
 
 const inScript = (name: string, ...words: string[]): string[] => [
@@ -59,7 +59,7 @@ describe('a store', () => {
 
   test('at level 5 runs it', () => {
     for (const words of [['LCS', ...KEYS], inScript('LCS', ...KEYS)]) {
-      expect(apply(LEVEL_5, [words]).value.slice(12)).toBe('$0\r\n\r\n');
+      expect(apply(5, [words]).value.slice(12)).toBe('$0\r\n\r\n');
     }
   });
 });

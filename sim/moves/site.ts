@@ -16,6 +16,7 @@ import {
   type StoreId,
   term,
 } from '../../src/base/units.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { latin1Bytes } from '../../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
@@ -25,7 +26,7 @@ import { evidenceAt } from '../../src/core/lineage.ts';
 import { RespReader, type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import type { ResultLane } from '../../src/core/results.ts';
 import { keyRing, type Ring } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeFormation, LEVEL_7 } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeFormation } from '../../src/core/settings.ts';
 import { followRecordOf } from '../../src/core/store/fence.ts';
 import {
   clearStoreOut,
@@ -145,7 +146,7 @@ export class Site {
    * level 7 only the no-op does, because nothing tells later ones apart there (ADR 0104).
    */
   elect(group: number, undated: number): void {
-    this.#undated[group] = this.#featureLevel >= LEVEL_7 ? undated : Math.min(undated, 1);
+    this.#undated[group] = this.#featureLevel >= SINCE.lineage ? undated : Math.min(undated, 1);
     const next = this.#stores[group]!.appliedTerm + 1;
     this.#append(group, ENTRY_KIND.COMMANDS, new Uint8Array(0), next);
   }

@@ -3,8 +3,8 @@
  * shapes. A move may go back and forth in up to three legs (leg.ts), which oracle.ts judges.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { LEVEL_5, LEVEL_6, LEVEL_7 } from '../../src/core/settings.ts';
 import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/switch-over/revisions.ts';
 import type { Happening } from '../run/chronicle.ts';
 import { withPurityGuards } from '../world/purity.ts';
@@ -62,7 +62,9 @@ export function runMoves(seed: string, options: MoveOptions) {
 function runMove(network: Network, { faults, chaosMs }: MoveOptions): void {
   const { stream } = network;
   const hasLevel6 = stream.permille(800);
-  const featureLevel = hasLevel6 ? stream.pick([LEVEL_6, LEVEL_7, LEVEL_7]) : LEVEL_5;
+  const featureLevel = hasLevel6
+    ? stream.pick([SINCE.standby, SINCE.lineage, SINCE.lineage])
+    : SINCE.following;
   const sites = (hasLevel6 && stream.permille(200) ? [1, 2, 3] : [1, 2]).map((number) => {
     // Near the epoch, a promotion's revisions fit 31 bits. Larger ones would slow V8 for later seeds.
     const startMs = EPOCH_MS + stream.below(CLOCK_ERROR_MS / 2);

@@ -1,6 +1,6 @@
 /** What an episode acts on, and how it sends commands. */
 import type { NodeId } from '../../src/base/units.ts';
-import { LEVEL_5 } from '../../src/core/settings.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
 import type { Stream } from '../world/streams.ts';
@@ -39,6 +39,7 @@ export function send(scenario: Scenario, node: NodeId, line: string, ms = 40): v
  * `reads`. The reference store needs those in alphabetical order.
  */
 export function setNarrowUser(scenario: Scenario, node: NodeId, reads: string): void {
-  const commands = scenario.knobs.settings.featureLevel < LEVEL_5 ? '+@read' : `${reads} +ping`;
+  const commands =
+    scenario.knobs.settings.featureLevel < SINCE.commandRights ? '+@read' : `${reads} +ping`;
   send(scenario, node, `ACL SETUSER narrow reset on >secret ~brief -@all ${commands}`);
 }

@@ -4,7 +4,7 @@
  * mandate must end. The checkers are those of every cluster.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
-import { COMMANDS_LEVEL, DEFAULT_SETTINGS, LEVEL_5 } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { Chronicle } from '../run/chronicle.ts';
 import { drawRunConfig, type NodeKnobs, type RunConfig } from '../run/config.ts';
@@ -131,7 +131,7 @@ function drawNode(stream: Stream): NodeKnobs {
     ...NODE_DEFAULTS,
     settings: {
       ...DEFAULT_SETTINGS,
-      featureLevel: stream.pick([COMMANDS_LEVEL, LEVEL_5, featureLevel, featureLevel]),
+      featureLevel: stream.pick([4, 5, featureLevel, featureLevel]),
       readLeases: stream.permille(400),
     },
     electionTimeoutMs,

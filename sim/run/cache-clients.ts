@@ -6,11 +6,13 @@
  * it, so every other check also shows that such keys stay. The reference store judges each eviction
  * (check/reference/eviction.ts).
  */
+
+import { SINCE } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import type { NamedChange } from '../../src/core/named-settings.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { dataGroupCount } from '../../src/core/router/ring.ts';
-import { encodeChanges, LEVEL_5 } from '../../src/core/settings.ts';
+import { encodeChanges } from '../../src/core/settings.ts';
 import { logicalBytes } from '../../src/core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
@@ -60,7 +62,7 @@ export class CacheClients {
 
   start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
     const { world, cluster } = this.#scenario;
-    if (meanMs === 0 || cluster.config.node.settings.featureLevel < LEVEL_5) return;
+    if (meanMs === 0 || cluster.config.node.settings.featureLevel < SINCE.eviction) return;
     const timing = { scheduler: world.scheduler, kind: CACHE_EVENT, stream: this.#stream };
     recur({ ...timing, meanMs }, () => {
       if (this.#isOver || this.#requests >= REQUESTS_MAX) return 'over';

@@ -7,9 +7,9 @@
  * 4. Now and then it sends a lone INDEX command or change of the libraries, which goes to every group.
  */
 import { asciiBytes } from '../../src/base/text.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../src/core/settings.ts';
 import { STATUS } from '../../src/core/types.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { violate } from '../check/online/violate.ts';
@@ -84,13 +84,13 @@ export class CallClient {
     const { name, cluster } = options;
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
-    const hasCommands = cluster.config.node.settings.featureLevel >= COMMANDS_LEVEL;
+    const hasCommands = cluster.config.node.settings.featureLevel >= SINCE.commandWords;
     this.#isGrowing = hasCommands && this.#stream.permille(GROWING_PERMILLE);
     this.#wantsIndex = hasCommands && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
     if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
     else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
     else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
-    const hasFields = cluster.config.node.settings.featureLevel >= LEVEL_5;
+    const hasFields = cluster.config.node.settings.featureLevel >= SINCE.expiringFields;
     if (
       hasFields &&
       this.#favourite === null &&
@@ -126,7 +126,8 @@ export class CallClient {
       return this.#indexing(change, drawDatabase(stream));
     }
     const { settings } = this.#options.cluster.config.node;
-    const hasFunctions = settings.featureLevel >= LEVEL_5 && scriptMixOf(settings) !== NO_SCRIPTS;
+    const hasFunctions =
+      settings.featureLevel >= SINCE.functions && scriptMixOf(settings) !== NO_SCRIPTS;
     if (hasFunctions && stream.permille(LIBRARY_PERMILLE)) return this.#changingLibraries();
     if (this.#due.length === 0) this.#due.push(...this.#retries.take());
     const call = this.#due.shift() ?? this.#draw();
@@ -161,7 +162,7 @@ export class CallClient {
   #indexing(change: readonly string[], database: number): Attempt {
     const commands = [{ database, protocol: 2, words: ['INDEX', ...change] } as const];
     const value = encodeCall({ commands, conditions: [] });
-    const needs = { level: COMMANDS_LEVEL, hasSeveralGroups: false };
+    const needs = { level: SINCE.commandWords, hasSeveralGroups: false };
     return {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: ({ value }) => {
@@ -178,7 +179,7 @@ export class CallClient {
       { database: 0, protocol: 2, words: drawLibraryChange(this.#stream) } as const,
     ];
     const value = encodeCall({ commands, conditions: [] });
-    const needs = { level: LEVEL_5, hasSeveralGroups: false };
+    const needs = { level: SINCE.functions, hasSeveralGroups: false };
     return {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: ({ value }) => {
@@ -205,7 +206,7 @@ export class CallClient {
       isOneGroup,
       favourite: this.#favourite,
       isGrowing: this.#isGrowing,
-      level: Math.max(COMMANDS_LEVEL, cluster.config.node.settings.featureLevel),
+      level: Math.max(SINCE.commandWords, cluster.config.node.settings.featureLevel),
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);
@@ -258,7 +259,7 @@ export class CallClient {
 
   #refused(call: Call, refusal: Refusal, answer: Answer | null): void {
     const { hasSeveralGroups } = call;
-    checkRefusalOf({ level: COMMANDS_LEVEL, hasSeveralGroups }, refusal, this.#options.cluster);
+    checkRefusalOf({ level: SINCE.commandWords, hasSeveralGroups }, refusal, this.#options.cluster);
     this.#options.cluster.probes.sometimes('script-stopped', refusal.code === 'SCRIPT_WORK_LIMIT');
     if (refusal.code === 'SESSION_EXPIRED') this.#session.expired(call.view.session);
     if (answer === null) this.#failed(call, refusal.code, refusal.outcome !== 'not-applied');

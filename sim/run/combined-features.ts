@@ -9,8 +9,8 @@
  * The entries get no replies. The comparison with the reference store checks them.
  */
 import type { GroupId } from '../../src/base/units.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
-import { LEVEL_5 } from '../../src/core/settings.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import { Lease } from '../check/reference/lease.ts';
 import { LIBRARIES } from '../check/reference/scripts/known-libraries.ts';
@@ -64,7 +64,8 @@ export function startCombinedFeatures(cluster: Cluster, isOver: () => boolean): 
         return [encodeCommand({ operation: OPERATION.COMMANDS, value })];
       });
     const reference = cluster.reference(group);
-    if (reference === null || reference.settings.featureLevel < LEVEL_5) return 'again';
+    if (reference === null || reference.settings.featureLevel < SINCE.expiringFields)
+      return 'again';
     if (reference.revision === (revisions.get(group) ?? 0)) return 'again';
     if (!propose((setting) => drawOpening(stream, setting))) return 'again';
     revisions.set(group, reference.revision);

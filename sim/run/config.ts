@@ -4,14 +4,9 @@
  */
 
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import {
-  COMMANDS_LEVEL,
-  DEFAULT_SETTINGS,
-  LEVEL_5,
-  LEVEL_6,
-  TRANSACTIONS_LEVEL,
-} from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
@@ -190,12 +185,14 @@ const SMALL_RING_PERMILLE = 750;
 
 /** Groups and operators need level 4. Some of these runs start there, and are upgraded later. */
 const withCommands = (level: number): number =>
-  level === TRANSACTIONS_LEVEL ? DEFAULT_SETTINGS.featureLevel : Math.max(level, COMMANDS_LEVEL);
+  level === SINCE.transactions
+    ? DEFAULT_SETTINGS.featureLevel
+    : Math.max(level, SINCE.commandWords);
 
 /** They match some keys of the workload, and some of checked-keys.ts. */
 function withTagPatterns(config: RunConfig, stream: Stream): RunConfig {
   const { settings } = config.node;
-  const mayHave = settings.groupCount > 1 && settings.featureLevel >= LEVEL_5;
+  const mayHave = settings.groupCount > 1 && settings.featureLevel >= SINCE.namedSettings;
   if (!mayHave || !stream.permille(TAG_PATTERNS_PERMILLE)) return config;
   const named = { ...settings.named, tagPatterns: 'k1 t:*:' };
   return { ...config, node: { ...config.node, settings: { ...settings, named } } };
@@ -305,7 +302,7 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
   const quotaBytes = stream.pick([...QUOTAS_BYTES, ...DEFAULT_QUOTAS]);
   const limits = drawSessionLimits(stream);
   const scriptBudget =
-    limits.featureLevel < COMMANDS_LEVEL ? {} : { scriptBudget: SCRIPT_BUDGETS[0] };
+    limits.featureLevel < SINCE.scripts ? {} : { scriptBudget: SCRIPT_BUDGETS[0] };
   return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits, ...scriptBudget } };
 }
 
@@ -410,7 +407,7 @@ function drawSessionLimits(stream: Stream) {
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
     // Earlier versions formed clusters at lower levels. Some raise their level during the run.
-    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, LEVEL_5, LEVEL_6, featureLevel]),
+    featureLevel: stream.pick([1, 2, 3, 3, 4, 5, 6, featureLevel]),
   };
 }
 

@@ -1,7 +1,8 @@
 /** An operator raises the feature level of a running cluster. The other groups follow group 0. */
 import type { GroupId } from '../../src/base/units.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
-import { encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
+import { encodeChanges } from '../../src/core/settings.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';

@@ -1,10 +1,10 @@
 /** Whether a healed cluster has converged. */
 
 import type { NodeId } from '../../src/base/units.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
-import { COMMANDS_LEVEL } from '../../src/core/settings.ts';
 import { hasPagesToTidy } from '../../src/core/store/collections/garbage.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
@@ -40,7 +40,7 @@ const STALL_MS_MAX = 5_000;
 
 function isTimeStalled(nodes: readonly NodeState[], group: Group): boolean {
   const { settings, logTime, clockOffset } = group.store;
-  if (!isLeading(group) || (settings?.featureLevel ?? 0) < COMMANDS_LEVEL) return false;
+  if (!isLeading(group) || (settings?.featureLevel ?? 0) < SINCE.memberChanges) return false;
   const behind = nodes.filter(({ wall }) => wall + clockOffset < logTime - STALL_MS_MAX);
   return isQuorum(currentConfiguration(group.raft), ({ id }) =>
     behind.some(({ config }) => config.id === id),

@@ -1,7 +1,7 @@
 /** Draws lists of commands as words, over a few keys in a few databases. */
 
+import { SINCE } from '../../src/core/capabilities.ts';
 import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/payload.ts';
-import { LEVEL_5 } from '../../src/core/settings.ts';
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import { ROWS } from '../check/reference/words/table.ts';
@@ -273,7 +273,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
       ? drawScriptCommand(stream, {
           hasRunaways: setting.scripts.hasRunaways,
           isWrite,
-          hasFunctions: (setting.level ?? LEVEL_5) >= LEVEL_5,
+          hasFunctions: (setting.level ?? SINCE.functions) >= SINCE.functions,
           mayChangeLibraries: setting.isOneGroup,
           expand: (template) => expand(stream, setting, template),
           command: () => command({ ...insideScript(stream, setting), isInScript: true }),

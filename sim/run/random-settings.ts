@@ -7,11 +7,11 @@
  */
 import { putU16, putU64 } from '../../src/base/bytes.ts';
 import type { GroupId } from '../../src/base/units.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import {
   DEFAULT_SETTINGS,
   DURABILITIES,
   encodeChanges,
-  FEATURE_LEVEL_MAX,
   SETTING_FIELD,
   type SettingChange,
   type SettingName,

@@ -4,7 +4,7 @@
  *
  * No value closes another client's connection or loses a write, because other checks forbid both.
  */
-import { LEVEL_6 } from '../../src/core/settings.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
@@ -58,7 +58,7 @@ export class SettingsClient {
 
   start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
     const { world, cluster } = this.#scenario;
-    if (cluster.config.node.settings.featureLevel < LEVEL_6) return;
+    if (cluster.config.node.settings.featureLevel < SINCE.allSettings) return;
     recur(
       { scheduler: world.scheduler, kind: SETTINGS_EVENT, stream: this.#stream, meanMs },
       () => {

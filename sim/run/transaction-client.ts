@@ -5,9 +5,9 @@
  * Its keys are not in the history. transaction-results.ts checks each reply.
  */
 import { asciiBytes } from '../../src/base/text.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { newRequestView } from '../../src/core/protocol/client.ts';
 import { DATABASE_SHIFT, REQUEST } from '../../src/core/protocol/wire.ts';
-import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../../src/core/settings.ts';
 import { TX, usesKey } from '../../src/core/transaction.ts';
 import {
   decodePage,
@@ -74,7 +74,7 @@ export class TransactionClient {
     const keyed = [...conditions, ...commands].filter((it) => isSplit || usesKey(it.operation));
     const groups = keyed.map(({ key }) => this.#keys.groupOf(key!));
     const hasSeveralGroups = new Set(groups).size > 1;
-    const level = database === 0 ? TRANSACTIONS_LEVEL : COMMANDS_LEVEL;
+    const level = database === 0 ? SINCE.transactions : SINCE.databases;
     const value = encodeTransaction(commands, conditions);
     const payload = textIn(value, 0, value.length);
     const results = cluster.transactionResults(groups[0]!);

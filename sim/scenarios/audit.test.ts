@@ -1,10 +1,11 @@
 /** The audit trail in a cluster. The reference store checks every record on every replica. */
 
 import { expect, test } from 'vitest';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { decodeRecord, RECORDS_MAX } from '../../src/core/commands/audit/record.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
 import { logicalBytes } from '../../src/core/store/state.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
 import { offeredLevel } from '../../src/node/replication/feature-level.ts';

@@ -1,8 +1,9 @@
 /** A node stops if the cluster uses a feature level that its version does not know. */
 import { expect, test } from 'vitest';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../src/core/entry.ts';
-import { encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
+import { encodeChanges } from '../../src/core/settings.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import { stepRaft } from '../../src/node/replication/step-raft.ts';
 import { startScenario } from './directed.ts';

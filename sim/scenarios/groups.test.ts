@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { type GroupId, groupId, type NodeId, nodeId } from '../../src/base/units.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import { footprintBytes } from '../../src/core/wal/state.ts';
 import { type PlacementStatus, placementStatus } from '../../src/node/placement/status.ts';

@@ -4,7 +4,7 @@ import { type NodeId, nodeId } from '../../src/base/units.ts';
 import { allMembers, isJoint } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, LEVEL_6, LEVEL_7 } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import type { NodeCopy } from '../run/set-backs.ts';
@@ -80,7 +80,7 @@ function recordFrames({ world }: Scenario, id: NodeId): Uint8Array[] {
 
 describe('a store that was set back is replaced', () => {
   test('by the word of its leader alone, which works below level 7 too', () => {
-    const scenario = start(3, { featureLevel: LEVEL_6 });
+    const scenario = start(3, { featureLevel: 6 });
     const leader = scenario.awaitLeader();
     const copy = copyThenWrite(scenario, scenario.follower());
     expect(scenario.state(leader).setBack.seen.size).toBe(0);
@@ -90,7 +90,7 @@ describe('a store that was set back is replaced', () => {
   });
 
   test('although the first word of its leader is lost', () => {
-    const scenario = start(3, { featureLevel: LEVEL_6 });
+    const scenario = start(3, { featureLevel: 6 });
     const { counters } = scenario.state(scenario.awaitLeader());
     const copy = copyThenWrite(scenario, scenario.follower());
     putBack(scenario, copy);
@@ -213,9 +213,9 @@ test('a copy of a store that has since been replaced joins again', () => {
 });
 
 test.each([
-  ['leader', LEVEL_7],
-  ['follower', LEVEL_7],
-  ['follower', LEVEL_6],
+  ['leader', 7],
+  ['follower', 7],
+  ['follower', 6],
 ])('the %s of two voters keeps its store and catches up, at level %i', (role, featureLevel) => {
   const scenario = start(2, { featureLevel });
   const id = role === 'leader' ? scenario.awaitLeader() : scenario.follower();
@@ -234,11 +234,11 @@ test.each([
 describe('beside a version before level 7', () => {
   /** The node takes its peers for such a version, whatever their frames say. */
   function seeOlderPeers(scenario: Scenario, id: number): void {
-    scenario.state(id).levels.of = () => LEVEL_6;
+    scenario.state(id).levels.of = () => 6;
   }
 
   test('a leader resends the lost entries, and sends nothing that is new', () => {
-    const scenario = start(3, { featureLevel: LEVEL_6 });
+    const scenario = start(3, { featureLevel: 6 });
     const leader = scenario.awaitLeader();
     const copy = copyThenWrite(scenario, scenario.follower());
     seeOlderPeers(scenario, leader);
@@ -249,7 +249,7 @@ describe('beside a version before level 7', () => {
   });
 
   test('a follower warns once if its leader never resends them', () => {
-    const scenario = start(3, { featureLevel: LEVEL_6 });
+    const scenario = start(3, { featureLevel: 6 });
     const copy = copyThenWrite(scenario, scenario.follower());
     const { id } = copy.member;
     scenario.cluster.putBack(copy);

@@ -3,6 +3,7 @@
 import { getU64BE } from '../base/bytes.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
 import { REVOKED_RECORD, type Revocation, readRevocations } from '../core/access/revoked-keys.ts';
+import { SINCE } from '../core/capabilities.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { RestoredKey } from '../core/commands/backup.ts';
 import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
@@ -16,7 +17,6 @@ import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';
 import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
-import { LEVEL_5 } from '../core/settings.ts';
 import { readCatalog } from '../core/store/catalog.ts';
 import { DraftCollections } from '../core/store/collections/draft-collections.ts';
 import { OpenCollection } from '../core/store/collections/open-collection.ts';
@@ -124,7 +124,7 @@ export function* itemsOf(
   state: StoreState,
   time: number,
   wants: KeyFilter,
-  level = LEVEL_5,
+  level = SINCE.expiringFields,
 ): Generator<Item> {
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
@@ -142,7 +142,7 @@ export function* itemsAmong(
   { state, database, records }: Database,
   time: number,
   wants: KeyFilter,
-  level = LEVEL_5,
+  level = SINCE.expiringFields,
 ): Generator<Item> {
   const opened = opener(state, time);
   const isLeased = leasedAmong(state, records());

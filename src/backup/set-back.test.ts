@@ -1,6 +1,5 @@
 /** An archive and a restore never join two histories of one cluster (ADR 0104). */
 import { expect, test } from 'vitest';
-import { LEVEL_6, LEVEL_7 } from '../core/settings.ts';
 import { Archiver } from './archiving/archiver.ts';
 import { takeFull } from './full.ts';
 import { laterOf } from './joining.ts';
@@ -30,8 +29,8 @@ async function restoredKeys(place: MemoryPlace, groupCount = 1, progress = new T
 }
 
 test.each([
-  [LEVEL_6, false],
-  [LEVEL_7, true],
+  [6, false],
+  [7, true],
 ])('at level %d an archiver refuses a log that has passed it anew', async (level, isCompacted) => {
   const node = await LoneNode.boot({ featureLevel: level }, { trailingEntries: 0 });
   const [putBack, place] = [await node.copy(), new MemoryPlace()];

@@ -10,7 +10,7 @@ import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';

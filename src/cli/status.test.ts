@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { httpGet, readinessIn, readMetric, readReadiness } from '../client/http.ts';
-import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { coloured, tableText } from '../terminal/output.ts';
 import * as healthcheck from './healthcheck.ts';
 import { newProgram, runProgram } from './program.ts';

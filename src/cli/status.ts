@@ -20,7 +20,7 @@ import {
   readMetric,
   withoutAlias,
 } from '../client/http.ts';
-import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { fillText } from '../runtime/health/fill-texts.ts';
 import { newestView, type StandbyView, standbyText } from '../runtime/standby/view.ts';
 import { withTarget } from '../terminal/advice.ts';

@@ -1,6 +1,7 @@
 /** Asks a cluster for its feature level in Redis' protocol. */
+
+import { SINCE } from '../core/capabilities.ts';
 import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../core/settings.ts';
 import { codeOf } from './refusals.ts';
 import type { Commands } from './resp-caller.ts';
 
@@ -27,7 +28,9 @@ async function levelByCommands(cluster: Cluster): Promise<number> {
     ['SELECT', `${cluster.database}`],
     ['HTTL', '', 'FIELDS', '1', ''],
   ]);
-  if (selected!.kind === '-' && codeOf(selected!) !== 'FORBIDDEN') return TRANSACTIONS_LEVEL;
+  if (selected!.kind === '-' && codeOf(selected!) !== 'FORBIDDEN') return SINCE.transactions;
   const code = codeOf(expiry!);
-  return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW' ? COMMANDS_LEVEL : LEVEL_5;
+  return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW'
+    ? SINCE.commandWords
+    : SINCE.serverReports;
 }

@@ -16,6 +16,7 @@ import { attempt } from '../base/attempt.ts';
 import { align8, concatBytes, equalBytes, getU16, getU32, putU16, putU32 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { decodeUtf8, encodeUtf8 } from '../base/text.ts';
+import { SINCE } from './capabilities.ts';
 import { VALUE_BYTES_MAX } from './setting-kinds.ts';
 import {
   type AllValues,
@@ -31,9 +32,6 @@ const ROW_HEAD_BYTES = 8;
 /** Lower fields are those of settings.ts. */
 export const NAMED_FIELD_MIN = 256;
 
-/** From this level on, a formation can hold the first value of a record of the catalog. */
-const FIRST_VALUES_LEVEL = 6;
-
 type Row = Setting & { readonly field: number };
 
 export type NamedKey = {
@@ -44,7 +42,7 @@ export type NamedSettings = Pick<AllValues, NamedKey>;
 const ROWS = Object.fromEntries(
   SETTING_TABLE.filter(({ field }) => field !== undefined).map((row) => [
     row.key,
-    row.store === 'named' ? row : { ...row, level: FIRST_VALUES_LEVEL, isFixed: true },
+    row.store === 'named' ? row : { ...row, level: SINCE.allSettings, isFixed: true },
   ]),
 ) as Record<NamedKey, Row>;
 

@@ -48,6 +48,7 @@ import {
 import { type Failure, failure } from '../base/errors.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { ClusterId } from '../base/units.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from './capabilities.ts';
 import { configurationEnd, decodeConfiguration, encodeConfiguration } from './members.ts';
 import {
   changeNamed,
@@ -114,38 +115,6 @@ export interface Formation {
   readonly settings: Settings;
   readonly configuration: Configuration;
 }
-
-/**
- * From this level on, sessions have pseudo-random ids (session-ids.ts) and their own clock
- * (apply.ts).
- */
-export const SESSIONS_LEVEL = 2;
-
-/** From this level on, the store runs transactions (transaction.ts). */
-export const TRANSACTIONS_LEVEL = 3;
-
-/**
- * From this level on: commands as words, databases, and more (docs/internals/protocol/commands.md).
- */
-export const COMMANDS_LEVEL = 4;
-
-/**
- * From this level on: eviction, functions, the keys of etcd, and more
- * (docs/operate/upgrades.md#feature-levels).
- */
-export const LEVEL_5 = 5;
-
-/** From this level on: the commands of Redis 8, and more (docs/operate/upgrades.md#feature-levels). */
-export const LEVEL_6 = 6;
-
-/**
- * Level 6 is released, so every later change to apply or to a format starts here
- * (docs/internals/protocol/commands.md).
- */
-export const LEVEL_7 = 7;
-
-/** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = LEVEL_7;
 
 /** It is part of the format (rule 5). */
 export const SCRIPT_BUDGET_DEFAULT: number = SETTING_ROWS.scriptBudget.usual;
@@ -220,8 +189,8 @@ export function checkSettings(settings: Settings): Failure | null {
     if (problem !== null) return problem;
   }
   if (settings.featureLevel >= AWAITS_RESTORE_BIT) return badSetting('featureLevel: too high');
-  if (settings.awaitsRestore && settings.featureLevel < LEVEL_5) {
-    return badSetting(`awaitsRestore: it needs feature level ${LEVEL_5}`);
+  if (settings.awaitsRestore && settings.featureLevel < SINCE.awaitedRestore) {
+    return badSetting(`awaitsRestore: it needs feature level ${SINCE.awaitedRestore}`);
   }
   if (settings.scriptBudget !== SCRIPT_BUDGET_DEFAULT) return checkLevel(settings, 'scriptBudget');
   return settings.readLeases ? checkLevel(settings, 'readLeases') : null;
@@ -229,8 +198,8 @@ export function checkSettings(settings: Settings): Failure | null {
 
 function checkLevel({ featureLevel }: Settings, name: SettingName): Failure | null {
   const isNew = name === 'scriptBudget' || name === 'readLeases';
-  if (!isNew || featureLevel >= COMMANDS_LEVEL) return null;
-  return badSetting(`${name}: raise the feature level to ${COMMANDS_LEVEL} first`);
+  if (!isNew || featureLevel >= SINCE.scripts) return null;
+  return badSetting(`${name}: raise the feature level to ${SINCE.scripts} first`);
 }
 
 /** Why `changes` may not be made to `settings`, or null. */
@@ -373,14 +342,14 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
     readLeases: (bytes[at + 28]! & READ_LEASES_BIT) !== 0,
     awaitsRestore: (getU32(bytes, at + 44) & AWAITS_RESTORE_BIT) !== 0,
-    named: featureLevel < LEVEL_5 ? NAMED_BEFORE : USUAL_NAMED,
+    named: featureLevel < SINCE.namedSettings ? NAMED_BEFORE : USUAL_NAMED,
   };
   return checkSettings(settings) === null ? settings : null;
 }
 
 /** The named settings, which the 64 bytes leave out. Usually there are no bytes. */
 export const encodeTail = ({ featureLevel, named }: Settings): Uint8Array =>
-  featureLevel < LEVEL_5
+  featureLevel < SINCE.namedSettings
     ? new Uint8Array(0)
     : encodeNamed({ ...USUAL_NAMED, ...namedAt(featureLevel, named) });
 
@@ -392,7 +361,7 @@ export function withTail(
   end: number,
 ): Settings | null {
   if (at === end) return settings;
-  const named = settings.featureLevel < LEVEL_5 ? null : decodeNamed(bytes, at, end);
+  const named = settings.featureLevel < SINCE.namedSettings ? null : decodeNamed(bytes, at, end);
   return named === null || levelOfNamed(named) > settings.featureLevel
     ? null
     : { ...settings, named };

@@ -1,7 +1,8 @@
 /** The first line of a script or a library, such as `#!lua flags=no-writes` or `#!lua name=queue`. */
+
+import { FEATURE_LEVEL_MAX, SINCE } from './capabilities.ts';
 import { Arguments, latin1 } from './commands/arguments.ts';
 import { splitInline } from './commands/inline.ts';
-import { FEATURE_LEVEL_MAX, LEVEL_5 } from './settings.ts';
 
 export const SCRIPT_FLAG = {
   /** The script has a shebang. Redis applies older rules to one without. */
@@ -30,7 +31,7 @@ export function shebangBytes(source: Uint8Array): number {
 
 /** From level 5 on, words may be quoted. Null: a quote is not closed. */
 function wordsOf(line: Uint8Array, level: number): string[] | null {
-  if (level < LEVEL_5) return latin1(line).match(/[^ \t\r]+/g);
+  if (level < SINCE.moreInScripts) return latin1(line).match(/[^ \t\r]+/g);
   const args = new Arguments();
   if (!splitInline(line, args)) return null;
   return Array.from({ length: args.count }, (_, word) => args.text(word));
@@ -70,7 +71,7 @@ export function libraryName(source: Uint8Array): { readonly name: string } | str
   const bytes = shebangBytes(source);
   if (bytes === 0) return 'ERR Missing library metadata';
   const isLine = bytes > 0 && bytes <= LINE_BYTES_MAX;
-  const words = isLine ? wordsOf(source.subarray(0, bytes), LEVEL_5) : null;
+  const words = isLine ? wordsOf(source.subarray(0, bytes), SINCE.moreInScripts) : null;
   if (words === null) return 'ERR Invalid library metadata';
   let name: string | null = null;
   for (const option of words.slice(1)) {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { ANONYMOUS } from '../client/access.ts';
-import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
 import { ClusterConnection } from './connection.ts';

@@ -5,8 +5,8 @@ import type { Address } from '../client/address.ts';
 import { Unserved } from '../client/failover.ts';
 import { featureLevelOf } from '../client/feature-level.ts';
 import { type Commands, RespCaller } from '../client/resp-caller.ts';
+import { SINCE } from '../core/capabilities.ts';
 import type { RespReply } from '../core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL } from '../core/settings.ts';
 import { TransferFailure } from './failure.ts';
 
 export type { Commands };
@@ -34,7 +34,7 @@ export class ClusterConnection {
 
   /** Whether the cluster is at feature level 4, which has databases and collections. */
   async isAtLevel(): Promise<boolean> {
-    return (await this.level()) >= COMMANDS_LEVEL;
+    return (await this.level()) >= SINCE.collections;
   }
 
   level(): Promise<number> {

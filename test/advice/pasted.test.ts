@@ -8,7 +8,7 @@ import { Folder } from '../../src/backup/places/folder.ts';
 import { LoneNode } from '../../src/backup/testing/backup-stage.ts';
 import { COMMANDS } from '../../src/cli/command-table.ts';
 import { runToExit } from '../../src/cli/testing/captured.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { standbyOf } from '../../src/runtime/standby/own-view.ts';
 import { until } from '../../src/runtime/testing/cluster.ts';

@@ -8,9 +8,9 @@
  * 4. client-oracle: after a turn, a node that would refuse, hold or report a read has no open loan.
  */
 
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { mayRun } from '../../../src/core/protocol/resp/table.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { isRestoring } from '../../../src/core/store/restore.ts';
 import { isClosing } from '../../../src/node/common.ts';
 import { isTied } from '../../../src/node/group.ts';
@@ -86,7 +86,7 @@ function objectionOf({ groups, connections, stopping, roster }: NodeState): stri
   const { groupCount, featureLevel } = group.store.settings!;
   const { monitors, slowLog, pause } = connections.out.call.activity;
   if (groupCount > 1) return 'its keys are in other groups';
-  if (featureLevel < COMMANDS_LEVEL) return 'its level lacks some of the reader’s commands';
+  if (featureLevel < SINCE.fastReads) return 'its level lacks some of the reader’s commands';
   if (isRestoring(group.store)) return 'it is being restored';
   if (group.rebuild !== null || isTied(group)) return 'its state may have diverged';
   if (roster.standing !== 'member') return `it is ${roster.standing}`;

@@ -8,8 +8,8 @@
  * From feature level 4 on, log time may be ahead of that by an offset, once a leader has proposed one.
  */
 import type { NodeId } from '../../../src/base/units.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { previousStamp } from '../../../src/core/raft/time.ts';
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import type { Configuration } from '../../../src/core/types.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -41,7 +41,7 @@ export class LogTimeCheck {
       const hasOffset = logClock.offset > 0 || raft.leading.stampFloor > 0;
       // A new leader finds the offset in its log before it has applied the level.
       const hasApplied = store.appliedIndex >= raft.leading.noopIndex;
-      if (hasOffset && hasApplied && store.settings!.featureLevel < COMMANDS_LEVEL) {
+      if (hasOffset && hasApplied && store.settings!.featureLevel < SINCE.clockOffset) {
         violate('state-machine-safety', `node ${config.id} has an offset below its feature level`);
       }
       const offset = Math.max(logClock.offset, this.#offsets.get(id) ?? 0);

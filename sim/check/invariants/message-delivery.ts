@@ -14,6 +14,7 @@
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
 import { NOBODY } from '../../../src/base/units.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import {
   CHANNEL,
@@ -27,7 +28,6 @@ import {
 } from '../../../src/core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
-import { LEVEL_6 } from '../../../src/core/settings.ts';
 import { queueFreeBytes } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
@@ -151,8 +151,9 @@ const removedWithoutVote = ({ roster, groups }: NodeState): number[] =>
   );
 
 function mayRefuse({ memberWatch, groups }: NodeState): boolean {
-  const level = groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? LEVEL_6;
-  return !memberWatch.hasCaughtUp || level >= LEVEL_6;
+  const level =
+    groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? SINCE.revocations;
+  return !memberWatch.hasCaughtUp || level >= SINCE.revocations;
 }
 
 /** Runs when the leader stepped down in this turn without a term change. */

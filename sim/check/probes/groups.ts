@@ -4,6 +4,7 @@
  */
 
 import { NOBODY } from '../../../src/base/units.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
@@ -13,7 +14,6 @@ import {
   type RaftState,
   type Role,
 } from '../../../src/core/raft/state.ts';
-import { LEVEL_5 } from '../../../src/core/settings.ts';
 import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { SCRIPTS } from '../../../src/core/types.ts';
@@ -222,7 +222,10 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
     const [before, after] = [seen.settings?.featureLevel, settings?.featureLevel];
-    const isRaised = after !== undefined && after >= LEVEL_5 && (before ?? after) < LEVEL_5;
+    const isRaised =
+      after !== undefined &&
+      after >= SINCE.expiringFields &&
+      (before ?? after) < SINCE.expiringFields;
     probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }

@@ -4,6 +4,7 @@
  * A replica that evicts a key outside the scope differs from this store. Apply trusts the leader to
  * spare the keys of leases, so this file checks the leader's choice.
  */
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { type Settings, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { type Answer, answer } from './answer.ts';
@@ -71,7 +72,9 @@ function mayGo({ keys, settings, time }: ReferenceStore, { database, key, revisi
   // The workloads use prefixes in ASCII.
   const matches = (prefix: string): boolean =>
     key.startsWith(
-      settings.featureLevel >= 6 && prefix.endsWith('*') ? prefix.slice(0, -1) : prefix,
+      settings.featureLevel >= SINCE.starInPrefixes && prefix.endsWith('*')
+        ? prefix.slice(0, -1)
+        : prefix,
     );
   return maxmemoryPrefixes.length === 0 || maxmemoryPrefixes.some(matches);
 }

@@ -1,7 +1,7 @@
 /** A group's databases as Maps, with the sums that the state hash covers. */
 import { crc32c } from '../../../src/base/crc32c.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
-import { LEVEL_6 } from '../../../src/core/settings.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { Element, Sum } from '../../../src/core/store/digest.ts';
 import { bytesOf } from './commands.ts';
 
@@ -36,7 +36,7 @@ export interface Model {
 export type Value = string | Model;
 
 function quotaOfModel({ bytes, cells, overhead }: Model, level: number): number {
-  if (level < LEVEL_6) return bytes;
+  if (level < SINCE.leanCollections) return bytes;
   return Math.min(bytes, Math.floor(((bytes - 24 * cells) * 17) / 16) + overhead);
 }
 

@@ -3,7 +3,7 @@
  * check/etcd-replies.ts and check/etcd-watches.ts judge what arrives.
  */
 
-import { LEVEL_5 } from '../../../src/core/settings.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { CATALOG_GROUP } from '../../../src/core/types.ts';
 import { pauseOf } from '../../../src/node/replication/log-clock.ts';
 import { EtcdReplies } from '../../check/etcd-replies.ts';
@@ -91,7 +91,7 @@ export class EtcdClients {
 
   #step(): void {
     const reference = this.#scenario.cluster.reference(CATALOG_GROUP);
-    if (reference === null || reference.settings.featureLevel < LEVEL_5) return;
+    if (reference === null || reference.settings.featureLevel < SINCE.etcdKeys) return;
     this.#workload ??= this.#begin(reference.etcd);
     this.#stepsLeft--;
     const client = this.#stream.pick(this.#clients);

@@ -1,6 +1,5 @@
 /** Entries that hold the requests of several clients, on the real store. */
 import { expect, test } from 'vitest';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { REVISION_MAX } from '../../core/store/table/record.ts';
 import {
   type Command,
@@ -24,7 +23,7 @@ const inSession = (key: string, sequence: number): Command =>
 function replaying(...names: string[]) {
   const replica = new Replica(0);
   const { state } = replica;
-  replica.apply(formationEntry({ ...SETTINGS, featureLevel: LEVEL_5 }, 0));
+  replica.apply(formationEntry({ ...SETTINGS, featureLevel: 5 }, 0));
   const skips = names.map((name) => parseEntryName(name)!);
   const omissions = new Omissions({ skips, stops: [] }, new Transcript());
   const apply = (...commands: Command[]): boolean =>

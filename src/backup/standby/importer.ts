@@ -7,8 +7,8 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
 import { followRecordOf } from '../../core/store/fence.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
@@ -241,7 +241,8 @@ export class ClusterImporter {
       .filter((it) => !['', ...tagPatterns.split(' ')].includes(it));
     if (isSplit && lost.length > 0)
       notes.push(`the cluster lacks the tag patterns ${lost.join(' ')}`);
-    if (featureLevel < LEVEL_5) notes.push('a cut-over needs feature level 5 in the source too');
+    if (featureLevel < SINCE.following)
+      notes.push('a cut-over needs feature level 5 in the source too');
     for (const note of notes) this.#note(note, note);
   }
 

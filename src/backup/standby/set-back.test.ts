@@ -1,6 +1,5 @@
 /** A standby whose source, or which itself, is put back to an earlier copy of its disk (ADR 0104). */
 import { expect, test } from 'vitest';
-import { LEVEL_6, LEVEL_7 } from '../../core/settings.ts';
 import { standbyOf } from '../../runtime/standby/own-view.ts';
 import { standbyTroubleOf } from '../../runtime/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
@@ -41,7 +40,7 @@ async function passed(featureLevel: number, groupCount = 1) {
 }
 
 test('a running importer stops, the mismatch stays on record, and force replaces the copy', async () => {
-  const { source, target, sides, progress, follow, ended, putBack } = await followed(LEVEL_6);
+  const { source, target, sides, progress, follow, ended, putBack } = await followed(6);
   const ending = expect(ended()).rejects.toThrow(DIVERGED);
   await putBack();
   await write(source, 'new', 40);
@@ -62,7 +61,7 @@ test('a running importer stops, the mismatch stays on record, and force replaces
 });
 
 test('at level 7 a compacted log tells too, also for the marks of an earlier version', async () => {
-  const { source, target, sides, progress, follow } = await passed(LEVEL_7, 3);
+  const { source, target, sides, progress, follow } = await passed(7, 3);
   await source.compact();
   const sink = await CommandSink.begin(sides.fence);
   await sink.editMarks(({ facts, ...mark }) => {
@@ -76,7 +75,7 @@ test('at level 7 a compacted log tells too, also for the marks of an earlier ver
 });
 
 test('a source that cannot tell has all of its keys sent again', async () => {
-  const { source, progress, follow, differences } = await passed(LEVEL_6);
+  const { source, progress, follow, differences } = await passed(6);
   await source.compact();
   await follow();
   expect(progress.lines.join()).toContain('so all keys of that group are sent again');
@@ -84,7 +83,7 @@ test('a source that cannot tell has all of its keys sent again', async () => {
 });
 
 test('the record ends when the source has the right disk again', async () => {
-  const { source, target, follow, miss, differences, putBack } = await followed(LEVEL_7);
+  const { source, target, follow, miss, differences, putBack } = await followed(7);
   await miss(async () => {});
   const putForward = await source.copy();
   await putBack();
@@ -96,7 +95,7 @@ test('the record ends when the source has the right disk again', async () => {
 });
 
 test('an importer notices that its standby has gone back, although the source is idle', async () => {
-  const { source, target, caughtUp } = await followed(LEVEL_7);
+  const { source, target, caughtUp } = await followed(7);
   const putBack = await target.copy();
   await write(source, 'late', 1);
   await caughtUp();

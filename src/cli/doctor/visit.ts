@@ -1,12 +1,13 @@
 /** What a machine learns from the members that it is to join: ports, TLS, clocks and versions. */
+
 import http from 'node:http';
 import https from 'node:https';
 import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { readWhole } from '../../client/http.ts';
 import { expecting } from '../../client/trust.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
-import { FEATURE_LEVEL_MAX } from '../../core/settings.ts';
 import type { Configuration } from '../../core/types.ts';
 import { clockOffset, closedPorts } from '../../runtime/doctor/probes.ts';
 import type { ClockOffset } from '../../runtime/doctor/types.ts';
@@ -18,7 +19,6 @@ import type { Diagnosis } from './findings.ts';
 import { judgeClock } from './rules.ts';
 
 /** `kv member add` needs it. */
-const MEMBERS_LEVEL = 4;
 
 export interface Visit {
   readonly node: number;
@@ -64,8 +64,8 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<Visited
   const teller = answered.find(({ settings }) => settings);
   const { featureLevel, quota, groups = 1, replicas = 1 } = teller?.settings ?? {};
   if (typeof featureLevel === 'number' && featureLevel < FEATURE_LEVEL_MAX) {
-    const isFatal = visit.isJoining && featureLevel < MEMBERS_LEVEL;
-    const need = isFatal ? `joining needs ${MEMBERS_LEVEL}` : `could be ${FEATURE_LEVEL_MAX}`;
+    const isFatal = visit.isJoining && featureLevel < SINCE.memberChanges;
+    const need = isFatal ? `joining needs ${SINCE.memberChanges}` : `could be ${FEATURE_LEVEL_MAX}`;
     const detail = `the feature level is ${featureLevel}, and ${need}`;
     to.find('LEVEL_LOW', null, detail, isFatal ? { severity: 'error' } : {});
   }

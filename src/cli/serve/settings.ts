@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import type { Failure } from '../../base/errors.ts';
 import { exactSizeText } from '../../base/quantities.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { isNamedKey, NAMED_SETTINGS } from '../../core/named-settings.ts';
 import { integer } from '../../core/setting-kinds.ts';
 import {
@@ -14,12 +15,12 @@ import {
   settingText,
   valuesFrom,
 } from '../../core/setting-table.ts';
-import { COMMANDS_LEVEL, checkQuota, FEATURE_LEVEL_MAX } from '../../core/settings.ts';
+import { checkQuota } from '../../core/settings.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { valueParser } from '../options/arguments.ts';
 
 const HEADING = 'Settings of a new cluster (later, use kv config set):';
-const NEW_LEVELS = integer(COMMANDS_LEVEL, FEATURE_LEVEL_MAX);
+const NEW_LEVELS = integer(SINCE.commandWords, FEATURE_LEVEL_MAX);
 
 export const serveSettingOptions = (): Option[] => SETTING_TABLE.map(optionOf);
 

@@ -1,6 +1,7 @@
 /** A caller's rights as they travel in an entry: its rules as text. */
+
+import { SINCE } from '../capabilities.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import { COMMAND_RULE_BYTES_MAX, COMMAND_RULES_MAX } from './command-rules.ts';
 import { ALL_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, GRANTS_MAX, RULE_BYTES_MAX, rightsOf, rulesOfRights } from './rules.ts';
@@ -53,8 +54,8 @@ export class RightsDecoder {
 
 function parse(text: string): Decoded | null {
   const rules = text.split(' ');
-  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, COMMANDS_LEVEL) : null;
-  const account = older ?? accountOf(rules, LEVEL_5);
+  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, SINCE.users) : null;
+  const account = older ?? accountOf(rules, SINCE.commandRights);
   if (account === null) return null;
-  return { rights: rightsOf(account), level: older === null ? LEVEL_5 : COMMANDS_LEVEL };
+  return { rights: rightsOf(account), level: older === null ? SINCE.commandRights : SINCE.users };
 }

@@ -3,7 +3,7 @@
  * docs/reference/security.md lists them. Apply runs this code, so its results and errors are
  * replicated.
  */
-import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6, LEVEL_7 } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../capabilities.ts';
 import { DATABASES } from '../types.ts';
 import { applyCommandRule, type CommandRules, commandRules } from './command-rules.ts';
 import { applyEtcdRule, type EtcdRules, etcdRules, isEtcdRule } from './etcd-rules.ts';
@@ -93,10 +93,10 @@ export function applyRule(
   level: number = FEATURE_LEVEL_MAX,
 ): string | null {
   if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
-  if (level >= LEVEL_6 && isEtcdRule(rule)) return applyEtcdRule(account, rule);
-  if (level >= LEVEL_7 && isIdleWord(rule)) return null;
-  if (level >= LEVEL_7 && DATABASE_LIST.test(rule)) return NO_DATABASE_LIST;
-  const isLevel5 = level >= LEVEL_5;
+  if (level >= SINCE.etcdUsers && isEtcdRule(rule)) return applyEtcdRule(account, rule);
+  if (level >= SINCE.valkeyRules && isIdleWord(rule)) return null;
+  if (level >= SINCE.valkeyRules && DATABASE_LIST.test(rule)) return NO_DATABASE_LIST;
+  const isLevel5 = level >= SINCE.commandRights;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);
   if (change !== undefined) {

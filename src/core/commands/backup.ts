@@ -6,10 +6,10 @@
  */
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
+import { SINCE } from '../capabilities.ts';
 import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../etcd/checks.ts';
 import { namedAt } from '../named-settings.ts';
 import type { SettingChange } from '../settings.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
@@ -103,13 +103,13 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
     ['durability', durability],
     ['scriptBudget', scriptBudget],
   ];
-  if (keys.level >= LEVEL_5) {
+  if (keys.level >= SINCE.namedSettings) {
     fields.push([
       'named',
       latin1(encodeUtf8(JSON.stringify(namedAt(keys.level, group.settings.named)))),
     ]);
   }
-  if (keys.level >= LEVEL_6) fields.push(['level', keys.level]);
+  if (keys.level >= SINCE.allSettings) fields.push(['level', keys.level]);
   out.map(fields.length);
   for (const [name, value] of fields) {
     out.string(name);
@@ -184,7 +184,7 @@ export function restoredKeyIn(args: Arguments, at: number): RestoredKey {
 
 export function isValidKey(
   { key, value, create, mod, count }: RestoredKey,
-  level = LEVEL_6,
+  level = SINCE.etcdMove,
 ): boolean {
   const fits =
     key.length <= ETCD_KEY_BYTES_MAX && value.length <= limitsAt(level).etcdRequestBytesMax;
@@ -208,7 +208,7 @@ const auditRestore = auditAttempt('restore');
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES;
 
 // biome-ignore format: a table
-const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
+const RESTORES_ROWS = commands('server', SINCE.restores, [
   ['BACKUP|STATUS group', 3, FLAGS | FREES | SLOW, NO_KEY, inGroup(status),
     'Describes a group as the target of a restore'],
   ['BACKUP|BEGIN group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(begin),
@@ -222,7 +222,7 @@ const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_5_ROWS = commands('server', LEVEL_5, [
+const ETCD_KEYS_ROWS = commands('server', SINCE.etcdKeys, [
   ['BACKUP|ETCDBEGIN group attempt revision', 5, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(beginEtcd),
     "Removes etcd's keys from a group that is being restored, and raises their revision"],
   ['BACKUP|ETCDFILL group attempt key value created modified version [key value created modified version ...]', -9,
@@ -231,10 +231,10 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_6_ROWS = commands('server', LEVEL_6, [
+const ETCD_MOVE_ROWS = commands('server', SINCE.etcdMove, [
   ['BACKUP|ETCDLEASE group attempt lease ttl [key value created modified version]', -6,
     FLAGS | CHANGES | SLOW | COMMAND.FILLS, NO_KEY, inGroup(fillEtcdLease),
     "Restarts one of etcd's leases in a closed group, and may add a key to it"],
 ]);
 
-export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS, ...LEVEL_6_ROWS];
+export const BACKUP_COMMANDS = [...RESTORES_ROWS, ...ETCD_KEYS_ROWS, ...ETCD_MOVE_ROWS];

@@ -12,7 +12,7 @@ import {
   readRevocations,
   writeRevocations,
 } from '../access/revoked-keys.ts';
-import { LEVEL_6 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { audited } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
@@ -76,7 +76,7 @@ const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG | SLOW;
 const CHANGE = { record: 'revoked', audit: audited('users') } as const;
 
 // biome-ignore format: a table
-export const CERTIFICATE_COMMANDS = commands('server', LEVEL_6, [
+export const CERTIFICATE_COMMANDS = commands('server', SINCE.revocations, [
   ['CERTIFICATE|REVOKE key-digest label [FORCE]', -4, ADMIN | FREES, NO_KEY, revoke,
     'Makes all nodes refuse the certificates that have this public key', CHANGE],
   ['CERTIFICATE|UNREVOKE key-digest', 3, ADMIN | FREES, NO_KEY, unrevoke, 'Takes a revocation back', CHANGE],

@@ -1,6 +1,7 @@
 /** The settings of eviction, as CONFIG reads and changes them, and what OBJECT tells of a key's use. */
 
 import { encodeUtf8 } from '../../base/text.ts';
+import { SINCE } from '../capabilities.ts';
 import {
   NAMED_SETTINGS,
   type NamedChange,
@@ -9,7 +10,7 @@ import {
   readNamed,
 } from '../named-settings.ts';
 import { plainText } from '../setting-kinds.ts';
-import { checkMaxMemory, LEVEL_5 } from '../settings.ts';
+import { checkMaxMemory } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { audited } from './audit/actions.ts';
 import type { KeyUse } from './key-space.ts';
@@ -81,7 +82,7 @@ const about =
   };
 
 // biome-ignore format: a table
-export const USE_COMMANDS = commands('generic', LEVEL_5, [
+export const USE_COMMANDS = commands('generic', SINCE.eviction, [
   ['OBJECT|FREQ key', 3, READS | SHALLOW, [2, 2, 1], about('frequency', NO_FREQUENCY),
     'Returns how often a key was used lately, while eviction is on', { isUse: false }],
   ['OBJECT|IDLETIME key', 3, READS | SHALLOW, [2, 2, 1], about('idleSeconds', NO_IDLE_TIME),
@@ -89,7 +90,7 @@ export const USE_COMMANDS = commands('generic', LEVEL_5, [
 ]);
 
 // biome-ignore format: a table
-export const EVICTION_COMMANDS = commands('server', LEVEL_5, [
+export const EVICTION_COMMANDS = commands('server', SINCE.eviction, [
   ['EVICTION|SET setting value [setting value ...]', -4, ADMIN | FREES, NO_KEY, set,
     "Changes the cluster's maxmemory settings, as CONFIG SET does", { audit: audited('settings') }],
   ['EVICTION|GET setting', 3, ADMIN | READS, NO_KEY, get, 'Returns one of the maxmemory settings'],

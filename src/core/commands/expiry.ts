@@ -1,7 +1,7 @@
 /** The commands that set or read a key's expiry, and the time arguments of all commands. */
 
 import { I64_MAX, I64_MIN } from '../../base/text.ts';
-import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { EXPIRY, TX, TX_FLAG } from '../transaction.ts';
 import { STATUS } from '../types.ts';
 import { type Arguments, clampSafe } from './arguments.ts';
@@ -100,7 +100,7 @@ const persist: Translate = ({ args, payload }) => {
 };
 
 // biome-ignore format: a table
-export const EXPIRY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+export const EXPIRY_COMMANDS = translated('generic', SINCE.transactions, [
   ['EXPIRE key seconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.EX),
     "Sets a key's time to live in seconds"],
   ['PEXPIRE key milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PX),

@@ -1,5 +1,6 @@
 /** The GROUPS commands, which change the catalog's record of placement (ADR 0036). */
 
+import { SINCE } from '../capabilities.ts';
 import { levelOfNamed } from '../named-settings.ts';
 import {
   changePolicy,
@@ -7,7 +8,7 @@ import {
   readPlacement,
   writePlacement,
 } from '../placement/record.ts';
-import { COMMANDS_LEVEL, encodeTail } from '../settings.ts';
+import { encodeTail } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { audited } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
@@ -54,7 +55,7 @@ const place: Run = (args, keys, out) => {
 const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 
 // biome-ignore format: a table
-export const GROUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
+export const GROUP_COMMANDS = commands('server', SINCE.groups, [
   ['GROUPS|SET name value', 4, FLAGS, NO_KEY, set,
     'Sets replicas, heal-after (in milliseconds), or healing (on or paused)', { record: 'group-settings', audit: audited('settings') }],
   ['GROUPS|PLACE before after', 4, FLAGS, NO_KEY, place,

@@ -8,7 +8,7 @@
 
 import { getU32BE } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
-import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../transaction.ts';
 import { TYPE } from './collections/collection.ts';
 import { COLLECTION_TYPES } from './collections/types.ts';
@@ -146,7 +146,7 @@ const dbsize: Translate = ({ payload }) => {
 };
 
 // biome-ignore format: a table
-export const LISTING_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+export const LISTING_COMMANDS = translated('generic', SINCE.transactions, [
   ['SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]', -2, READS | SPANS_KEYS, NO_KEY, scan,
     'Returns a page of keys and the next cursor', { split: 'by-cursor', scope: 'match' }],
   ['KEYS pattern', 2, READS | SPANS_KEYS | COMMAND.PAGED, NO_KEY, keys,

@@ -2,7 +2,7 @@
 
 import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
-import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
@@ -155,7 +155,7 @@ const usage: Translate = (call) => {
 };
 
 // biome-ignore format: a table
-export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+export const KEY_COMMANDS = translated('generic', SINCE.transactions, [
   ['DEL key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
     'Deletes keys', { split: 'by-key', merge: 'sum', effect: 'deletes' }],
   ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
@@ -184,12 +184,12 @@ const refcount: Run = (args, keys, out) =>
   keys.anyKey(args, 2).exists ? out.integer(1) : out.null();
 
 // biome-ignore format: a table
-export const OBJECT_COMMANDS = commands('generic', LEVEL_5, [
+export const OBJECT_COMMANDS = commands('generic', SINCE.moreKeyCommands, [
   ['OBJECT|REFCOUNT key', 3, READS | SHALLOW, SECOND_WORD, refcount,
     "Returns a value's reference count, which is always 1", NO_USE],
 ]);
 
-export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
+export const DATABASE_COMMANDS = translated('generic', SINCE.databases, [
   [
     'MOVE key database',
     3,
@@ -201,7 +201,7 @@ export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
 ]);
 
 // biome-ignore format: a table
-export const SWAP_COMMANDS = commands('generic', LEVEL_5, [
+export const SWAP_COMMANDS = commands('generic', SINCE.moreKeyCommands, [
   ['SWAPDB index1 index2', 3, CHANGES | SPANS_KEYS, NO_KEY, swapdb,
     'Exchanges the keys of two databases', { split: 'to-all', scope: 'databases', needsOneGroup: () => true }],
 ]);

@@ -9,7 +9,7 @@
  */
 import { equalBytes } from '../../base/bytes.ts';
 import { WORK } from '../budget.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { type Arguments, latin1 } from './arguments.ts';
 import {
   CELL_OVERHEAD_BYTES,
@@ -184,7 +184,7 @@ function attach({ cells }: Collection, args: Arguments, keys: KeySpace): string 
   }
   // The expiry of a field writes its key, which would then outlive the lease. But a standby must
   // copy a key whose fields got their deadlines after ATTACH, in the same transaction.
-  const checksFields = keys.level >= LEVEL_5 && !keys.isFollowing;
+  const checksFields = keys.level >= SINCE.expiringFields && !keys.isFollowing;
   if (checksFields && words.some((word) => hasExpiringFields(args, word, keys))) {
     return 'ERR A hash with expiring fields cannot be attached to a lease';
   }
@@ -256,7 +256,7 @@ const names: Run = (args, keys, out) => {
 const KEY: KeyWords = [2, 2, 1];
 
 // biome-ignore format: a table
-export const LEASE_COMMANDS = commands('lease', COMMANDS_LEVEL, [
+export const LEASE_COMMANDS = commands('lease', SINCE.leases, [
   ['LEASE|GRANT key milliseconds [OWNER id] [VALUE value]', -4, GROWS | SHALLOW, KEY, grant,
     'Takes a lease or lock, unless another owner has it, and returns its token', { events: emits('g', 'expire') }],
   ['LEASE|RENEW key token milliseconds', 5, FREES | SHALLOW, KEY, renew,

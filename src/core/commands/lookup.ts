@@ -1,6 +1,6 @@
 /** Finds the row that a command's first words name. A lookup allocates nothing. */
 import { asciiBytes } from '../../base/text.ts';
-import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../capabilities.ts';
 import type { Arguments } from './arguments.ts';
 import type { Command } from './row.ts';
 
@@ -85,15 +85,15 @@ export function indexByLevel<Translator>(
   derived: (rows: readonly Command<Translator>[]) => readonly Command<Translator>[] = () => [],
 ): (level: number) => CommandIndex<Translator> {
   const indexes: CommandIndex<Translator>[] = [];
-  for (let level = COMMANDS_LEVEL; level <= FEATURE_LEVEL_MAX; level++) {
+  for (let level = SINCE.commandWords; level <= FEATURE_LEVEL_MAX; level++) {
     const names = new Set<string>();
     const rows = commands.filter(
       (row) => row.level <= level && !names.has(row.name) && names.add(row.name),
     );
-    const isSame = level > COMMANDS_LEVEL && rows.every((row) => row.level < level);
+    const isSame = level > SINCE.commandWords && rows.every((row) => row.level < level);
     indexes.push(isSame ? indexes.at(-1)! : new CommandIndex([...rows, ...derived(rows)]));
   }
-  return (level) => indexes[Math.max(0, Math.min(level, FEATURE_LEVEL_MAX) - COMMANDS_LEVEL)]!;
+  return (level) => indexes[Math.max(0, Math.min(level, FEATURE_LEVEL_MAX) - SINCE.commandWords)]!;
 }
 
 function findAmong<Translator>(

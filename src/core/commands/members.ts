@@ -3,9 +3,9 @@
  * record, the node that receives one appends `FROM` and the members that its flags name.
  */
 
+import { SINCE } from '../capabilities.ts';
 import { applyChange, CHANGE_WORDS_MAX, readChange } from '../roster/change.ts';
 import { MEMBERS_RECORD, readRecord, writeRecord } from '../roster/record.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { auditMembers } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
@@ -38,7 +38,7 @@ const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 const CHANGE = { record: 'members', audit: auditMembers } as const;
 
 // biome-ignore format: a table
-export const MEMBER_COMMANDS = commands('server', COMMANDS_LEVEL, [
+export const MEMBER_COMMANDS = commands('server', SINCE.memberChanges, [
   ['MEMBER|ADD id address [LEARNER] [id address [LEARNER] ...]', -4, FLAGS, NO_KEY, change,
     'Adds nodes to the cluster, or changes whether members vote', CHANGE],
   ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes nodes from the cluster', CHANGE],

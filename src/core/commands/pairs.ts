@@ -5,7 +5,7 @@
  * that RENAME may have made longer. So a pair must leave room in a request. Below feature level 6 only
  * RESTORE checks that (backup/large-pairs.ts).
  */
-import { LEVEL_6 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import type { Arguments } from './arguments.ts';
 import { isBeingRestored } from './backup.ts';
 import type { KeySpace } from './key-space.ts';
@@ -20,7 +20,7 @@ export const LARGE_CONSUMER =
 export function refusesPair(args: Arguments, keys: KeySpace, from: number, to = from + 2): boolean {
   for (let word = from; word < to; word += 2) {
     if (args.bytes[word]! + args.bytes[word + 1]! <= PAIR_BYTES_MAX) continue;
-    return keys.level >= LEVEL_6 && !keys.isFollowing && !isBeingRestored(keys);
+    return keys.level >= SINCE.pairLimit && !keys.isFollowing && !isBeingRestored(keys);
   }
   return false;
 }

@@ -2,7 +2,7 @@
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
 import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
 import { ALL_RIGHTS } from '../access/rights.ts';
-import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6 } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../capabilities.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX } from './arguments.ts';
 import {
@@ -207,15 +207,16 @@ export class ListReader {
     }
     const { args } = this;
     for (let left = this.commands; left > 0; left--) {
-      if (!this.nextCommand(levelMax < LEVEL_6 ? ASKS.READ_KEYS : ASKS.ANY)) return 'MALFORMED';
+      if (!this.nextCommand(levelMax < SINCE.clientControl ? ASKS.READ_KEYS : ASKS.ANY))
+        return 'MALFORMED';
       const command = storeCommand(args);
       if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
-      const released = levelMax < LEVEL_6 ? command.belowLevel6 : null;
+      const released = levelMax < SINCE.redis8 ? command.belowLevel6 : null;
       if (hasLongKey(released !== null && 'keys' in released ? released : command, args)) {
         if (this.commands > 1 || !takesStoredLongKeys(command, args, levelMax))
           return 'KEY_TOO_LARGE';
         this.hasLongKey = true;
-        this.level = Math.max(this.level, LEVEL_6);
+        this.level = Math.max(this.level, SINCE.storedLongKeys);
       }
       for (let word = 1; end - at > VALUE_BYTES_MAX && word < args.count; word++) {
         if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
@@ -225,10 +226,10 @@ export class ListReader {
       this.#validated = command;
     }
     if (this.asksForReadKeys) {
-      if (levelMax < LEVEL_5 || (this.flags & COMMAND.SCRIPT) === 0) return 'MALFORMED';
-      this.level = Math.max(this.level, LEVEL_5);
+      if (levelMax < SINCE.moreInScripts || (this.flags & COMMAND.SCRIPT) === 0) return 'MALFORMED';
+      this.level = Math.max(this.level, SINCE.moreInScripts);
     }
-    if (this.isNoTouch) this.level = Math.max(this.level, LEVEL_6);
+    if (this.isNoTouch) this.level = Math.max(this.level, SINCE.clientControl);
     return this.#at === end ? null : 'MALFORMED';
   }
 

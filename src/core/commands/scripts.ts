@@ -1,6 +1,7 @@
 /** EVAL and its relatives. The store runs the scripts and keeps them (store/scripts). */
+
+import { SINCE } from '../capabilities.ts';
 import type { LibraryFunction, Script } from '../script-engine.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import type { Job } from './collections/collection.ts';
 import type { StringKey } from './key-space.ts';
@@ -98,7 +99,7 @@ export const RUNS_READ_ONLY = READS | COMMAND.SCRIPT;
 export const WORDS = 'numkeys [key ...] [argument ...]';
 
 // biome-ignore format: a table
-export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [
+export const SCRIPT_COMMANDS = commands('scripting', SINCE.scripts, [
   [`EVAL script ${WORDS}`, -3, RUNS, COUNTED_KEYS,
     evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and keeps it for EVALSHA', { scriptCache: 'keeps' }],
   [`EVALSHA sha1 ${WORDS}`, -3, RUNS, COUNTED_KEYS,

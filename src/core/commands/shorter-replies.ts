@@ -5,7 +5,7 @@
  * Others fail instead. A short XRANGE, XPENDING or pop means that there is no more, and an id that
  * XCLAIM leaves out means that the entry is deleted or taken.
  */
-import { LEVEL_5 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import type { KeySpace } from './key-space.ts';
 
 /** The share of the limits that is left for the end of the reply, and for later commands. */
@@ -15,4 +15,4 @@ export const FIRST_ENTRY_SHARE = 256;
 
 /** Whether the reply must end before the item that was written last. Never ask for its first. */
 export const isFull = (keys: KeySpace, share = SHARE): boolean =>
-  keys.level >= LEVEL_5 && !keys.hasRoom(share);
+  keys.level >= SINCE.shorterReplies && !keys.hasRoom(share);

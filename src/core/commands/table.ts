@@ -1,6 +1,6 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
 
-import { LEVEL_6 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { KEY_BYTES_MAX, STORED_KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { AUDIT_COMMANDS } from './audit/table.ts';
@@ -137,6 +137,6 @@ export const takesStoredLongKeys = (
   args: Arguments,
   level: number,
 ): boolean =>
-  level >= LEVEL_6 &&
+  level >= SINCE.storedLongKeys &&
   (command.flags & (COMMAND.GROWS | COMMAND.BLOCKS | COMMAND.MOVES)) === 0 &&
   !someKey(command, args, isUnstorable);

@@ -27,7 +27,7 @@ import {
   rulesForEtcd,
   rulesOf,
 } from '../access/rules.ts';
-import { COMMANDS_LEVEL, LEVEL_6 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { auditUsers } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
@@ -90,7 +90,8 @@ export function mergeUsers(keys: KeySpace, given: Uint8Array, isPromotion = fals
   keys.charge(TEXT_WORK * given.length);
   const [own, awaiting] = [readLines(keys), latin1(given).split('\n')];
   const lines = new Map(own.map((line) => [nameIn(line), line]));
-  const taken = isPromotion && keys.level >= LEVEL_6 ? promotedLines({ own, awaiting }) : awaiting;
+  const taken =
+    isPromotion && keys.level >= SINCE.standby ? promotedLines({ own, awaiting }) : awaiting;
   for (const { name, rules } of taken.map(readLine)) {
     const account = isUserName(name) ? accountOf(rules, keys.level) : null;
     const isValid = account !== null && account.passwords.length <= PASSWORDS_MAX;
@@ -160,7 +161,7 @@ const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG | SLOW;
 const CHANGE = { record: 'users', audit: auditUsers } as const;
 
 // biome-ignore format: a table
-export const USER_COMMANDS = commands('server', COMMANDS_LEVEL, [
+export const USER_COMMANDS = commands('server', SINCE.users, [
   ['ACL|SETUSER username [rule ...]', -3, ADMIN | FREES | COMMAND.SECRET, NO_KEY, setuser,
     'Creates or changes a user', CHANGE],
   ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, removingUsers(2), 'Removes users', CHANGE],

@@ -1,8 +1,8 @@
 /** What can be said about a request without the store: whether it is valid, and what it touches. */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import { SINCE } from '../capabilities.ts';
 import { type NamedSettings, USUAL_NAMED } from '../named-settings.ts';
 import { SETTING_ROWS } from '../setting-table.ts';
-import { LEVEL_6 } from '../settings.ts';
 import { ETCD_ERROR, type EtcdError } from './errors.ts';
 import {
   type DeleteRange,
@@ -31,7 +31,7 @@ const HIGHEST_LIMITS: RequestLimits = {
 
 /** What apply accepts. Only nodes enforce the settings, so a change of them fails no write in flight. */
 export const limitsAt = (level: number): RequestLimits =>
-  level < LEVEL_6 ? USUAL_NAMED : HIGHEST_LIMITS;
+  level < SINCE.etcdLimits ? USUAL_NAMED : HIGHEST_LIMITS;
 
 /** The default limit on a request's size, which is the same as etcd's. */
 export const REQUEST_BYTES_MAX = SETTING_ROWS.etcdRequestBytesMax.usual;

@@ -4,9 +4,10 @@
  * Only apply can tell whether a script flushes, so every script that may write has an author. That
  * one has no id, and is encoded once for each login.
  */
+
+import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { encodeAuthor, NO_ID } from '../commands/audit/record.ts';
-import { LEVEL_5 } from '../settings.ts';
 import type { Login } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 
@@ -68,7 +69,7 @@ export const signed = (author: Uint8Array) => ({
 /** Gives the last row its author, unless it was refused. */
 export function signLast({ requests, call }: ProtocolOut, login: Login): void {
   const isCommand = requests.operation[requests.count - 1] !== 0;
-  if (!isCommand || call.server.offeredLevel() < LEVEL_5) return;
+  if (!isCommand || call.server.offeredLevel() < SINCE.auditTrail) return;
   const author = call.accessControl.authors.unique(login);
   if (author.length > 0) requests.signLast(author);
 }

@@ -16,12 +16,12 @@ import { RefusalLog } from '../access/refusal-log.ts';
 import { applyRule, isIdleWord, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
 import { isOpenToStrangers } from '../access/strangers.ts';
 import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../access/users.ts';
+import { SINCE } from '../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
 import { redacted } from '../commands/audit/actions.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
 import { SETTING_WORD_BYTES_MAX } from '../commands/settings/general.ts';
 import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../commands/users.ts';
-import { LEVEL_7 } from '../settings.ts';
 import { Authors, type Behalf } from './authors.ts';
 
 export const PASSWORD_BYTES_MAX = 1024;
@@ -307,7 +307,7 @@ const secretOf = (rule: string): Secret => ({
 
 /** Removals depend on the user, so apply checks only those. */
 function faultOf(rule: string, vocabulary: Vocabulary): string | null {
-  if (isIdleWord(rule) && vocabulary.level() < LEVEL_7) {
+  if (isIdleWord(rule) && vocabulary.level() < SINCE.valkeyRules) {
     return `${rule} needs feature level 7. It changes nothing, so you can leave it out`;
   }
   if (!isSecretRule(rule)) {

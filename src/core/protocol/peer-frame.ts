@@ -28,7 +28,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { ID_BYTES, IdTexts } from '../../base/id-texts.ts';
 import { Arena } from '../arena.ts';
-import { FEATURE_LEVEL_MAX } from '../settings.ts';
+import { FEATURE_LEVEL_MAX } from '../capabilities.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../types.ts';
 
 /** On the wire: a9 50 45 52. Shares the client frames' first byte, nothing after it. */

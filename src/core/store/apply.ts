@@ -19,6 +19,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget.ts';
+import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
 import type { Job } from '../commands/collections/collection.ts';
 import {
@@ -31,7 +32,7 @@ import {
 import { lineageAfter } from '../lineage.ts';
 import { decodeConfiguration } from '../members.ts';
 import type { ResultLane } from '../results.ts';
-import { decodeFormation, LEVEL_7, SESSIONS_LEVEL } from '../settings.ts';
+import { decodeFormation } from '../settings.ts';
 import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
 import { setSettings } from './cache/eviction.ts';
 import { advanceChain } from './chain.ts';
@@ -176,7 +177,7 @@ function* workAndEnd(state: StoreState): Job {
 function advanceTime(state: StoreState, header: EntryHeader): void {
   const { stamp, term } = header;
   const { sessions, settings } = state;
-  if (settings !== null && settings.featureLevel >= LEVEL_7) {
+  if (settings !== null && settings.featureLevel >= SINCE.lineage) {
     state.lineage = lineageAfter(state.lineage, header, state.logTime);
   }
   const elapsed = stamp - state.logTime;
@@ -184,7 +185,7 @@ function advanceTime(state: StoreState, header: EntryHeader): void {
   if (hasLeaseClock(state)) state.leaseClock.advance(elapsed, term !== state.appliedTerm);
   setEntryTime(state.scratch.transaction, stamp);
   if (state.fence.holdsExpiry) state.scratch.transaction.logTime = 0;
-  if (settings === null || settings.featureLevel < SESSIONS_LEVEL) {
+  if (settings === null || settings.featureLevel < SINCE.sessionTime) {
     sessions.time = stamp;
   } else {
     const elapsedMax = Math.ceil(settings.sessionIdleMs / ENTRIES_PER_IDLE_TIME);

@@ -12,10 +12,10 @@
  * Below level 4 the chain covers only the outcomes of commands and the size of their effects.
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
+import { SINCE } from '../capabilities.ts';
 import type { EntryHeader } from '../entry.ts';
 import { namedChecksum } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
-import { LEVEL_5 } from '../settings.ts';
 import { isAtCommandsLevel } from './databases.ts';
 import { liveKeys, logicalBytes, recordsDigest, type StoreState } from './state.ts';
 
@@ -32,7 +32,7 @@ export function advanceChain(
   const { scratch, settings } = state;
   if (settings !== scratch.chainSettings) {
     scratch.chainSettings = settings;
-    const hasNamed = settings !== null && settings.featureLevel >= LEVEL_5;
+    const hasNamed = settings !== null && settings.featureLevel >= SINCE.namedSettings;
     scratch.chainSettingsCrc = hasNamed ? namedChecksum(settings.named) | 0 : 0;
   }
   const outcomesAt = HEAD_BYTES + (isAtCommandsLevel(state) ? DIGEST_BYTES : 0);

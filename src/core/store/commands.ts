@@ -18,15 +18,10 @@ import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { equalRanges } from '../../base/copy.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
+import { SINCE } from '../capabilities.ts';
 import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
-import {
-  changeSettings,
-  checkChanges,
-  decodeChanges,
-  LEVEL_5,
-  TRANSACTIONS_LEVEL,
-} from '../settings.ts';
+import { changeSettings, checkChanges, decodeChanges } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { evict } from './cache/evict.ts';
 import { setSettings } from './cache/eviction.ts';
@@ -67,7 +62,7 @@ export function execute(
   const isHolding = state.scratch.transaction.draft.held !== null;
   if (isHolding && view.operation !== OPERATION.COMMANDS) releaseKey(state);
   const isEarly =
-    (view.flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < LEVEL_5;
+    (view.flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < SINCE.auditTrail;
   if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {
@@ -232,7 +227,7 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
 
 /** Below its level the operation is unknown, as it is to the versions that run at that level. */
 function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (state.settings!.featureLevel < TRANSACTIONS_LEVEL) {
+  if (state.settings!.featureLevel < SINCE.transactions) {
     pushStatus(lane, STATUS.MALFORMED);
     return;
   }
@@ -248,7 +243,7 @@ function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView)
 
 /** The client's node draws the id: from level 5 on, and before that only for several groups. */
 function isFreeId({ settings, sessions }: StoreState, bytes: Uint8Array, { valueAt }: CommandView) {
-  const takesIds = settings!.groupCount > 1 || settings!.featureLevel >= LEVEL_5;
+  const takesIds = settings!.groupCount > 1 || settings!.featureLevel >= SINCE.drawnSessionIds;
   if (!takesIds || !isSafeU64(bytes, valueAt)) return false;
   const id = getU64(bytes, valueAt);
   return id > 0 && sessions.find(id) === null;

@@ -4,17 +4,17 @@
  *
  * `state.table` is the table that commands act on. Between commands it is that of database 0.
  */
-import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
+import { SINCE } from '../capabilities.ts';
 import type { StoreState } from './state.ts';
 import { hashOfTable, Table } from './table/table.ts';
 
 /** Whether apply follows the rules of feature level 4. */
 export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>
-  settings !== null && settings.featureLevel >= COMMANDS_LEVEL;
+  settings !== null && settings.featureLevel >= SINCE.commandWords;
 
 /** Whether leases have a clock of their own (lease-clock.ts). */
 export const hasLeaseClock = ({ settings }: StoreState): boolean =>
-  settings !== null && settings.featureLevel >= LEVEL_5;
+  settings !== null && settings.featureLevel >= SINCE.leaseClock;
 
 export function newTable({ slab, settings, leaseClock }: StoreState, database: number): Table {
   const table = new Table(slab, hashOfTable(database, settings!.tableSeed), leaseClock, database);

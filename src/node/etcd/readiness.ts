@@ -1,6 +1,7 @@
 /** Whether this node can serve etcd's calls. */
+
+import { SINCE } from '../../core/capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { isClosing } from '../common.ts';
 import { isTied } from '../group.ts';
 import { knownLevel } from '../replication/feature-level.ts';
@@ -38,7 +39,7 @@ export function obstacleOf(node: EtcdView, needsLeader: boolean): EtcdError | nu
     dismissal(node) ?? (needsLeader && isLeaderless(node) ? ETCD_ERROR.NO_LEADER : null);
   if (error !== null) return error;
   if (level === 0 || !hasState(node)) return NOT_READY;
-  if (level < LEVEL_5) return LEVEL_TOO_LOW;
+  if (level < SINCE.etcdKeys) return LEVEL_TOO_LOW;
   const isCurrent = node.roster.standing === 'member' && node.connections.logins.users.isKnown;
   return isCurrent ? null : NOT_READY;
 }

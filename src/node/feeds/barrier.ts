@@ -13,10 +13,11 @@
  * forwarding stream, because their index must also cover the writes in it. A leader's tickets have
  * their own (direct/tickets.ts).
  */
+
+import { SINCE } from '../../core/capabilities.ts';
 import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isLeading } from '../group.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
@@ -72,7 +73,7 @@ export class Barrier {
     const { heartbeatMs, requestTimeoutMs } = node.config;
     const waitedMs = node.now - this.#since;
     const level = knownLevel(node);
-    if (level > 0 && level < COMMANDS_LEVEL) {
+    if (level > 0 && level < SINCE.changeFeeds) {
       return waitedMs < LEVEL_HEARTBEATS * heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
     }
     return waitedMs < requestTimeoutMs ? null : 'UNAVAILABLE';
@@ -102,7 +103,7 @@ export function askLeader(node: FeedNode, route: Route, asker: Asker, reads: num
   if (isOpen && now - asker.askedAt < config.heartbeatMs) return;
   const leader = leaderOf(node, route);
   // Below this level, the leader may be of a release that knows no question.
-  if (leader === null || knownLevel(node) < COMMANDS_LEVEL) return;
+  if (leader === null || knownLevel(node) < SINCE.changeFeeds) return;
   if (reads === 0 && isReleased(node, leader)) {
     if (!mayAskReleased(node, route)) return;
     askReleasedForCommits(node, route, leader);

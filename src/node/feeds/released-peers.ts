@@ -5,10 +5,11 @@
  * They answer the barrier's question. But they ask with SYNC, or read the receipts of their subscriber
  * counts, and they have a message of its own to become a listener.
  */
+
+import { SINCE } from '../../core/capabilities.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { isVoter } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -19,7 +20,7 @@ import { FEED_TYPE } from './report.ts';
 import type { FeedsView } from './view.ts';
 
 export const isReleased = ({ levels }: Pick<FeedsView, 'levels'>, peer: Member): boolean =>
-  levels.of(peer) === COMMANDS_LEVEL;
+  levels.of(peer) === SINCE.changeFeeds;
 
 /** Such a leader takes any voter's question for a proof of its term (rule 1 of read-indexes.ts). */
 export const mayAskReleased = (

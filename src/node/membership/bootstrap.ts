@@ -7,6 +7,7 @@
  */
 import { putU32, toHex } from '../../base/bytes.ts';
 import type { ClusterId } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
@@ -16,14 +17,7 @@ import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-sett
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import {
-  COMMANDS_LEVEL,
-  encodeFormation,
-  type Formation,
-  LEVEL_5,
-  SCRIPT_BUDGET_DEFAULT,
-  SESSIONS_LEVEL,
-} from '../../core/settings.ts';
+import { encodeFormation, type Formation, SCRIPT_BUDGET_DEFAULT } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
@@ -62,8 +56,8 @@ export function levelToForm({ config: { settings } }: MembershipView): number {
   const named = namedChanges(USUAL_NAMED, settings.named);
   const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
   if (settings.awaitsRestore || fixed.length > 0)
-    return Math.max(LEVEL_5, ...fixed.map(({ level }) => level));
-  return settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
+    return Math.max(SINCE.namedSettings, ...fixed.map(({ level }) => level));
+  return settings.groupCount > 1 ? SINCE.groups : 0;
 }
 
 const knowLevel = (node: MembershipView, members: readonly Member[]): boolean =>
@@ -147,11 +141,11 @@ function writeFormation(
 ): void {
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
-  const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
+  const levels = voters.map((member) => levelKnownBy(node, member) ?? SINCE.sessionIds);
   const asked = node.config.settings;
   const featureLevel = Math.max(levelToForm(node), Math.min(asked.featureLevel, ...levels));
-  const scriptBudget = featureLevel < COMMANDS_LEVEL ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
-  const readLeases = asked.readLeases && featureLevel >= COMMANDS_LEVEL;
+  const scriptBudget = featureLevel < SINCE.scripts ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
+  const readLeases = asked.readLeases && featureLevel >= SINCE.fastReads;
   const settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget, readLeases };
   formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });
 }

@@ -1,6 +1,7 @@
 /** How a change of the wanted members gets into the log: from a client, or from a leader itself. */
 
 import { type Failure, failure } from '../../base/errors.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
 import { type Host, zoneCount } from '../../core/placement/planner.ts';
 import type { CatalogChange, Login, Refusal } from '../../core/protocol/logins.ts';
@@ -17,7 +18,6 @@ import {
   readAddress,
   writeRecord,
 } from '../../core/roster/record.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
@@ -132,7 +132,8 @@ export function proposeChange(
 ): boolean {
   const record = currentRecord(node);
   const level = group.store.settings?.featureLevel ?? 0;
-  if (!mayProposeOwn(group) || level < COMMANDS_LEVEL || typeof record === 'string') return false;
+  if (!mayProposeOwn(group) || level < SINCE.memberChanges || typeof record === 'string')
+    return false;
   if (typeof applyChange(record, change, 0) === 'string') return false;
   return proposeWords(node, group, loggedWords(node, change, record), author);
 }

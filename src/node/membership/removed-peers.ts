@@ -11,8 +11,8 @@
  *    level only once it has caught up: its snapshot may be older than the raise.
  */
 import type { NodeId } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { LEVEL_6 } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { keepLink } from './follow.ts';
@@ -27,7 +27,8 @@ export const isBarred = (node: MembershipView, id: NodeId): boolean =>
 
 const isBelowLevel6 = (node: MembershipView): boolean =>
   node.memberWatch.hasCaughtUp &&
-  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? LEVEL_6) < LEVEL_6;
+  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? SINCE.revocations) <
+    SINCE.revocations;
 
 export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);

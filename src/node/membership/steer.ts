@@ -14,6 +14,7 @@
  *    record does not mention.
  */
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
 import { holdersOf } from '../../core/placement/codec.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
@@ -21,7 +22,6 @@ import { isChangePending } from '../../core/raft/membership.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberLine } from '../../core/roster/record.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
@@ -47,7 +47,8 @@ const isFree = (group: Group): boolean =>
 export function addJoiners(node: MembershipView, seekers: readonly Member[]): void {
   const joiners = seekers.filter((seeker) => {
     const wish = node.roster.wishFor(seeker);
-    const isAble = (node.levels.of(seeker) ?? 0) >= COMMANDS_LEVEL && !node.foreign.has(seeker.id);
+    const isAble =
+      (node.levels.of(seeker) ?? 0) >= SINCE.memberChanges && !node.foreign.has(seeker.id);
     return (wish === 'voter' || wish === 'learner') && isAble;
   });
   const group = findGroup(node, CATALOG_GROUP);

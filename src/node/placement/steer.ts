@@ -9,11 +9,12 @@
  * 3. In the catalog's group every node stays, as a learner if not as a voter. membership/steer.ts
  *    adds and removes those.
  */
+
+import { SINCE } from '../../core/capabilities.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import {
   adoptedRevision,
@@ -97,7 +98,7 @@ function swapVoters(node: PlacementView, group: Group, ids: readonly number[]): 
 /** Usually the node of the client that has changed them is faster (spreading/library-groups.ts). */
 function copyLibraries(node: PlacementView, group: Group, catalog: Group): void {
   const { store } = group;
-  const hasLevel = (store.settings?.featureLevel ?? 0) >= LEVEL_5;
+  const hasLevel = (store.settings?.featureLevel ?? 0) >= SINCE.functions;
   // A paused job may have stored only a part of its change.
   if (!hasLevel || node.pausedJob !== null || !mayProposeOwn(group)) return;
   const revision = librariesRevision(catalog.store);

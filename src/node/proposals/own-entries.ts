@@ -1,10 +1,10 @@
 /** Entries that a leader proposes by itself, from what it has applied: one at a time. */
 
+import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { signed } from '../../core/protocol/authors.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -41,7 +41,7 @@ const NO_AUTHOR = new Uint8Array(0);
 
 /** The author, if the group's feature level has authors. */
 export const authorAt = ({ store }: Group, author: Uint8Array): Uint8Array =>
-  (store.settings?.featureLevel ?? 0) >= LEVEL_5 ? author : NO_AUTHOR;
+  (store.settings?.featureLevel ?? 0) >= SINCE.auditTrail ? author : NO_AUTHOR;
 
 export function proposeWords(
   node: ProposalsView,

@@ -6,12 +6,12 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { evictAhead } from '../cache/evictor.ts';
 import { wake } from '../common.ts';
@@ -58,7 +58,7 @@ const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest
 
 export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
   const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
-  const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < LEVEL_5;
+  const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
   const request = isEarly ? forLowerLevel(group, given) : given;
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);

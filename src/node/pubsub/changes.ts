@@ -9,10 +9,10 @@
  *    the confirmation.
  */
 
+import { SINCE } from '../../core/capabilities.ts';
 import { failureText } from '../../core/commands/failures.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { isFollowed, isLeaderless, wantReports } from '../feeds/progress.ts';
@@ -163,7 +163,7 @@ const slotsOf = ({ connections }: PubSubNode, { listener }: Subscriber) =>
 
 /** Below this level, a peer may be of a release that knows no pub/sub. */
 export const hasPubSub = (node: PubSubNode): boolean =>
-  node.phase === 'serving' && knownLevel(node) >= COMMANDS_LEVEL;
+  node.phase === 'serving' && knownLevel(node) >= SINCE.changeFeeds;
 
 const knowsUsers = ({ connections }: PubSubNode): boolean => connections.logins.users.isKnown;
 

@@ -29,6 +29,7 @@ import {
   type StoreId,
   type Term,
 } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { allMembers, includesMember, isVoter } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Append } from '../../core/raft/message.ts';
@@ -39,7 +40,6 @@ import {
   type Positions,
   REPAIR_TYPE,
 } from '../../core/repair/codec.ts';
-import { LEVEL_7 } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { comparePositions, LOG_START, type Position } from '../../core/wal/flush.ts';
 import { failNode, findGroup } from '../common.ts';
@@ -113,8 +113,8 @@ export function tickSetBack(node: RepairView): void {
 /** Below level 7 a node only repeats the report of rule 4, in case it was lost. */
 function reportsTo(node: RepairView, configuration: Configuration, member: Member): boolean {
   const { end } = seenOf(node.setBack, member);
-  if (leastLevel(node) < LEVEL_7) {
-    return end === BEYOND_EVERY_LOG && (levelKnownBy(node, member) ?? 0) >= LEVEL_7;
+  if (leastLevel(node) < SINCE.setBackReports) {
+    return end === BEYOND_EVERY_LOG && (levelKnownBy(node, member) ?? 0) >= SINCE.setBackReports;
   }
   return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
 }
@@ -170,7 +170,7 @@ function isOneOfTwoVoters({ raft }: Group): boolean {
 /** Rule 4. Raft resends the entries in any case, which is all that helps an older version. */
 export function followerLostEntries(node: RepairView, group: Group, follower: Member): void {
   const fact = `node ${follower.id} has lost entries of group ${group.id} that it had synced`;
-  if (levelKnownBy(node, follower)! < LEVEL_7) {
+  if (levelKnownBy(node, follower)! < SINCE.setBackReports) {
     const outcome = 'Its version cannot replace its store, so it only catches up';
     noteFinding(node, `${fact}. ${outcome}`);
     return;
@@ -184,7 +184,7 @@ export function followerLostEntries(node: RepairView, group: Group, follower: Me
 /** Rule 7. */
 export function noteRejection(node: RepairView, group: Group, append: Append): void {
   const { from, term, previousIndex } = append;
-  if (levelKnownBy(node, from)! >= LEVEL_7) return;
+  if (levelKnownBy(node, from)! >= SINCE.setBackReports) return;
   const { setBack, now, config } = node;
   const known = setBack.rejected.get(group.id);
   if (known?.term !== term || known.previousIndex !== previousIndex) {

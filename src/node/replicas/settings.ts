@@ -9,9 +9,10 @@
  * 4. A group without read leases needs no promises. Nodes below level 6 could not read the waiver.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '../../core/protocol/http/limits.ts';
 import { ringOf } from '../../core/router/ring.ts';
-import { DURABILITIES, LEVEL_6 } from '../../core/settings.ts';
+import { DURABILITIES } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
@@ -33,7 +34,8 @@ export function applySettings(node: ReplicasView): void {
     const group = node.awake[at]!;
     const { eviction, settings: own } = group.store;
     if (eviction !== null) node.cache.isOn = true;
-    const areWaived = own !== null && own.featureLevel >= LEVEL_6 && !own.readLeases;
+    const areWaived =
+      own !== null && own.featureLevel >= SINCE.immediateFailover && !own.readLeases;
     if (areWaived !== group.raft.waivesPromises)
       stepRaft(node, group, { kind: 'promises', areWaived });
   }

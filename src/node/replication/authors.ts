@@ -3,10 +3,10 @@
  * it is removed again on the way to a log that cannot take it.
  */
 
+import { SINCE } from '../../core/capabilities.ts';
 import { withAuthor } from '../../core/command.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { controlEntriesAfter } from '../../core/raft/log.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
@@ -31,7 +31,7 @@ function inheritsLevel({ raft: { leading, log }, store }: Group): boolean {
   let inherits = INHERITED.get(leading) ?? null;
   if (inherits !== null) return inherits;
   inherits = controlEntriesAfter(log, store.appliedIndex).some(
-    (entry) => entryIndex(entry) < leading.noopIndex && levelSetBy(entry) >= LEVEL_5,
+    (entry) => entryIndex(entry) < leading.noopIndex && levelSetBy(entry) >= SINCE.auditTrail,
   );
   INHERITED.set(leading, inherits);
   return inherits;
@@ -44,5 +44,5 @@ export function forLeader(
   request: RoutedRequest,
 ): RoutedRequest {
   const level = node.levels.of(leader) ?? node.routes[0]!.replica?.store.settings?.featureLevel;
-  return (level ?? 0) >= LEVEL_5 ? request : withoutAuthor(request);
+  return (level ?? 0) >= SINCE.auditTrail ? request : withoutAuthor(request);
 }

@@ -10,6 +10,7 @@
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
 import {
@@ -23,13 +24,7 @@ import {
 import { allMembers, sameMember } from '../../core/members.ts';
 import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import {
-  COMMANDS_LEVEL,
-  decodeChanges,
-  decodeFormation,
-  FEATURE_LEVEL_MAX,
-  numberIn,
-} from '../../core/settings.ts';
+import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
 import { isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
@@ -82,7 +77,7 @@ export function checkLevel(node: ReplicationView, group: Group, level: number): 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
 function isWithin(node: ReplicationView, level: number, request: RoutedRequest): boolean {
   if (level >= ALL_COMMANDS_LEVEL) return true;
-  if (level >= COMMANDS_LEVEL && !isCommandList(request.operation)) return true;
+  if (level >= SINCE.commandWords && !isCommandList(request.operation)) return true;
   return node.summary.read(request).level <= level;
 }
 
@@ -93,7 +88,7 @@ const isCurrent = ({ store, raft }: Group): boolean =>
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
 export function knownLevel({ groups, routes }: Pick<ReplicationView, 'groups' | 'routes'>): number {
   // Several groups form at this level, and a replica that is being filled shows none.
-  if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
+  if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? SINCE.groups;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
   for (const group of groups) {
     const level = group.store.settings?.featureLevel ?? 0;
@@ -122,7 +117,7 @@ export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
  */
 export function takesWords(node: ReplicationView): boolean {
   const level = leastLevel(node);
-  return level === 0 || level >= COMMANDS_LEVEL;
+  return level === 0 || level >= SINCE.commandWords;
 }
 
 /** Finds the last entry of a recovered log that sets a level. */
@@ -138,7 +133,7 @@ export function offeredLevel({ routes }: ReplicationView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
-  return isLower ? Math.max(level, COMMANDS_LEVEL) : FEATURE_LEVEL_MAX;
+  return isLower ? Math.max(level, SINCE.commandWords) : FEATURE_LEVEL_MAX;
 }
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */

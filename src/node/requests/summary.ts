@@ -21,6 +21,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId } from '../../base/units.ts';
 import { WORK } from '../../core/budget.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { type CommandView, newCommandView, readCommand, rewritten } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
@@ -31,7 +32,6 @@ import { isFreeingWrite } from '../../core/etcd/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../../core/settings.ts';
 import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/transaction.ts';
 import { TxReader } from '../../core/transaction-reader.ts';
 import {
@@ -255,9 +255,9 @@ export class Summary {
     this.#source = source;
     this.#begin(ring);
     this.growth = size + KEY_OVERHEAD_BYTES;
-    this.level = database !== 0 || isCommandList(operation) ? COMMANDS_LEVEL : 0;
+    this.level = database !== 0 || isCommandList(operation) ? SINCE.commandWords : 0;
     if (isTransaction(operation)) {
-      this.level = Math.max(this.level, TRANSACTIONS_LEVEL);
+      this.level = Math.max(this.level, SINCE.transactions);
       this.#readSteps(null);
     } else if (operation === OPERATION.ETCD) this.#noteEtcd();
     else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
@@ -268,7 +268,7 @@ export class Summary {
   }
 
   #noteEtcd(): void {
-    this.level = LEVEL_5;
+    this.level = SINCE.etcdKeys;
     this.owner = CATALOG_GROUP;
   }
 

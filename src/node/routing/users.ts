@@ -19,13 +19,13 @@
 import { type Millis, NOBODY } from '../../base/units.ts';
 import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
 import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { HAS_REVOCATIONS, HAS_USERS } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
@@ -127,8 +127,8 @@ export function followUsers(node: RoutingView): void {
     noteProgress(node, group);
   }
   const awaitsSeed = config.firstUsers !== '' && logins.users.revision === 0;
-  const level = group?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
-  logins.accessControl.isSeeding = awaitsSeed && level >= COMMANDS_LEVEL;
+  const level = group?.store.settings?.featureLevel ?? SINCE.users;
+  logins.accessControl.isSeeding = awaitsSeed && level >= SINCE.users;
   if (logins.accessControl.isSeeding && group !== null) proposeFirstUsers(node, group);
   watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
   logins.users.isKnown ||= watch.hasJustLearnt;

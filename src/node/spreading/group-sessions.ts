@@ -8,8 +8,8 @@
  * 3. A node that sees a session in use renews it in all groups, several times in its idle time.
  */
 import { getU64, putU64 } from '../../base/bytes.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
@@ -54,7 +54,7 @@ function commandToOpen(id: number): Uint8Array {
 /** An OPEN_SESSION for a cluster of one group. Below level 5 the store makes the id. */
 export function withDrawnId(node: SpreadingView, request: RoutedRequest): RoutedRequest {
   const level = findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
-  if (level < LEVEL_5) return request;
+  if (level < SINCE.drawnSessionIds) return request;
   const { requester, slot, operation } = request;
   const source = commandToOpen(drawId(node));
   return { requester, slot, operation, source, at: 0, bytes: source.length };

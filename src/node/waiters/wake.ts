@@ -7,10 +7,10 @@
  */
 
 import { Budget, WORK } from '../../core/budget.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { spanOf, TYPE } from '../../core/commands/collections/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../core/settings.ts';
 import { peekCollection } from '../../core/store/collections/peek.ts';
 import { reportingReplica } from '../feeds/progress.ts';
 import type { Group } from '../group.ts';
@@ -37,7 +37,7 @@ export function wake(node: WaitersView, queue: Queue, budget: Budget): void {
 
 /** If not, an entry or a snapshot will still bring the stream, and report the key. */
 const mayLook = ({ rebuild, store }: Group): boolean =>
-  rebuild === null && (store.settings?.featureLevel ?? 0) >= COMMANDS_LEVEL;
+  rebuild === null && (store.settings?.featureLevel ?? 0) >= SINCE.blocking;
 
 /** Of several keys, the first in the command wins. */
 function offer(waiter: Waiter, queue: Queue): void {
@@ -110,7 +110,7 @@ function look(node: WaitersView, queue: Queue, replica: Group | null): void {
 
 /** A replica below level 6 has yet to apply the waiters' first attempts, and will report the key then. */
 function claimingGroups({ waiters }: Queue, replica: Group | null): string[] {
-  if (replica !== null && replica.store.settings!.featureLevel < LEVEL_6) return [];
+  if (replica !== null && replica.store.settings!.featureLevel < SINCE.redis8) return [];
   const groups = new Set<string>();
   for (const { isBlocked, wait } of waiters)
     if (isBlocked && wait.claimMs >= 0) groups.add(wait.group);

@@ -6,8 +6,8 @@
  */
 
 import { Budget, WORK } from '../../core/budget.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import type { Connection } from '../clients/connection.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { SEND_WORK, unsentBytesMax } from './outlets.ts';
@@ -57,7 +57,7 @@ function checkTrackers(node: WatchNode): void {
   const level = knownLevel(node);
   for (const tracker of trackers.byConnection.values()) {
     // It has asked before the node knew its level.
-    if (level > 0 && level < COMMANDS_LEVEL)
+    if (level > 0 && level < SINCE.changeFeeds)
       node.connections.kill(tracker.observer.connection, 'missed-messages');
     else if (checkRights(tracker) || checkMissed(node, tracker)) trackers.due.add(tracker);
   }

@@ -18,8 +18,8 @@ import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
 import type { Rights } from '../../core/access/rights.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
@@ -64,7 +64,7 @@ export class Keys {
 
   count({ connector }: KeyExchange): Promise<Answer> {
     return this.guarded(async () => {
-      const length = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
+      const length = this.#featureLevel() < SINCE.databases ? 1 : DATABASES;
       // The counts are not of one moment.
       const keys = await Promise.all(
         Array.from({ length }, (_, db) => connector.client.count({ db })),

@@ -4,8 +4,8 @@
  */
 
 import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
+import { SINCE } from '../../core/capabilities.ts';
 import type { Kind } from '../../core/commands/audit/actions.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
@@ -36,7 +36,7 @@ export class TrailWriter {
   }
 
   async #send({ user, address }: Actor, words: readonly Word[], db: number) {
-    if ((settingsOf(this.#node)?.featureLevel ?? LEVEL_5) < LEVEL_5) return null;
+    if ((settingsOf(this.#node)?.featureLevel ?? SINCE.auditTrail) < SINCE.auditTrail) return null;
     const client = new ApexClient('this-node:1', {
       openStream: () => this.#open(null, { address, user: user.name }),
       environment: false,

@@ -5,7 +5,7 @@
  * requests share one round of such probes.
  */
 import { addressText } from '../../client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../../core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Member, Members } from '../api/members.ts';

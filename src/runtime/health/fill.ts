@@ -1,5 +1,5 @@
 /** How close this node's replicas are to refusing writes, and the warnings about that. */
-import { LEVEL_6 } from '../../core/settings.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { type Fill, fillOf } from '../../core/store/cache/fill.ts';
 import { clientKeys, type StoreState } from '../../core/store/state.ts';
 import type { NodeState } from '../../node/state.ts';
@@ -53,7 +53,7 @@ export function emptyScopeText(node: NodeState): string | null {
   ];
   if (needs.length === 0) return null;
   const hasStar = named.maxmemoryPrefixes.some((prefix) => prefix.endsWith('*'));
-  const isLiteral = hasStar && stores[0]!.settings!.featureLevel < LEVEL_6;
+  const isLiteral = hasStar && stores[0]!.settings!.featureLevel < SINCE.starInPrefixes;
   const hint = isLiteral ? '. Below feature level 6, write a prefix without its final star' : '';
   return `nothing can be evicted, because no key ${needs.join(' and ')}${hint}`;
 }

@@ -1,8 +1,8 @@
 /** What a node's own replicas say about a move. Every node holds group 0, which has the report. */
 
+import { SINCE } from '../../core/capabilities.ts';
 import { REPORT_RECORD } from '../../core/commands/follow/phases.ts';
 import { readFollowReport } from '../../core/commands/follow/standby.ts';
-import { LEVEL_6 } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { followRecordOf, isFenced } from '../../core/store/fence.ts';
 import { hasDiverged } from '../../core/switch-over/history.ts';
@@ -27,7 +27,7 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
   const fenced = node.groups.filter(({ store }) => isFenced(store));
   if (fenced.length === 0) return null;
   const catalog = catalogOf(node);
-  const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= LEVEL_6;
+  const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= SINCE.standby;
   const records = fenced.map(({ store }) => followRecordOf(store));
   if (records.some(({ phase }) => phase === 'sealed'))
     return { phase: 'sealed', takesReports, hasDiverged: false, ...UNREPORTED };

@@ -7,7 +7,6 @@ import { addressOf, ask, pairsIn, put } from '../../backup/testing/etcd-keys.ts'
 import { kv } from '../../cli/testing/file-commands.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { LEVEL_6, LEVEL_7 } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import { Fence } from '../follow/fence.ts';
 import { follow } from '../follow/loop.ts';
@@ -66,14 +65,14 @@ test.each([1, 3])(
 );
 
 test('below feature level 7 the second move names that level, and advises no deletion', async () => {
-  const { node, url } = await start({ featureLevel: LEVEL_6 });
+  const { node, url } = await start({ featureLevel: 6 });
   expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
   const { said } = await kv(node, `import ${url}`);
   expect(said).toContain('kv config set feature-level 7');
   expect(said).not.toContain('FLUSHALL');
 });
 
-test.each([LEVEL_6, LEVEL_7])(
+test.each([6, 7])(
   'at level %d, a cut-over into an open cluster succeeds only for the source that it has copied',
   async (featureLevel) => {
     const [first, second] = [await start({ featureLevel }), await start({ featureLevel })];

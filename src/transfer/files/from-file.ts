@@ -1,7 +1,7 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 
 import { Glob } from '../../base/glob.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../core/settings.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import {
   belowLevel6,
@@ -89,7 +89,7 @@ export class FileImport {
   /** The pending writes, by database and key. The writes of one batch may be applied in any order. */
   readonly #batch = new Map<string, () => Promise<unknown>>();
   #flushedAt = 0;
-  #level = LEVEL_6;
+  #level = SINCE.redis8;
 
   constructor(file: RecordSource, wish: FileWish) {
     this.#file = file;
@@ -113,15 +113,15 @@ export class FileImport {
         throw new FileFault(`${cause}. --db needs a file with one database`, line);
       }
       const db = this.#wish.db ?? record.db;
-      if (level < COMMANDS_LEVEL && (db !== 0 || part.type !== 'string')) {
+      if (level < SINCE.collections && (db !== 0 || part.type !== 'string')) {
         const what = db === 0 ? `a ${part.type}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
       }
-      if (level < LEVEL_5 && hasExpiringFields(part)) {
+      if (level < SINCE.expiringFields && hasExpiringFields(part)) {
         const remedy = 'kv config set feature-level 5';
         throw new FileFault(`a field that expires needs feature level 5 (${remedy})`, line);
       }
-      if (level < LEVEL_6 && needsLevel6(part)) note('level 6', LOST_BELOW_LEVEL_6);
+      if (level < SINCE.redis8 && needsLevel6(part)) note('level 6', LOST_BELOW_LEVEL_6);
       if (end === 'last') this.keys++;
     }
   }
@@ -131,7 +131,7 @@ export class FileImport {
     let endsAt: number | null = null;
     const records = this.#records('importing', () => {}, true);
     for await (const { key, part: read, expiresAt, end, db } of records) {
-      const part = this.#level < LEVEL_6 && needsLevel6(read) ? belowLevel6(read) : read;
+      const part = this.#level < SINCE.redis8 && needsLevel6(read) ? belowLevel6(read) : read;
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
       const isWhole = end === 'last' && upload === null;

@@ -1,8 +1,8 @@
 /** Streams of commands into real groups. test/system/moving has real sources. */
 import { expect, onTestFinished, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../core/settings.ts';
 import { restoreWarnings } from '../../runtime/backup/warnings.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { CommandStream } from './command-stream.ts';
@@ -105,7 +105,7 @@ test('batches apply in order if one is overtaken, repeated, or too large', async
 });
 
 test('a cluster below feature level 5 cannot follow', async () => {
-  await expect(start(1, COMMANDS_LEVEL)).rejects.toThrow(/kv config set feature-level 5/);
+  await expect(start(1, 4)).rejects.toThrow(/kv config set feature-level 5/);
 });
 
 test('a new importer locks out the one before', async () => {

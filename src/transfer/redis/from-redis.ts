@@ -1,7 +1,7 @@
 /** Copies the keys of a running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { LEVEL_5, LEVEL_6 } from '../../core/settings.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';
@@ -146,7 +146,7 @@ export class RedisImport {
     if (!hasExpiringFields(part)) return await this.#atLevel(part);
     const { connection } = this.#target;
     this.#level ??= await connection.level();
-    if (this.#level < LEVEL_5) return null;
+    if (this.#level < SINCE.expiringFields) return null;
     if (this.#fieldShiftMs === null) {
       const field = part.elements[2 * part.expiresAt.findIndex((ms) => ms !== null)]!;
       const redis = await this.#source.readFieldClock(key, field);
@@ -164,7 +164,7 @@ export class RedisImport {
   async #atLevel(part: Part): Promise<Part> {
     if (!needsLevel6(part)) return part;
     this.#level ??= await this.#target.connection.level();
-    if (this.#level >= LEVEL_6) return part;
+    if (this.#level >= SINCE.redis8) return part;
     if (!this.#hasNotedLevel) this.#progress.say(`note: ${LOST_BELOW_LEVEL_6}`);
     this.#hasNotedLevel = true;
     return belowLevel6(part);

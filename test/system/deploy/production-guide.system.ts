@@ -11,7 +11,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, cpSync, existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe } from 'node:test';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { coverageTest, type Fixture, shared, systemTest } from '../harness/fixture.ts';
 import { REPOSITORY, succeed } from '../harness/programs.ts';
 import { eventually } from '../harness/repeat.ts';

@@ -1,5 +1,4 @@
 /** The scenarios of the check `integration`, in their order. */
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { RELEASES, releaseOf } from './released.ts';
 import type { Scenario } from './scenario.ts';
 import { alone } from './scenarios/alone.ts';
@@ -20,7 +19,7 @@ import { releasedData, upgrade } from './scenarios/upgrade.ts';
 import { wipe } from './scenarios/wipe.ts';
 import { wrongCluster } from './scenarios/wrong-cluster.ts';
 
-const WITH_GROUPS = RELEASES.filter(({ featureLevel }) => featureLevel >= COMMANDS_LEVEL);
+const WITH_GROUPS = RELEASES.filter(({ featureLevel }) => featureLevel >= 4);
 const UPGRADES = RELEASES.flatMap((release) =>
   WITH_GROUPS.includes(release) ? [rolling(release, 1), rolling(release, 4)] : [upgrade(release)],
 );

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../../src/core/settings.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import { connect } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
@@ -102,10 +101,10 @@ export async function contentsOf(
 ): Promise<Contents> {
   const redis = connect(address);
   const contents: Contents = {};
-  const apart = level >= LEVEL_5 ? ATTACHED : [];
+  const apart = level >= 5 ? ATTACHED : [];
   try {
-    if (level >= LEVEL_5) Object.assign(contents, await contentsOfLevel5(address, redis));
-    for (const line of level >= LEVEL_5 ? [...OTHERS, ...OTHERS_OF_LEVEL_5] : OTHERS)
+    if (level >= 5) Object.assign(contents, await contentsOfLevel5(address, redis));
+    for (const line of level >= 5 ? [...OTHERS, ...OTHERS_OF_LEVEL_5] : OTHERS)
       contents[line] = digestOf(leavesOf(await redis.call(...line.split(' '))));
     for (const prefix of INDEXED) {
       const leaves = leavesOf(await redis.call('RANGE', prefix));

@@ -1,11 +1,5 @@
 /** What a cluster serves and refuses at a feature level, and the raise to the highest one. */
-import {
-  COMMANDS_LEVEL,
-  FEATURE_LEVEL_MAX,
-  LEVEL_5,
-  LEVEL_6,
-  TRANSACTIONS_LEVEL,
-} from '../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { type Ran, run } from '../harness/programs.ts';
@@ -26,17 +20,17 @@ const FLUSH = 'FLUSHALL';
 
 /** Samples of the prompt's commands. Those of level 4 are in level-4.ts. */
 const COMMANDS: readonly Command[] = [
-  { text: 'SET a 1 EX 10', level: TRANSACTIONS_LEVEL },
-  { text: 'SET a 2 XX', level: TRANSACTIONS_LEVEL },
-  { text: 'TTL a', level: TRANSACTIONS_LEVEL },
-  { text: 'SCAN 0', level: TRANSACTIONS_LEVEL },
-  { text: 'MSET a 1 b 2', level: TRANSACTIONS_LEVEL },
-  { text: 'SET expires 1 PX 1', level: TRANSACTIONS_LEVEL },
-  { text: FLUSH, level: TRANSACTIONS_LEVEL },
-  { text: 'HGETDEL no-hash FIELDS 1 a', level: LEVEL_5 },
-  { text: 'HEXPIRE no-hash 9 FIELDS 1 a', level: LEVEL_5 },
-  { text: 'FUNCTION STATS', level: LEVEL_5 },
-  { text: 'SETTINGS GET timeout', level: LEVEL_6 },
+  { text: 'SET a 1 EX 10', level: 3 },
+  { text: 'SET a 2 XX', level: 3 },
+  { text: 'TTL a', level: 3 },
+  { text: 'SCAN 0', level: 3 },
+  { text: 'MSET a 1 b 2', level: 3 },
+  { text: 'SET expires 1 PX 1', level: 3 },
+  { text: FLUSH, level: 3 },
+  { text: 'HGETDEL no-hash FIELDS 1 a', level: 5 },
+  { text: 'HEXPIRE no-hash 9 FIELDS 1 a', level: 5 },
+  { text: 'FUNCTION STATS', level: 5 },
+  { text: 'SETTINGS GET timeout', level: 6 },
 ];
 
 /** A command above level 4 is unknown, unless the node is not sure of its level. */
@@ -44,7 +38,7 @@ function isRefusal(line: string, { text, level }: Command): boolean {
   const isUnknown = text
     .split(' ')
     .some((word, at) => line.includes(`unknown ${at === 0 ? '' : 'sub'}command '${word}'`));
-  return line.startsWith('FEATURE_LEVEL_TOO_LOW ') || (level > COMMANDS_LEVEL && isUnknown);
+  return line.startsWith('FEATURE_LEVEL_TOO_LOW ') || (level > 4 && isUnknown);
 }
 
 /** The node refuses the commands above `level`. This changes no key. */
@@ -53,7 +47,7 @@ export async function demandRefusedAbove(
   id: number,
   level: number,
 ): Promise<void> {
-  if (level < COMMANDS_LEVEL) await demandLevel4Refused(cluster, id);
+  if (level < 4) await demandLevel4Refused(cluster, id);
   const refused = COMMANDS.filter((it) => it.level > level);
   if (refused.length === 0) return;
   const texts = refused.map(({ text }) => text);

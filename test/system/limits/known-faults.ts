@@ -52,7 +52,11 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     seed: 3,
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
-      { file: 'src/core/commands/table.ts', find: 'level >= LEVEL_6 &&', replace: 'false &&' },
+      {
+        file: 'src/core/commands/table.ts',
+        find: 'level >= SINCE.storedLongKeys &&',
+        replace: 'false &&',
+      },
     ],
   },
   {

@@ -9,7 +9,7 @@ import { hashToHex } from '../../../src/base/hash.ts';
 import { newPrng, nextWord } from '../../../src/base/prng.ts';
 import { NAMED_BEFORE, USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
-import { DEFAULT_SETTINGS, LEVEL_5 } from '../../../src/core/settings.ts';
+import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { checkWholeStore } from '../../../src/core/store/check.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
@@ -47,7 +47,7 @@ async function start(directory: string, { isNative, entropy, ...given }: Formati
       return { node, driver: node };
     },
   };
-  const named = given.featureLevel < LEVEL_5 ? NAMED_BEFORE : USUAL_NAMED;
+  const named = given.featureLevel < 5 ? NAMED_BEFORE : USUAL_NAMED;
   const { segmentBytes, regionBytes } = NODE_DEFAULTS;
   members = await bootCluster(directory, 1, {
     knobs: {

@@ -9,15 +9,11 @@ import { RandomRequests } from '../../../sim/run/etcd/random-requests.ts';
 import { drawCall } from '../../../sim/run/random-calls.ts';
 import { NO_SCRIPTS } from '../../../sim/run/random-scripts.ts';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { COMMAND, hasFlag } from '../../../src/core/commands/row.ts';
 import { SOURCE_BYTES_MAX } from '../../../src/core/commands/scripts.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
-import {
-  COMMANDS_LEVEL,
-  FEATURE_LEVEL_MAX,
-  LEVEL_5,
-  SCRIPT_BUDGET_DEFAULT,
-} from '../../../src/core/settings.ts';
+import { SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { MIB } from '../heavy/data.ts';
 import { ABSOLUTE_MS_MIN, RandomCommands } from '../redis/random-commands.ts';
@@ -105,13 +101,13 @@ export class Plan {
     const streams = new Streams(seed);
     const stream = streams.stream('limits');
     this.#stream = stream;
-    this.level = streams.stream('level').between(COMMANDS_LEVEL, FEATURE_LEVEL_MAX);
+    this.level = streams.stream('level').between(4, FEATURE_LEVEL_MAX);
     this.formation = {
       featureLevel: this.level,
       groupCount: stream.pick([1, 1, 1, 1, 3]),
       quotaBytes: stream.pick(QUOTAS),
       // From level 5 on, a script gets 64 budgets, so the largest one would last for minutes.
-      scriptBudget: SCRIPT_BUDGET_DEFAULT * stream.pick([1, 1, 4, this.level < LEVEL_5 ? 50 : 10]),
+      scriptBudget: SCRIPT_BUDGET_DEFAULT * stream.pick([1, 1, 4, this.level < 5 ? 50 : 10]),
       isNative: stream.permille(700),
       entropy: stream.word(),
     };
@@ -124,7 +120,7 @@ export class Plan {
     const stream = this.#stream;
     const [hugeAt, copyAt] = [stream.below(2 * DRAWS), stream.below(2 * DRAWS)];
     const followsUntil =
-      this.level >= LEVEL_5 && this.#tag === '' && stream.permille(350) ? stream.below(DRAWS) : 0;
+      this.level >= 5 && this.#tag === '' && stream.permille(350) ? stream.below(DRAWS) : 0;
     this.hasFollowed = followsUntil > 0;
     for (let count = stream.below(6); count > 0; count--) yield this.#feature();
     for (let draw = 0; draw < DRAWS; draw++) {
@@ -142,7 +138,7 @@ export class Plan {
   }
 
   #draw(isHuge: boolean): Step[] {
-    const level5 = this.level >= LEVEL_5 ? 1 : 0;
+    const level5 = this.level >= 5 ? 1 : 0;
     const choices: [weight: number, draw: () => Step[]][] = [
       [60, () => this.#trial(isHuge)],
       [8 * level5, () => [this.#restore(isHuge)]],
@@ -161,7 +157,7 @@ export class Plan {
 
   #feature(): Step {
     const stream = this.#stream;
-    switch (stream.weighted([4, 4, 3, 3, 1, 1, this.level >= LEVEL_5 ? 3 : 0])) {
+    switch (stream.weighted([4, 4, 3, 3, 1, 1, this.level >= 5 ? 3 : 0])) {
       case 0:
         return lineStep(
           'index',
@@ -194,7 +190,7 @@ export class Plan {
   #entrance(isHuge: boolean): Entrance {
     const entrances = ['plain', 'MULTI', 'native', 'script', 'function'] as const;
     const entrance = entrances[this.#stream.weighted(isHuge ? [3, 1, 1, 6, 3] : [3, 2, 1, 3, 2])]!;
-    return entrance === 'function' && this.level < LEVEL_5 ? 'script' : entrance;
+    return entrance === 'function' && this.level < 5 ? 'script' : entrance;
   }
 
   #trial(isHuge: boolean): Step[] {
@@ -220,7 +216,7 @@ export class Plan {
   /** Small commands of the other generators fill keys of all types. Then a few get one extreme word. */
   #mixture(): Step[] {
     const stream = this.#stream;
-    const reference = this.level >= LEVEL_5 && stream.permille(400) ? 'Valkey' : 'Redis';
+    const reference = this.level >= 5 && stream.permille(400) ? 'Valkey' : 'Redis';
     const random = new RandomCommands(stream.word(), this.level, reference);
     const setting = {
       prefix: '{k}',
@@ -239,7 +235,7 @@ export class Plan {
           .flat()
           .map(({ words }) => words),
       () =>
-        new RandomValues(random, this.level < LEVEL_5).commands(
+        new RandomValues(random, this.level < 5).commands(
           `${this.#tag}v${stream.below(9)}`,
           stream.pick(VALUE_TYPES),
         ),
@@ -289,7 +285,7 @@ export class Plan {
     const kind = stream.pick([
       'SCRIPT LOAD',
       'EVAL',
-      ...(this.level >= LEVEL_5 ? ['FUNCTION LOAD'] : []),
+      ...(this.level >= 5 ? ['FUNCTION LOAD'] : []),
     ]);
     const count = drawCount(stream, Math.max(bytes, 1024), TX_BYTES_MAX);
     const commandOf = (n: number): Word[] => {

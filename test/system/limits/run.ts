@@ -12,12 +12,7 @@ import { itemsOf } from '../../../src/backup/contents.ts';
 import { Target } from '../../../src/backup/restore/target.ts';
 import { restoreWhole } from '../../../src/backup/restore/whole.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
-import {
-  LEVEL_5,
-  LEVEL_6,
-  QUOTA_BYTES_MAX,
-  SCRIPT_BUDGET_DEFAULT,
-} from '../../../src/core/settings.ts';
+import { QUOTA_BYTES_MAX, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { checkWholeStore } from '../../../src/core/store/check.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
@@ -175,13 +170,13 @@ class Run {
 
   async #deleteAll(): Promise<void> {
     const { subject, coverage } = this.#setting;
-    const hasLevel5 = this.#plan.level >= LEVEL_5;
+    const hasLevel5 = this.#plan.level >= 5;
     for (const state of statesOf(this.#copy!)) {
       for (const [database, keys] of batchesOf(state)) {
         const longest = Math.max(...keys.map(({ length }) => length));
         // The manual says that only this level can delete a key above the limit.
-        if (longest > KEY_BYTES_MAX && this.#plan.level < LEVEL_6)
-          await subject.changeSettings({ featureLevel: LEVEL_6 });
+        if (longest > KEY_BYTES_MAX && this.#plan.level < 6)
+          await subject.changeSettings({ featureLevel: 6 });
         const error = await subject.insist([
           ['SELECT', `${database}`],
           ['DEL', ...keys],
@@ -207,7 +202,7 @@ class Run {
 
   async #writeAgain(): Promise<void> {
     const { subject } = this.#setting;
-    const puts = this.#plan.level >= LEVEL_5 ? [putOf({ key: Uint8Array.of(1) })] : [];
+    const puts = this.#plan.level >= 5 ? [putOf({ key: Uint8Array.of(1) })] : [];
     const { etcd, settings } = this.#copy!.replicas[0]!.state;
     if (etcd !== null && settings!.named.maxmemory > 0) {
       // Only the quota makes the store compact by itself, and a compaction keeps what its own revision has deleted.
@@ -239,7 +234,7 @@ class Run {
     const changeSettings = async (change: object): Promise<void> => {
       // With the backup's policy, the new cluster could evict keys before they are compared.
       const error = await subject.changeSettings(
-        level < LEVEL_5 ? change : { ...change, maxmemoryPolicy: 'noeviction' },
+        level < 5 ? change : { ...change, maxmemoryPolicy: 'noeviction' },
       );
       demand(error === null, `the backup's settings were refused: ${error}`);
     };
@@ -252,12 +247,9 @@ class Run {
     const client = subject.client(100);
     const job = { plan, target: new Target(client), progress: SILENT, changeSettings, ...choices };
     const { tooLong, incomplete } = (await restoreWhole(job).finally(() => client.close()))!;
+    demand(tooLong === 0 || old.featureLevel < 5, 'a key above the limit was stored after level 4');
     demand(
-      tooLong === 0 || old.featureLevel < LEVEL_5,
-      'a key above the limit was stored after level 4',
-    );
-    demand(
-      incomplete === 0 || old.featureLevel < LEVEL_6 || this.#plan.hasFollowed,
+      incomplete === 0 || old.featureLevel < 6 || this.#plan.hasFollowed,
       'a client has stored an element above the limit at level 6',
     );
     const restored = statesOf(await takeCopy(subject, directory));

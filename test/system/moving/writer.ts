@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../../src/client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { RandomCommands, type Words } from '../redis/random-commands.ts';

@@ -5,8 +5,8 @@
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, latestRedis, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';

@@ -1,7 +1,6 @@
 /** Finds the commands and options of collections that a run has not compared, by Redis' own manual. */
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../../src/core/settings.ts';
 import type { Words } from './random-commands.ts';
 
 const GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo', 'hyperloglog'];
@@ -51,7 +50,7 @@ export class Coverage {
     names: readonly string[] | null,
     level: number,
   ): Promise<{ all: string[]; missed: string[] }> {
-    const groups = GROUPS.filter((it) => level >= LEVEL_5 || !LEVEL_5_GROUPS.includes(it));
+    const groups = GROUPS.filter((it) => level >= 5 || !LEVEL_5_GROUPS.includes(it));
     const forms = entriesOf(await redis.call('COMMAND', 'DOCS'))
       .filter(
         ([name, it]) =>

@@ -13,7 +13,6 @@ import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { COMMAND_WORDS_MAX, latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import {
@@ -106,7 +105,7 @@ export function differential(
       `${tally.inResp3} in RESP3, ${tally.inMulti} in MULTI, ${tally.inScripts} in scripts`,
       `${tally.errors} errors, ${tally.failedWatches} failed watches`,
     ];
-    if (level >= COMMANDS_LEVEL) {
+    if (level >= 4) {
       const { all, missed } = forms;
       demand(
         commands < COVERING_COMMANDS || missed.length === 0,
@@ -116,7 +115,7 @@ export function differential(
     }
     return `level ${level}, seed ${seed}: ${run.sent} commands (${parts.join(', ')}) and ${run.malformed} damaged streams agree`;
   };
-  const databases = level < COMMANDS_LEVEL ? 1 : DATABASES;
+  const databases = level < 4 ? 1 : DATABASES;
   const program = { Redis: referenceRedis, 'Redis 8': latestRedis, Valkey: referenceValkey }[
     reference
   ]();
@@ -186,7 +185,7 @@ class Run {
 
   async #empty(): Promise<void> {
     // A lower level has no functions. A node that is not yet sure of its level refuses the command there.
-    const functions = this.#draw.level >= LEVEL_5 ? [['FUNCTION', 'FLUSH']] : [];
+    const functions = this.#draw.level >= 5 ? [['FUNCTION', 'FLUSH']] : [];
     for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL'], ...functions]);
   }
 

@@ -6,7 +6,6 @@
  * docs/reference/differences.md are avoided.
  */
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { RandomBits } from './random-bits.ts';
 import { TESTS_OF, type TypeTest } from './types/index.ts';
 
@@ -100,7 +99,7 @@ export class RandomCommands {
     this.reference = reference;
     this.#prng = newPrng([seed]);
     this.level = level;
-    const isLevel4 = level >= COMMANDS_LEVEL;
+    const isLevel4 = level >= 4;
     this.databases = isLevel4 ? DATABASES : ['0'];
     const later = isLevel4 ? [...this.#databaseKinds, ...new RandomBits(this).kinds()] : [];
     const isValkey = reference === 'Valkey';

@@ -6,12 +6,7 @@
  */
 
 import { after, describe } from 'node:test';
-import {
-  COMMANDS_LEVEL,
-  FEATURE_LEVEL_MAX,
-  LEVEL_5,
-  TRANSACTIONS_LEVEL,
-} from '../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
 import { chooseSeed, SEARCH_SECONDS, sized } from '../harness/size.ts';
@@ -62,7 +57,7 @@ async function openReleased(release: Release, fixture: Fixture): Promise<Cluster
   const { folder } = fixture;
   await unpackReleasedData(release, folder);
   const site = await fixture.site({ folder });
-  if (release.featureLevel >= LEVEL_5) {
+  if (release.featureLevel >= 5) {
     // The reference neither evicts nor syncs. OBJECT FREQ and WAITAOF show these settings.
     await site.kv(['config', 'set', 'maxmemory-policy', 'noeviction']);
     await site.kv(['config', 'set', 'durability', 'unsafe']);
@@ -117,13 +112,13 @@ function atEachLevel(): void {
   systemTest(
     'import-collections: kv import copies collections, unless the level is too low',
     async () => {
-      const refused = await importBelowLevel(await clusterAt.get(TRANSACTIONS_LEVEL)!());
+      const refused = await importBelowLevel(await clusterAt.get(3)!());
       return `${await importCollections(await newest())}; ${refused}`;
     },
     WITH_REDIS,
   );
   systemTest("import-fields: kv import copies the deadlines of hashes' fields", async () =>
-    importFields(await newest(), await clusterAt.get(COMMANDS_LEVEL)!()),
+    importFields(await newest(), await clusterAt.get(4)!()),
   );
 }
 

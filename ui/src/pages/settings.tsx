@@ -1,5 +1,6 @@
 /** The cluster's settings, from the rows of their table. */
 import { useState } from 'preact/hooks';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import {
   type Assignment,
   assignmentsIn,
@@ -7,7 +8,6 @@ import {
   type SettingValues,
   settingText,
 } from '../../../src/core/setting-table.ts';
-import { LEVEL_6 } from '../../../src/core/settings.ts';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { call, errorBodyOf } from '../api.ts';
 import { capital, visible } from '../format.ts';
@@ -21,7 +21,7 @@ export function SettingsPage() {
   const { body, error, reload } = useAnswer<SettingValues>('config', REFRESH_MS);
   const [edited, setEdited] = useState<Assignment | null>(null);
   if (body === null) return error && <Failure error={error} />;
-  const mayChange = body.featureLevel! >= LEVEL_6;
+  const mayChange = body.featureLevel! >= SINCE.allSettings;
   const sorted = assignmentsIn(body).sort(([left], [right]) => (left.name < right.name ? -1 : 1));
   const close = (): void => {
     setEdited(null);
@@ -31,7 +31,10 @@ export function SettingsPage() {
     <>
       {error !== null && <Failure error={error} />}
       {!mayChange && (
-        <Notice tone="warn" title={`This page changes settings from feature level ${LEVEL_6} on`}>
+        <Notice
+          tone="warn"
+          title={`This page changes settings from feature level ${SINCE.allSettings} on`}
+        >
           <Prose text="Until then, use `kv config set`." />
         </Notice>
       )}

@@ -10,7 +10,6 @@ import { ProtoWriter } from '../../../../src/core/etcd/protobuf.ts';
 import { KIND, type Request } from '../../../../src/core/etcd/requests.ts';
 import { USUAL_NAMED } from '../../../../src/core/named-settings.ts';
 import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
-import { LEVEL_5, LEVEL_6 } from '../../../../src/core/settings.ts';
 import { checkWholeStore } from '../../../../src/core/store/check.ts';
 import { EtcdRead } from '../../../../src/core/store/etcd/read.ts';
 import { etcdSpace } from '../../../../src/core/store/etcd/space.ts';
@@ -205,7 +204,7 @@ test.each([
   { keysPerFolder: 6, quotaBytes: 9000, errors: 6 },
 ])('$keysPerFolder keys in a folder and a quota of $quotaBytes act as in the reference', (size) => {
   const trial = new Trial(1, size.keysPerFolder, {
-    featureLevel: LEVEL_5,
+    featureLevel: 5,
     quotaBytes: size.quotaBytes,
   });
   trial.run(400);
@@ -217,7 +216,7 @@ test.each([{}, { maxmemory: 6000 }, { etcdReserve: 8000 }])(
   'with %j, other keys and history share the room as in the reference',
   (given) => {
     const named = { ...USUAL_NAMED, ...given };
-    const trial = new Trial(2, 6, { featureLevel: LEVEL_6, quotaBytes: 9000, named });
+    const trial = new Trial(2, 6, { featureLevel: 6, quotaBytes: 9000, named });
     trial.run(200);
     expect(trial.seen).toContain('error 1');
   },

@@ -3,6 +3,7 @@
  * writes messages with the table of fields, which the real store does not use. It shares only
  * `checkRequest`.
  */
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { checkRequest, isWrite, limitsAt } from '../../../../src/core/etcd/checks.ts';
 import { APPLY_ERRORS } from '../../../../src/core/etcd/command.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
@@ -238,7 +239,8 @@ export class ReferenceEtcd {
     if (this.history.revision === 1 && this.compacted === 0 && !this.#hasHadLeases) return;
     this.#expire();
     const { quotaBytes, featureLevel, groupCount, named } = this.#host.settings;
-    const hasMaxMemory = featureLevel >= 6 && groupCount === 1 && named.maxmemory > 0;
+    const hasMaxMemory =
+      featureLevel >= SINCE.etcdLimits && groupCount === 1 && named.maxmemory > 0;
     const limit = hasMaxMemory ? Math.min(quotaBytes, named.maxmemory) : quotaBytes;
     const old = this.#oldBytes;
     const kept = Math.max(limit / 64, Math.min(quotaBytes / 64, 2 ** 20));
@@ -252,7 +254,10 @@ export class ReferenceEtcd {
       this.#sweepOne();
       points -= 1 + Math.floor((before - this.history.bytes) / 4096);
     }
-    while (featureLevel >= 6 && Math.min(this.#oldBytes, -this.#room) > quotaBytes / 64) {
+    while (
+      featureLevel >= SINCE.etcdLimits &&
+      Math.min(this.#oldBytes, -this.#room) > quotaBytes / 64
+    ) {
       if (this.#isSweeping) this.#sweepOne();
       else this.#compactHalf();
     }
@@ -264,7 +269,7 @@ export class ReferenceEtcd {
   /** The size of the whole group up to which other keys may grow, if their limit is `limit`. */
   ceilingOfOthers(limit: number): number {
     const { featureLevel, quotaBytes } = this.#host.settings;
-    if (featureLevel < 6) return limit;
+    if (featureLevel < SINCE.etcdLimits) return limit;
     const old = this.#oldBytes;
     return old + Math.min(limit, quotaBytes - Math.max(0, this.#reserve - (this.#bytes - old)));
   }
@@ -340,7 +345,8 @@ export class ReferenceEtcd {
     const decided = decide(history, history.revision, txn);
     const operations = operationsOf(decided);
     const firstError = () => operations.map((it) => this.#errorOf(it)).find((it) => it !== null);
-    const isMeasured = this.#host.settings.featureLevel >= 6 && firstError() === undefined;
+    const isMeasured =
+      this.#host.settings.featureLevel >= SINCE.etcdLimits && firstError() === undefined;
     if (isMeasured && isTooLarge(history, decided)) return ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
     let growth = 0;
     for (const { requestPut: put } of operations) {

@@ -1,10 +1,12 @@
 /** SETTINGS, which CONFIG sends. The table of settings and their bounds are the real store's. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { checkRequest } from '../../../../src/core/commands/settings/general.ts';
 import { readPlacement } from '../../../../src/core/placement/record.ts';
 import { plainText } from '../../../../src/core/setting-kinds.ts';
 import { changeOf, valuesIn } from '../../../../src/core/setting-stores.ts';
 import { acceptedValue, SETTING_TABLE, type Setting } from '../../../../src/core/setting-table.ts';
-import { changeSettings, LEVEL_6 } from '../../../../src/core/settings.ts';
+import { changeSettings } from '../../../../src/core/settings.ts';
 import { CATALOG } from '../../../../src/core/types.ts';
 import { fail, OK, type Rows, type Run, SYNTAX } from './row.ts';
 
@@ -47,6 +49,6 @@ const get: Run = (draft, name) => {
 };
 
 export const SETTING_COMMAND_ROWS: Rows = {
-  'SETTINGS SET': [-4, 'free', set, LEVEL_6],
-  'SETTINGS GET': [3, 'read', get, LEVEL_6],
+  'SETTINGS SET': [-4, 'free', set, SINCE.allSettings],
+  'SETTINGS GET': [3, 'read', get, SINCE.allSettings],
 };

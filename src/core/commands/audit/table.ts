@@ -1,5 +1,5 @@
 /** The commands that read the audit trail, and record actions that have no command of their own. */
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../row.ts';
@@ -54,7 +54,7 @@ const auditDeleting: Audit = ([, , pattern], database) => ({
 const { ADMIN, CATALOG } = COMMAND;
 
 // biome-ignore format: a table
-export const AUDIT_COMMANDS = commands('server', LEVEL_5, [
+export const AUDIT_COMMANDS = commands('server', SINCE.auditTrail, [
   ['AUDIT|READ group count [kind]', -4, ADMIN | CATALOG | READS | SLOW, NO_KEY, read,
     "Returns the number of groups, and a group's latest records of each kind", { split: 'by-group' }],
   ['AUDIT|NOTE kind word [word ...]', -4, ADMIN | CATALOG | FREES, NO_KEY, note,

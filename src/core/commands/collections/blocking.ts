@@ -2,7 +2,7 @@
  * The blocking pops, as the store runs them: without waiting, as Redis does inside MULTI. The
  * client's node does the waiting, and sends the command again (node/waiters).
  */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -89,7 +89,7 @@ const KEYS = 'key [key ...]';
 
 // biome-ignore format: a table
 export const BLOCKING_COMMANDS = [
-  ...commands('list', COMMANDS_LEVEL, [
+  ...commands('list', SINCE.blocking, [
     [`BLPOP ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popList('LEFT'),
       'Pops the first element of the first list that has any, or waits for one',
       { events: emits('l', 'lpop'), side: 'LEFT', portion: ONE_CELL }],
@@ -104,7 +104,7 @@ export const BLOCKING_COMMANDS = [
     ['BRPOPLPUSH source destination timeout', 4, WAITS, TWO_KEYS, brpoplpush,
       'The same as BLMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL, effect: 'moves-element' }],
   ]),
-  ...commands('sorted-set', COMMANDS_LEVEL, [
+  ...commands('sorted-set', SINCE.blocking, [
     [`BZPOPMIN ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popSorted('MIN'),
       'Pops the lowest member of the first sorted set that has any, or waits for one',
       { events: emits('z', 'zpopmin'), portion: ONE_CELL }],

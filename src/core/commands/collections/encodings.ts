@@ -1,6 +1,6 @@
 /** The encoding that Redis would give a collection with this content, by its default settings. */
 import { parseI64 } from '../../../base/text.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { CELL_OVERHEAD_BYTES, type Cells, type Collection, TYPE } from './collection.ts';
 
 const LISTPACK_CELLS_MAX = 128;
@@ -38,7 +38,7 @@ export function encodingOf({ type, cells, expiring }: Collection, level: number)
   }
   if (type.code === TYPE.SET && integersOf(cells) !== null) return 'intset';
   if (expiring?.isUnused === false) return 'hashtable';
-  const hasMore = type.code === TYPE.HASH && level >= LEVEL_5;
+  const hasMore = type.code === TYPE.HASH && level >= SINCE.largerSmallHashes;
   if (isCompact(cells, hasMore ? LISTPACK_FIELDS_MAX : LISTPACK_CELLS_MAX)) return 'listpack';
   return type.code === TYPE.ZSET ? 'skiplist' : 'hashtable';
 }

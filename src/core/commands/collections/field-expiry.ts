@@ -1,5 +1,5 @@
 /** The commands that set or read the deadlines of a hash's fields. Replies are those of Valkey 9.1. */
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { EXPIRY, TX_FLAG } from '../../transaction.ts';
 import type { Arguments } from '../arguments.ts';
 import { type KeyEvent, keyEvent, NO_EVENTS } from '../events.ts';
@@ -235,7 +235,7 @@ const READING = { portion: costly(CELL_PER_WORD) };
 const WRITING = { ...READING, events: NO_EVENTS };
 
 // biome-ignore format: a table
-export const FIELD_EXPIRY_COMMANDS = commands('hash', LEVEL_5, [
+export const FIELD_EXPIRY_COMMANDS = commands('hash', SINCE.expiringFields, [
   [`HEXPIRE key seconds ${IF}`, -6, GROWS, ONE_KEY, expire(UNITS.EX),
     'Sets the time to live of hash fields in seconds', WRITING],
   [`HPEXPIRE key milliseconds ${IF}`, -6, GROWS, ONE_KEY, expire(UNITS.PX),

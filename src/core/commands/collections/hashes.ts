@@ -7,7 +7,7 @@ import {
 } from '../../../base/long-double.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import { failureText } from '../failures.ts';
@@ -192,7 +192,7 @@ const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value
 const ADDS = GROWS | SHALLOW;
 
 // biome-ignore format: a table
-const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
+const COLLECTIONS_ROWS = commands('hash', SINCE.collections, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
     'Sets hash fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
   ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
@@ -221,9 +221,9 @@ const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_5_ROWS = commands('hash', LEVEL_5, [
+const EXPIRING_FIELDS_ROWS = commands('hash', SINCE.expiringFields, [
   ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
     'Returns the values of hash fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
 ]);
 
-export const HASH_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];
+export const HASH_COMMANDS = [...COLLECTIONS_ROWS, ...EXPIRING_FIELDS_ROWS];

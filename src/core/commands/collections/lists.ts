@@ -1,6 +1,6 @@
 /** The commands of lists that do not block. */
 import { equalRanges } from '../../../base/copy.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -309,7 +309,7 @@ export const popEvents =
   (args) => [sideEvent(args, numkeys + args.integer(numkeys)! + 1, 'pop')];
 
 // biome-ignore format: a table
-export const LIST_COMMANDS = commands('list', COMMANDS_LEVEL, [
+export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
     'Adds elements at the head of a list', { events: emits('l', 'lpush') }],
   [`RPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', false),

@@ -4,7 +4,7 @@
  */
 import { Glob } from '../../../base/glob.ts';
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { PATTERN_BYTES_MAX, SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { Arguments } from '../arguments.ts';
 import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from '../key-scans.ts';
@@ -46,7 +46,7 @@ const UNREAD: Options = { count: 1, glob: null, hasOnlyKeys: false };
 
 /** The options, or the text of an error. */
 function readOptions(args: Arguments, type: CollectionType, level: number): Options | string {
-  const onlyKeys = level < LEVEL_5 ? undefined : ONLY_KEYS[type.code];
+  const onlyKeys = level < SINCE.moreKeyCommands ? undefined : ONLY_KEYS[type.code];
   let hasOnlyKeys = false;
   let count: number | null = CELLS_DEFAULT;
   let pattern = 0;

@@ -1,7 +1,7 @@
 /** Intersections, unions and differences of sets. */
 import { equalRanges } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { emitsStored } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -130,7 +130,7 @@ const AFTER_NUMKEYS: KeyWords = [0, 0, 0, 1];
 const STORES = GROWS | EXPANDS;
 
 // biome-ignore format: a table
-export const SET_ALGEBRA_COMMANDS = commands('set', COMMANDS_LEVEL, [
+export const SET_ALGEBRA_COMMANDS = commands('set', SINCE.collections, [
   ['SINTER key [key ...]', -2, READS, ALL_KEYS, reply(intersect), 'Returns the members that all sets have'],
   ['SUNION key [key ...]', -2, READS, ALL_KEYS, reply(unite), 'Returns the members that any set has'],
   ['SDIFF key [key ...]', -2, READS, ALL_KEYS, reply(subtract), 'Returns the members that only the first set has'],

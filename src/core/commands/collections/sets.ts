@@ -1,5 +1,5 @@
 /** The commands of sets. set-algebra.ts has those that combine several. */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -104,7 +104,7 @@ const smove: Run = (args, keys, out) => {
 const MEMBERS = 'key member [member ...]';
 
 // biome-ignore format: a table
-export const SET_TYPE_COMMANDS = commands('set', COMMANDS_LEVEL, [
+export const SET_TYPE_COMMANDS = commands('set', SINCE.collections, [
   [`SADD ${MEMBERS}`, -3, GROWS | SHALLOW | BLIND, ONE_KEY, sadd,
     'Adds members to a set, and counts the new ones', { events: emits('s', 'sadd') }],
   [`SREM ${MEMBERS}`, -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(SET, removeKeys),

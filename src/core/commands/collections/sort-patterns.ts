@@ -3,7 +3,7 @@
  * name of a string. With `->field` at the end it is that of a hash.
  */
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { Arguments } from '../arguments.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -26,7 +26,7 @@ export function hasStar(args: Arguments, word: number): boolean {
 /** Why this option cannot have a pattern, or null. Neither routing nor the node's check sees its keys. */
 export function refusalOf(option: 'BY' | 'GET', keys: KeySpace): string | null {
   const start = `ERR ${option} option of SORT`;
-  if (keys.level < LEVEL_5) {
+  if (keys.level < SINCE.moreKeyCommands) {
     return `${start} is not supported with a pattern. Read the other keys in a script.`;
   }
   if (!keys.isOnlyGroup) return `${start} denied with several groups.`;

@@ -1,5 +1,5 @@
 /** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (sort-patterns.ts). */
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
 import { emitsStored } from '../events.ts';
@@ -116,9 +116,9 @@ const hasLongTarget = (args: Arguments, { target }: Options): boolean =>
   args.bytes[target]! > KEY_BYTES_MAX;
 
 function faultOf(args: Arguments, options: Options, keys: KeySpace): string | null {
-  const option = keys.level < LEVEL_5 ? options.firstNew : options.firstPattern;
+  const option = keys.level < SINCE.moreKeyCommands ? options.firstNew : options.firstPattern;
   const fault = (option === null ? null : refusalOf(option, keys)) ?? options.fault;
-  const isTooLong = keys.level >= LEVEL_5 && hasLongTarget(args, options);
+  const isTooLong = keys.level >= SINCE.keyLimitEverywhere && hasLongTarget(args, options);
   return fault ?? (isTooLong ? failureText('KEY_TOO_LARGE') : null);
 }
 
@@ -262,7 +262,7 @@ const TRAITS = {
 } as const;
 
 // biome-ignore format: a table
-export const SORT_COMMANDS = commands('generic', COMMANDS_LEVEL, [
+export const SORT_COMMANDS = commands('generic', SINCE.collections, [
   [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS | COMMAND.USES_RIGHTS, withTarget(true), sort(true),
     'Returns or stores the elements of a list, set or sorted set in order',
     { ...TRAITS, events: emitsStored('l', 'sortstore'), keysAtLevel4: withTarget(false), effect: 'stores-last' }],

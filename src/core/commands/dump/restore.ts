@@ -7,11 +7,11 @@
  * A backup is restored by ordinary commands, so it refuses an element that none of them could write.
  */
 
+import { SINCE } from '../../capabilities.ts';
 import { damageIn, expect, type Job, type Meter } from '../../rdb/format.ts';
 import { byteLengthOf, type Part, type Sink } from '../../rdb/parts.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
 import { readerOf } from '../../rdb/values.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../arguments.ts';
 import { CELL_PART_BYTES_MAX, type Collection } from '../collections/collection.ts';
@@ -95,7 +95,7 @@ function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection
 
 function* read(payload: Payload, meter: Meter, sink: Sink, level: number): Job {
   const input = inputOf(payload, meter, CONTAINER_BYTES_MAX);
-  input.isBelowLevel6 = level < LEVEL_6;
+  input.isBelowLevel6 = level < SINCE.redis8;
   const reader = readerOf(yield* input.byte(), payload.version)!;
   if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
   yield* reader.read(input, sink);

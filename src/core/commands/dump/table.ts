@@ -2,10 +2,11 @@
  * DUMP and RESTORE, which exchange a key's value with Redis and Valkey
  * (docs/internals/formats/rdb.md).
  */
+
+import { SINCE } from '../../capabilities.ts';
 import type { Job } from '../../rdb/format.ts';
 import { replyWithPayload } from '../../rdb/payload.ts';
 import { type Value, writeBody } from '../../rdb/writer.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import { TYPE } from '../collections/collection.ts';
 import { COLLECTION_TYPES } from '../collections/types.ts';
@@ -37,7 +38,7 @@ function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
     value = { type: 'string', value: keys.bytes(key) };
   } else {
     const collection = keys.collection(args, 1, COLLECTION_TYPES[type]!)!;
-    const hasState = keys.level >= LEVEL_6 && (yield* hasRedis8State(collection, keys));
+    const hasState = keys.level >= SINCE.redis8 && (yield* hasRedis8State(collection, keys));
     value = storedValueOf(collection, hasState ? 'kept' : 'none');
   }
   yield* replyWithPayload(out, meterOf(keys), (output) => writeBody(output, value));
@@ -51,7 +52,7 @@ const RESTORING: Partial<Traits> = { events: () => RESTORED, reach: expanded };
 const SYNTAX = 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]';
 
 // biome-ignore format: a table
-export const DUMP_COMMANDS = commands('generic', LEVEL_5, [
+export const DUMP_COMMANDS = commands('generic', SINCE.dumps, [
   ['DUMP key', 2, READS, ONE_KEY, dump, "Returns a key's value in Redis' binary format", { cost: 'copy' }],
   [`RESTORE ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'Creates a key from what DUMP has returned', RESTORING],
   [`RESTORE-ASKING ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'The same as RESTORE', RESTORING],

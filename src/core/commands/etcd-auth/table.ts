@@ -18,8 +18,8 @@ import {
   RULE_BYTES_MAX,
   rightsOf,
 } from '../../access/rules.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { EtcdError } from '../../etcd/errors.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import { latin1, latin1Bytes } from '../arguments.ts';
 import { audited, auditUsers } from '../audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../row.ts';
@@ -170,7 +170,7 @@ const SHOWN = { record: 'users', audit: audited('users') } as const;
 const REDACTED = { record: 'users', audit: auditUsers } as const;
 
 // biome-ignore format: a table
-export const ETCD_AUTH_COMMANDS = commands('server', LEVEL_6, [
+export const ETCD_AUTH_COMMANDS = commands('server', SINCE.etcdUsers, [
   ['ETCDAUTH|ENABLE', 2, FLAGS, NO_KEY, changing(enable, SWITCH_BYTES), "Makes etcd's clients log in", SHOWN],
   ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), "Lets etcd's clients in without a login", SHOWN],
   ['ETCDAUTH|ADDUSER username password-rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(addUser),

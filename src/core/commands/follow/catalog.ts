@@ -4,7 +4,7 @@
  * A command on the catalog must be sent alone, so it cannot come after FOLLOW APPLY. These name the
  * attempt themselves, so that a late one cannot change a cluster that has been promoted since.
  */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { audited, auditUsers } from '../audit/actions.ts';
 import { attemptIn, inGroup } from '../backup.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../row.ts';
@@ -24,7 +24,7 @@ const underAttempt = (run: Run): Run =>
 const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | FREES;
 
 // biome-ignore format: a table
-export const FOLLOW_CATALOG_COMMANDS = commands('server', LEVEL_6, [
+export const FOLLOW_CATALOG_COMMANDS = commands('server', SINCE.standby, [
   ['FOLLOW|DELUSER group attempt username', 5, FLAGS | SLOW, NO_KEY, underAttempt(removingUsers(AFTER_ATTEMPT)),
     'Acts as ACL DELUSER, if the group still follows with this attempt', { record: 'users', audit: auditUsers }],
   ['FOLLOW|SETTING group attempt setting value', 6, FLAGS | COMMAND.SECRET, NO_KEY, underAttempt(changingSettings(AFTER_ATTEMPT)),

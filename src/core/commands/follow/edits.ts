@@ -3,7 +3,7 @@
  * run only in a group that follows, so only after FOLLOW APPLY.
  */
 import { USERS_BYTES_MAX } from '../../access/record.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { inGroup } from '../backup.ts';
 import type { Job } from '../collections/collection.ts';
@@ -78,7 +78,7 @@ const FLAGS = COMMAND.ADMIN | SHALLOW;
 const KEY: KeyWords = [2, 2, 1];
 
 // biome-ignore format: a table
-const LEVEL_5_ROWS = commands('server', LEVEL_5, [
+const FOLLOWING_ROWS = commands('server', SINCE.following, [
   ['FOLLOW|USERS users', 3, FLAGS | FREES | COMMAND.SECRET, NO_KEY, following(users),
     'Stores the users that the cut-over will set'],
   ['FOLLOW|TOKEN key token', 4, FLAGS | FREES, KEY, following(token),
@@ -88,9 +88,9 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_6_ROWS = commands('server', LEVEL_6, [
+const STANDBY_ROWS = commands('server', SINCE.standby, [
   ['FOLLOW|AWAITING group', 3, FLAGS | COMMAND.RESTORES | READS, NO_KEY, inGroup(awaiting),
     'Returns the users that the cut-over will set', { passesFence: true }],
 ]);
 
-export const FOLLOW_EDIT_COMMANDS = [...LEVEL_5_ROWS, ...LEVEL_6_ROWS];
+export const FOLLOW_EDIT_COMMANDS = [...FOLLOWING_ROWS, ...STANDBY_ROWS];

@@ -5,8 +5,9 @@
  * These keys change outside the draft, so a change cannot share a transaction with the position. Instead
  * it names the state that a key has afterwards, and so it may be repeated.
  */
+
+import { SINCE } from '../../capabilities.ts';
 import { TTL_SECONDS_MAX } from '../../etcd/checks.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import {
   attemptIn,
@@ -162,7 +163,7 @@ const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES | SHALLOW;
 const TRAITS = { passesFence: true };
 
 // biome-ignore format: a table
-const LEVEL_5_ROWS = commands('server', LEVEL_5, [
+const FOLLOWING_ROWS = commands('server', SINCE.following, [
   ['FOLLOW|ETCDAPPLY group attempt revision [change ...]', -5, FLAGS | CHANGES | COMMAND.SECRET, NO_KEY, inGroup(apply),
     "Changes etcd's keys and leases in a group that follows, and raises their revision", TRAITS],
   ['FOLLOW|ETCDSCAN group from count', 5, FLAGS | READS, NO_KEY, inGroup(scan),
@@ -170,11 +171,11 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_6_ROWS = commands('server', LEVEL_6, [
+const ETCD_MOVE_ROWS = commands('server', SINCE.etcdMove, [
   ['FOLLOW|ETCDCOPY group attempt revision [change ...]', -5, FLAGS | CHANGES | COMMAND.SECRET, NO_KEY, inGroup(copy),
     "Changes etcd's keys and leases in a group that follows an etcd, and takes its revision", TRAITS],
   ['FOLLOW|ETCDLIST group <KEYS | LEASES> from count', 6, FLAGS | READS, NO_KEY, inGroup(listPage),
     "Lists etcd's keys with their numbers and a checksum, or its leases with their TTLs", TRAITS],
 ]);
 
-export const FOLLOW_ETCD_COMMANDS = [...LEVEL_5_ROWS, ...LEVEL_6_ROWS];
+export const FOLLOW_ETCD_COMMANDS = [...FOLLOWING_ROWS, ...ETCD_MOVE_ROWS];

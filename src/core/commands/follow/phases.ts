@@ -10,7 +10,7 @@
  */
 
 import { asciiBytes } from '../../../base/text.ts';
-import { LEVEL_5, LEVEL_6, LEVEL_7 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../arguments.ts';
 import { auditAttempt } from '../audit/actions.ts';
 import { attemptIn, inGroup, REVISION_FLOOR_MAX } from '../backup.ts';
@@ -108,11 +108,11 @@ const status: Run = (_, keys, out) => {
     tagPatterns: group.settings.named.tagPatterns,
     quota: group.settings.quotaBytes,
     time: Math.floor(keys.clockMs),
-    ...(keys.level >= LEVEL_6 && {
+    ...(keys.level >= SINCE.standby && {
       cluster: group.settings.clusterId,
       report: latin1(keys.bytes(keys.catalog(REPORT_RECORD))),
     }),
-    ...(keys.level >= LEVEL_7 && {
+    ...(keys.level >= SINCE.movesByApi && {
       api,
       earlier: latin1(keys.bytes(keys.catalog(EARLIER_RECORD))),
       redisEmpty: Number(group.isEmptyIn('redis')),
@@ -184,7 +184,7 @@ const apply: Run = (args, keys, out) => {
   if (from > record.count) return out.error(NOT_APPLIED.EARLY);
   keys.group.raiseRevision(floor);
   // Only another cluster has revisions.
-  if (floor > 0 && keys.level >= LEVEL_7) keys.group.useStandbyLimit();
+  if (floor > 0 && keys.level >= SINCE.standbyMargin) keys.group.useStandbyLimit();
   setRecord(keys, { ...record, count: to, position: args.text(6) });
   out.raw('+OK\r\n');
 };
@@ -251,7 +251,7 @@ const AUDITED = { ...TRAITS, audit: auditAttempt('cutover') };
 const ENDING = { ...AUDITED, record: 'users' } as const;
 
 // biome-ignore format: a table
-const LEVEL_5_ROWS = commands('server', LEVEL_5, [
+const FOLLOWING_ROWS = commands('server', SINCE.following, [
   ['FOLLOW|STATUS group', 3, FLAGS | READS, NO_KEY, inGroup(status),
     'Tells whether a group follows another server, and how far it has come', TRAITS],
   ['FOLLOW|BEGIN group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(begin),
@@ -271,15 +271,15 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 ]);
 
 // biome-ignore format: a table
-const LEVEL_6_ROWS = commands('server', LEVEL_6, [
+const STANDBY_ROWS = commands('server', SINCE.standby, [
   ['FOLLOW|TAKEOVER group attempt phase previous', 6, FLAGS | FREES, NO_KEY, inGroup(takeOver),
     'Acts as FOLLOW BEGIN, if the group still has this phase and this previous attempt', AUDITED],
 ]);
 
 // biome-ignore format: a table
-const LEVEL_7_ROWS = commands('server', LEVEL_7, [
+const MOVES_BY_API_ROWS = commands('server', SINCE.movesByApi, [
   ['FOLLOW|MOVEIN group attempt phase previous <REDIS | ETCD>', 7, FLAGS | FREES, NO_KEY, inGroup(moveIn),
     'Acts as FOLLOW TAKEOVER for the keys of one API, while the other API goes on serving', AUDITED],
 ]);
 
-export const FOLLOW_COMMANDS = [...LEVEL_5_ROWS, ...LEVEL_6_ROWS, ...LEVEL_7_ROWS];
+export const FOLLOW_COMMANDS = [...FOLLOWING_ROWS, ...STANDBY_ROWS, ...MOVES_BY_API_ROWS];

@@ -4,7 +4,7 @@
  * Both times of a report are by the clocks of the cluster that stores it. So its nodes can tell the
  * report's age, whatever the clocks of the importer and the source say.
  */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../arguments.ts';
 import { auditAttempt } from '../audit/actions.ts';
 import { attemptIn, inGroup } from '../backup.ts';
@@ -75,7 +75,7 @@ const rejoin: Run = (args, keys, out) => {
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES | SHALLOW | FREES;
 
 // biome-ignore format: a table
-export const STANDBY_COMMANDS = commands('server', LEVEL_6, [
+export const STANDBY_COMMANDS = commands('server', SINCE.standby, [
   ['FOLLOW|REPORT group source answers lag', 6, FLAGS, NO_KEY, inGroup(report),
     'Tells a standby that its importer runs, and how far it is behind', { passesFence: true }],
   ['FOLLOW|REJOIN group attempt seal', 5, FLAGS, NO_KEY, inGroup(rejoin),

@@ -1,7 +1,7 @@
 /** FCALL and FUNCTION. See ADR 0029. */
 
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { NAME_BYTES_MAX } from '../../shebang.ts';
 import { latin1 } from '../arguments.ts';
 import { audited, auditLoad } from '../audit/actions.ts';
@@ -41,7 +41,7 @@ const REPORT = { cost: 'values' } as const;
 const INTERNAL = COMMAND.ADMIN | SLOW;
 
 // biome-ignore format: a table
-export const FUNCTION_COMMANDS = commands('scripting', LEVEL_5, [
+export const FUNCTION_COMMANDS = commands('scripting', SINCE.functions, [
   [`FCALL function ${WORDS}`, -3, RUNS, COUNTED_KEYS, call(false), 'Runs a function of a library'],
   [`FCALL_RO function ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS, call(true),
     'Runs a function that has the flag no-writes'],

@@ -1,6 +1,6 @@
 /** The geo commands that name members. Their key is an ordinary sorted set (grid.ts). */
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Cells, Job, Span } from '../collections/collection.ts';
 import { ZSET } from '../collections/types.ts';
@@ -89,7 +89,7 @@ const geodist: Run = (args, keys, out) => {
 };
 
 // biome-ignore format: a table
-export const GEO_MEMBER_COMMANDS = commands('geo', LEVEL_5, [
+export const GEO_MEMBER_COMMANDS = commands('geo', SINCE.geo, [
   ['GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]', -5,
     GROWS | SHALLOW | BLIND, ONE_KEY, geoadd,
     'Adds members with their positions to a sorted set', { events: emits('z', 'zadd') }],

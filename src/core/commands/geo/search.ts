@@ -1,6 +1,6 @@
 /** The commands that find the members in an area. They read a few tiles, and test each member there. */
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Cells, Collection, Job } from '../collections/collection.ts';
 import { EMPTY } from '../collections/collection.ts';
 import { Sorter } from '../collections/sorter.ts';
@@ -165,7 +165,7 @@ const AROUND = `radius ${UNIT} ${LIMITS} ${DETAILS}`;
 const TARGET = '[STORE destination | STOREDIST destination]';
 
 // biome-ignore format: a table
-export const GEO_SEARCH_COMMANDS = commands('geo', LEVEL_5, [
+export const GEO_SEARCH_COMMANDS = commands('geo', SINCE.geo, [
   [`GEOSEARCH key ${AREA} ${LIMITS} ${DETAILS}`, -7, READS, ONE_KEY, search({ source: 1, center: null, mayStore: false }),
     'Returns the members in a circle, a box or a polygon', READING],
   [`GEOSEARCHSTORE destination source ${AREA} ${LIMITS} [STOREDIST]`, -8, STORES, TWO_KEYS,

@@ -1,6 +1,6 @@
 /** RANGE, and the commands that declare its indexes. The store builds them (store/indexes). */
 import { equalBytes } from '../../../base/bytes.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { KeySpace } from '../key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW, SPANS_KEYS } from '../row.ts';
@@ -87,7 +87,7 @@ const list: Run = function* (_, keys, out) {
 const ADMIN = COMMAND.ADMIN | SLOW;
 
 // biome-ignore format: a table
-export const RANGE_COMMANDS = commands('index', COMMANDS_LEVEL, [
+export const RANGE_COMMANDS = commands('index', SINCE.ranges, [
   ['RANGE prefix [FROM key] [AFTER key] [TO key] [BEFORE key] [REV] [LIMIT count] [KEYSONLY] ' +
     '[WITHCOUNT]', -2, READS | SPANS_KEYS, NO_KEY, range,
     'Returns a page of the keys with an indexed prefix, in order',

@@ -2,6 +2,7 @@
 import { equalBytes } from '../../../base/bytes.ts';
 import type { Failure } from '../../../base/errors.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
+import { SINCE } from '../../capabilities.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../../placement/record.ts';
 import { plainText } from '../../setting-kinds.ts';
 import { changeOf, isInGroups, valuesIn } from '../../setting-stores.ts';
@@ -16,7 +17,6 @@ import {
   checkEtcdReserve,
   checkMaxMemory,
   checkQuota,
-  LEVEL_6,
   numberIn,
   type SettingChange,
 } from '../../settings.ts';
@@ -113,7 +113,7 @@ const get: Run = (args, keys, out) => {
 const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG;
 
 // biome-ignore format: a table
-export const SETTING_COMMANDS = commands('server', LEVEL_6, [
+export const SETTING_COMMANDS = commands('server', SINCE.allSettings, [
   ['SETTINGS|SET setting value [setting value ...]', -4, ADMIN | FREES | COMMAND.SECRET, NO_KEY, changingSettings(2),
     'Changes settings to values without units; CONFIG SET sends it', { record: 'settings', audit: audited('settings') }],
   ['SETTINGS|GET setting', 3, ADMIN | READS, NO_KEY, get, "Returns one of the cluster's settings"],

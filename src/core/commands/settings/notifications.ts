@@ -1,6 +1,6 @@
 /** Redis' setting notify-keyspace-events. It is a record of the catalog, so it holds on all nodes. */
 
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../arguments.ts';
 import { audited } from '../audit/actions.ts';
 import { classesText, readClasses } from '../events.ts';
@@ -32,7 +32,7 @@ const get: Run = (_, keys, out) => out.string(notificationsIn(keys));
 const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG;
 
 // biome-ignore format: a table
-export const NOTIFICATION_COMMANDS = commands('server', COMMANDS_LEVEL, [
+export const NOTIFICATION_COMMANDS = commands('server', SINCE.changeFeeds, [
   ['NOTIFICATIONS|SET classes', 3, ADMIN | FREES, NO_KEY, set,
     'Chooses the keyspace notifications of all nodes', { audit: audited('settings') }],
   ['NOTIFICATIONS|GET', 2, ADMIN | READS, NO_KEY, get,

@@ -2,6 +2,6 @@
  * The version of Redis that a cluster says it is. Programs choose commands by it, so it must promise
  * none that are missing here. From 8 on they would assume JSON and search.
  */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 
-export const redisVersionAt = (level: number): string => (level < LEVEL_6 ? '7.2.0' : '7.4.0');
+export const redisVersionAt = (level: number): string => (level < SINCE.redis8 ? '7.2.0' : '7.4.0');

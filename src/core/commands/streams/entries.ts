@@ -1,6 +1,6 @@
 /** The commands that add, list and remove the entries of a stream. */
 
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import {
   CELL_PART_BYTES_MAX,
@@ -125,7 +125,7 @@ const xadd: Run = (args, keys, out) => {
   while (!args.is(word, '*')) {
     const isFlag = args.is(word, 'NOMKSTREAM');
     let next = isFlag ? word + 1 : trimming.read(args, word, keys.level);
-    if (next === word && keys.level >= LEVEL_6) {
+    if (next === word && keys.level >= SINCE.redis8) {
       next = skipIdempotence(args, word, option > 0);
       if (next !== word) option = word;
     }
@@ -310,7 +310,7 @@ const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count]';
 const ALL_OR_COUNT = countOption(Number.MAX_SAFE_INTEGER);
 
 // biome-ignore format: a table
-export const ENTRY_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+export const ENTRY_COMMANDS = commands('stream', SINCE.collections, [
   [`XADD key [NOMKSTREAM] ${POLICY_SYNTAX} [IDMPAUTO pid | IDMP pid iid] [${TRIMMING}] <* | id> field value [field value ...]`, -5, GROWS | SHALLOW | BLIND,
     ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd'), visitsPendingWith: VISITING_POLICIES }],
   [`XTRIM key ${TRIMMING} ${POLICY_SYNTAX}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim,

@@ -1,5 +1,5 @@
 /** XGROUP, which creates and removes groups and consumers. */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -130,7 +130,7 @@ const POSITION = 'key group <id | $>';
 const READ = '[ENTRIESREAD entries-read]';
 
 // biome-ignore format: a table
-export const GROUP_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+export const GROUP_COMMANDS = commands('stream', SINCE.collections, [
   [`XGROUP|CREATE ${POSITION} [MKSTREAM] ${READ}`, -5, GROWS | SHALLOW | BLIND, AFTER_SUBCOMMAND, create,
     'Creates a consumer group that reads after an id', { events: emits('t', 'xgroup-create') }],
   [`XGROUP|SETID ${POSITION} ${READ}`, -5, CHANGES | SHALLOW | BLIND, AFTER_SUBCOMMAND, setId,

@@ -15,7 +15,7 @@
 import { getU16BE, getU32BE, joinU64, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { I64_MAX } from '../../../base/text.ts';
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import {
   type Cells,
   type Collection,
@@ -100,7 +100,7 @@ export interface Delivery {
 
 /** The count after another delivery. XNACK FATAL marks an entry with the highest count, which stays. */
 export const oneMore = (count: bigint, { level }: KeySpace): bigint =>
-  count === I64_MAX && level >= LEVEL_6 ? count : count + 1n;
+  count === I64_MAX && level >= SINCE.redis8 ? count : count + 1n;
 
 export const SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
 

@@ -1,8 +1,8 @@
 /** The options IDMP and IDMPAUTO of XADD, and the commands about what they remember (producers.ts). */
 import { concatBytes, putU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { isMessageName, WINDOW_MAX } from '../../rdb/parts.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -155,7 +155,7 @@ function* xidmprestore(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 // biome-ignore format: a table
-export const IDEMPOTENCE_COMMANDS = commands('stream', LEVEL_6, [
+export const IDEMPOTENCE_COMMANDS = commands('stream', SINCE.redis8, [
   ['XCFGSET key [IDMP-DURATION duration] [IDMP-MAXSIZE maxsize]', -2, FREES | SHALLOW | BLIND, ONE_KEY, xcfgset,
     'Sets how long and how many messages idempotent XADD remembers', { events: NO_EVENTS }],
   ['XIDMPRECORD key pid iid id', 5, GROWS | SHALLOW | BLIND, ONE_KEY, xidmprecord,

@@ -3,7 +3,7 @@
  * clients for Redis 7 may refuse a field that they do not know.
  */
 
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -138,10 +138,10 @@ const idle = onStream(function* ({ stream, keys, out }, args): Job {
 });
 
 const releasedIn = (group: Group, { level }: KeySpace): number =>
-  level < LEVEL_6 ? 0 : sizeOf(group.releasedRanks());
+  level < SINCE.redis8 ? 0 : sizeOf(group.releasedRanks());
 
 function idempotenceOf({ stream, keys }: Report): Record<string, number | bigint> {
-  const producers = keys.level < LEVEL_6 ? null : new Producers(stream);
+  const producers = keys.level < SINCE.redis8 ? null : new Producers(stream);
   if (!producers?.isUsed) return {};
   const { seconds, size, added, duplicates } = producers.settings;
   const live = producers.countLive(keys.clockMs);
@@ -242,7 +242,7 @@ const SHOWN = portion((args, count) => {
 const SOME = portion((_, count) => Math.min(count, 100));
 
 // biome-ignore format: a table
-export const INFO_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+export const INFO_COMMANDS = commands('stream', SINCE.collections, [
   ['XINFO|STREAM key [FULL [COUNT count]]', -3, READS, AFTER_SUBCOMMAND, whole,
     'Describes a stream', { portion: SHOWN }],
   ['XINFO|GROUPS key', 3, READS, AFTER_SUBCOMMAND, groups,
@@ -252,7 +252,7 @@ export const INFO_COMMANDS = commands('stream', COMMANDS_LEVEL, [
 ]);
 
 // biome-ignore format: a table
-export const IDLE_COMMANDS = commands('stream', LEVEL_6, [
+export const IDLE_COMMANDS = commands('stream', SINCE.redis8, [
   ['XINFO|IDLE key group', 4, READS, AFTER_SUBCOMMAND, idle,
     'Returns the idle time of the entry that XREADGROUP CLAIM would take first', { portion: SOME, visitsPendingWith: ['IDLE'] }],
 ]);

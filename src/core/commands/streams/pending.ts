@@ -1,7 +1,7 @@
 /** Lists, acknowledges and claims the entries that a group has delivered. */
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -273,7 +273,7 @@ function* xautoclaim(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   for (; rank < end && count + deleted.length < most; rank++) {
     group.pending.seek(rank - deleted.length);
     const id = idIn(group.pending.key);
-    const hasManyDeleted = deleted.length === DELETED_MAX && keys.level >= LEVEL_5;
+    const hasManyDeleted = deleted.length === DELETED_MAX && keys.level >= SINCE.shorterReplies;
     if (rank > from && (hasManyDeleted || isFull(keys))) break;
     const outcome = claimOne(claiming, id, count + deleted.length > 0);
     if (outcome === 'stopped') break;
@@ -306,7 +306,7 @@ const LISTED = portion((args, count) => {
 const CLAIMER = 'key group consumer min-idle-time';
 
 // biome-ignore format: a table
-export const PENDING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+export const PENDING_COMMANDS = commands('stream', SINCE.collections, [
   ['XACK key group id [id ...]', -4, FREES | SHALLOW | BLIND, ONE_KEY, xack,
     'Acknowledges stream entries, so that they are no longer pending in a consumer group', { events: NO_EVENTS }],
   ['XPENDING key group [[IDLE min-idle-time] start end count [consumer]]', -3, READS, ONE_KEY, xpending,

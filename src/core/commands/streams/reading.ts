@@ -2,7 +2,7 @@
 
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Cells, Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -47,11 +47,11 @@ export interface ReadRequest {
 
 function optionIn(args: Arguments, word: number, level: number) {
   const option = args.oneOf(word, OPTIONS);
-  if (option === 'CLAIM' && level < LEVEL_6) return null;
+  if (option === 'CLAIM' && level < SINCE.redis8) return null;
   return option !== null && word + OPERANDS[option] < args.count ? option : null;
 }
 
-function findStreams(args: Arguments, level = LEVEL_6): number {
+function findStreams(args: Arguments, level = SINCE.redis8): number {
   for (let word = 1; ; ) {
     const option = optionIn(args, word, level);
     if (option === null) return 0;
@@ -90,7 +90,7 @@ export function readRequest(
     keys: 0,
   };
   for (let word = 1; request.streams === 0; ) {
-    const option = optionIn(args, word, keys?.level ?? LEVEL_6);
+    const option = optionIn(args, word, keys?.level ?? SINCE.redis8);
     if (option === null) return SYNTAX_ERROR_TEXT;
     if (option === 'STREAMS') request.streams = word + 1;
     else if (option === 'COUNT') {
@@ -150,7 +150,7 @@ function readSource(
   keys.spend(ID_WORK);
   const text = idText(args, word + request.keys);
   if (text === '$') return isGroup ? meaningless(text) : { word, stream, after: lastIdOf(stream) };
-  if (text === '+' && keys.level >= LEVEL_6) {
+  if (text === '+' && keys.level >= SINCE.redis8) {
     return isGroup ? meaningless(text) : { word, stream, after: topIdOf(stream) - 1n };
   }
   if (text === '>') return isGroup ? { word, stream, after: ID_MAX } : NEW_WITHOUT_GROUP;
@@ -301,7 +301,7 @@ function* deliverAgain(reading: Reading, source: Source, group: Group, consumer:
 
 /** As many as the quota takes beside a new consumer in each stream, but at least one. */
 function pendingMax(args: Arguments, keys: KeySpace, request: ReadRequest): number {
-  const isLimited = request.group > 0 && request.needsAck && keys.level >= LEVEL_5;
+  const isLimited = request.group > 0 && request.needsAck && keys.level >= SINCE.shorterReplies;
   if (!isLimited) return Number.POSITIVE_INFINITY;
   const consumerBytes = request.keys * (CONSUMER_BYTES + 2 * args.bytes[request.group + 1]!);
   return Math.max(1, Math.floor((keys.spareBytes - consumerBytes) / PENDING_BYTES));
@@ -346,7 +346,7 @@ const afterStreams = (from: number, find = findStreams): KeyWords => [
 ];
 
 const withoutClaim = (from: number) => ({
-  keys: afterStreams(from, (args) => findStreams(args, LEVEL_5)),
+  keys: afterStreams(from, (args) => findStreams(args, SINCE.redis8 - 1)),
 });
 
 const portionOf = (isGroup: boolean) =>
@@ -359,7 +359,7 @@ const LIMITS = '[COUNT count] [BLOCK milliseconds]';
 const STREAMS = 'STREAMS key [key ...] id [id ...]';
 
 // biome-ignore format: a table
-export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+export const READING_COMMANDS = commands('stream', SINCE.collections, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
     'Returns the entries after an id, from several streams', { portion: portionOf(false), belowLevel6: withoutClaim(1) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [CLAIM min-idle-time] [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),

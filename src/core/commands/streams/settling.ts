@@ -1,6 +1,6 @@
 /** XDELEX, XACKDEL and XNACK, which end the work on a list of entries. */
 import { I64_MAX } from '../../../base/text.ts';
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
@@ -118,7 +118,7 @@ const IDS = 'IDS numids id [id ...]';
 const FLAGS = FREES | SHALLOW | BLIND;
 
 // biome-ignore format: a table
-export const SETTLING_COMMANDS = commands('stream', LEVEL_6, [
+export const SETTLING_COMMANDS = commands('stream', SINCE.redis8, [
   [`XDELEX key ${POLICY_SYNTAX} ${IDS}`, -5, FLAGS, ONE_KEY, deletion(false),
     'Removes entries from a stream, with a choice about the consumer groups that still need them', { events: NO_EVENTS }],
   [`XACKDEL key group ${POLICY_SYNTAX} ${IDS}`, -6, FLAGS, ONE_KEY, deletion(true),

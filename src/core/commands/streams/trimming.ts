@@ -1,5 +1,5 @@
 /** The options that XADD and XTRIM share, and what they remove. With KEEPREF its cost is logarithmic. */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { CELL_OVERHEAD_BYTES, type Cells, type Collection } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -25,7 +25,7 @@ export class Trimming {
   read(args: Arguments, word: number, level: number): number | string {
     const option = word + 1 < args.count ? args.oneOf(word, ['MAXLEN', 'MINID', 'LIMIT']) : null;
     if (option === null) {
-      if (level < LEVEL_6 || this.policy !== null) return word;
+      if (level < SINCE.redis8 || this.policy !== null) return word;
       this.policy = args.oneOf(word, POLICIES);
       return this.policy === null ? word : word + 1;
     }

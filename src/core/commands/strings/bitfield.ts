@@ -1,6 +1,6 @@
 /** BITFIELD reads and changes integers of any width at any bit of a string. */
 import { parseI64 } from '../../../base/text.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
@@ -153,7 +153,7 @@ const FIELDS =
   '[GET type offset | SET type offset value | INCRBY type offset increment | OVERFLOW <WRAP | SAT | FAIL> ...]';
 
 // biome-ignore format: a table
-export const BITFIELD_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
+export const BITFIELD_COMMANDS = commands('bitmap', SINCE.bitmaps, [
   [`BITFIELD key ${FIELDS}`, -2, GROWS | EXPANDS | SHALLOW, ONE_KEY, bitfield(true),
     'Reads, sets and increments integers of any width in a string', { events: emits('$', 'setbit'), reach }],
   ['BITFIELD_RO key [GET type offset ...]', -2, READS | SHALLOW, ONE_KEY, bitfield(false),

@@ -1,5 +1,5 @@
 /** The commands that treat a string as bits. Bit 0 is the most significant bit of the first byte. */
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits, emitsStored } from '../events.ts';
@@ -143,7 +143,7 @@ function operate(operator: Operator, result: Uint8Array, sources: readonly Uint8
 }
 
 const bitop: Run = (args, keys, out) => {
-  const operation = args.oneOf(1, keys.level < LEVEL_6 ? OPERATORS : LEVEL_6_OPERATORS);
+  const operation = args.oneOf(1, keys.level < SINCE.redis8 ? OPERATORS : LEVEL_6_OPERATORS);
   if (operation === null) return out.error(SYNTAX_ERROR_TEXT);
   if (operation === 'NOT' && args.count !== 4) {
     return out.error('ERR BITOP NOT must be called with a single source key.');
@@ -170,7 +170,7 @@ const bitop: Run = (args, keys, out) => {
 };
 
 // biome-ignore format: a table
-export const BITMAP_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
+export const BITMAP_COMMANDS = commands('bitmap', SINCE.bitmaps, [
   ['SETBIT key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setbit,
     'Sets one bit of a string, and returns its previous value',
     { events: emits('$', 'setbit'), reach: (args) => (args.integer(2) ?? 0) >>> 3 }],

@@ -1,5 +1,5 @@
 /** DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { CONDITION } from '../../transaction.ts';
 import type { KeySpace, StringKey } from '../key-space.ts';
 import { error, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -39,6 +39,6 @@ const digest: Run = (args, keys, out) => {
   else out.string(text);
 };
 
-export const DIGEST_COMMANDS = commands('string', LEVEL_6, [
+export const DIGEST_COMMANDS = commands('string', SINCE.redis8, [
   ['DIGEST key', 2, READS, ONE_KEY, digest, 'Returns a hash of a value, for IFDEQ and IFDNE'],
 ]);

@@ -6,7 +6,7 @@
 
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { emits } from '../events.ts';
@@ -169,7 +169,7 @@ const staysSmall = (): number => 0;
 const ADDS = emits('$', 'pfadd');
 
 // biome-ignore format: a table
-export const HYPERLOGLOG_COMMANDS = commands('hyperloglog', LEVEL_5, [
+export const HYPERLOGLOG_COMMANDS = commands('hyperloglog', SINCE.hyperLogLog, [
   ['PFADD key [element ...]', -2, GROWS | BLIND | SHALLOW, ONE_KEY, pfadd,
     'Adds elements to a HyperLogLog', { events: ADDS, reach: staysSmall }],
   ['PFCOUNT key [key ...]', -2, READS, ALL_KEYS, pfcount,

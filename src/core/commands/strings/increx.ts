@@ -8,7 +8,7 @@ import {
 } from '../../../base/long-double.ts';
 import { asciiBytes, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { EXPIRY } from '../../transaction.ts';
 import type { Arguments } from '../arguments.ts';
 import { keyEvent, NO_EVENTS } from '../events.ts';
@@ -209,7 +209,7 @@ const increx: Run = (args, keys, out) => {
 };
 
 // biome-ignore format: a table
-export const INCREX_COMMANDS = commands('string', LEVEL_6, [
+export const INCREX_COMMANDS = commands('string', SINCE.redis8, [
   ['INCREX key [BYINT increment | BYFLOAT increment] [LBOUND lowerbound] [UBOUND upperbound] [SATURATE] ' +
     '[EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST] [ENX]', -2, GROWS, ONE_KEY, increx,
     'Adds to a number within bounds, and sets its expiry', { events: NO_EVENTS }],

@@ -1,6 +1,6 @@
 /** LCS finds the longest common subsequence of two values, by dynamic programming. */
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
 import { commands, READS, type Run, SLOW, TWO_KEYS } from '../row.ts';
@@ -140,7 +140,7 @@ const lcs: Run = (args, keys, out) => {
 };
 
 // biome-ignore format: a table
-export const LCS_COMMANDS = commands('string', COMMANDS_LEVEL, [
+export const LCS_COMMANDS = commands('string', SINCE.commandWords, [
   ['LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]', -3, READS | SLOW, TWO_KEYS, lcs,
     'Finds the longest common subsequence of two values'],
 ]);

@@ -1,7 +1,7 @@
 /** The commands that read values, change parts of them, count, or delete by value. */
 
 import { asciiBytes, formatI64, I64_MIN } from '../../../base/text.ts';
-import { LEVEL_6, TRANSACTIONS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { CONDITION, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { failureText, statusCode } from '../failures.ts';
@@ -144,7 +144,7 @@ const deleteByDigest: Translate = (call) => {
 const delex: Translate = (call) => {
   const { args, payload } = call;
   const hasDigest = args.count === 4 && args.oneOf(2, DIGEST_OPTIONS) !== null;
-  if (hasDigest && (call.level ?? 0) >= LEVEL_6) return deleteByDigest(call);
+  if (hasDigest && (call.level ?? 0) >= SINCE.redis8) return deleteByDigest(call);
   const option = args.oneOf(2, DELEX_OPTIONS);
   if (args.count !== (option === null ? 2 : 4)) return SYNTAX_ERROR;
   if (option !== null && holdsCollection(call)) return WRONG_TYPE;
@@ -154,7 +154,7 @@ const delex: Translate = (call) => {
 };
 
 // biome-ignore format: a table
-export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
+export const STRING_COMMANDS = translated('string', SINCE.transactions, [
   ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value"],
   ['MGET key [key ...]', -2, READS, ALL_KEYS, mget,
     'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],

@@ -1,6 +1,6 @@
 /** The commands that write whole values, and their options. */
 
-import { LEVEL_5, LEVEL_6, TRANSACTIONS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { CONDITION, EXPIRY, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
@@ -103,7 +103,7 @@ const set: Translate = (call) => {
   const options = readOptions(
     args,
     3,
-    (call.level ?? 0) < LEVEL_6 ? SET_OPTIONS : LEVEL_6_SET_OPTIONS,
+    (call.level ?? 0) < SINCE.redis8 ? SET_OPTIONS : LEVEL_6_SET_OPTIONS,
   );
   if (options === null) return SYNTAX_ERROR;
   const unit = unitOf(options);
@@ -206,7 +206,7 @@ const msetex: Translate = ({ args, payload }) => {
 };
 
 // biome-ignore format: a table
-export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
+export const SET_COMMANDS = translated('string', SINCE.transactions, [
   ['SET key value [NX | XX | IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
     'Sets a value, with an optional condition and expiry',
     { readingOptions: [...READING_OPTIONS, ...DIGEST_OPTIONS], belowLevel6: { readingOptions: READING_OPTIONS }, replaces: 'values' }],
@@ -224,7 +224,7 @@ export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
 ]);
 
 // biome-ignore format: a table
-export const MSETEX_COMMANDS = translated('string', LEVEL_5, [
+export const MSETEX_COMMANDS = translated('string', SINCE.moreKeyCommands, [
   ['MSETEX numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -4, GROWS | BLIND, [0, 0, 2, 1], msetex,
     'Sets several values, with an optional condition and expiry', { replaces: 'values', effect: 'sets' }],
 ]);

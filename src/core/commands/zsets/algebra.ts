@@ -1,6 +1,6 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts with the score 1. */
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Cells, type Job, type Span, TYPE } from '../collections/collection.ts';
 import { Sorter } from '../collections/sorter.ts';
@@ -69,7 +69,7 @@ function* readRequest(
       }
     } else if (combinesScores && args.is(word, 'AGGREGATE')) {
       const aggregate = args.oneOf(++word, AGGREGATES);
-      if (aggregate === null || (aggregate === 'COUNT' && keys.level < LEVEL_6))
+      if (aggregate === null || (aggregate === 'COUNT' && keys.level < SINCE.redis8))
         return SYNTAX_ERROR_TEXT;
       request.aggregate = aggregate;
     } else if (outcome === '' && args.is(word, 'WITHSCORES')) request.hasScores = true;
@@ -186,7 +186,7 @@ const KEYS = 'numkeys key [key ...]';
 const WEIGHTED = `${KEYS} [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX | COUNT>]`;
 
 // biome-ignore format: a table
-export const ALGEBRA_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
+export const ALGEBRA_COMMANDS = commands('sorted-set', SINCE.collections, [
   [`ZUNION ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('union', ''),
     'Returns the members that any sorted set has', { portion: ALL_CELLS_COSTLY }],
   [`ZINTER ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('inter', ''),

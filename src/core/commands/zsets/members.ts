@@ -1,6 +1,6 @@
 /** The commands of sorted sets that name members. */
 import { formatDouble } from '../../../base/double.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Cells, Collection, Job, Span } from '../collections/collection.ts';
 import { randomCells } from '../collections/random.ts';
@@ -196,7 +196,7 @@ const addEvents: Events = (args) => {
 };
 
 // biome-ignore format: a table
-export const MEMBER_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
+export const MEMBER_COMMANDS = commands('sorted-set', SINCE.collections, [
   ['ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]', -4, GROWS | SHALLOW, ONE_KEY,
     add(0), 'Adds members to a sorted set, or changes their scores', { events: addEvents }],
   ['ZINCRBY key increment member', 4, GROWS | SHALLOW, ONE_KEY, add(INCR),

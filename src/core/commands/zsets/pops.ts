@@ -1,5 +1,5 @@
 /** Takes the members with the lowest or highest scores. */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Collection, Job } from '../collections/collection.ts';
 import { readMultiPop } from '../collections/lists.ts';
 import { ZSET } from '../collections/types.ts';
@@ -82,7 +82,7 @@ export const popEvents =
   ];
 
 // biome-ignore format: a table
-export const POP_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
+export const POP_COMMANDS = commands('sorted-set', SINCE.collections, [
   ['ZPOPMIN key [count]', -2, FREES, ONE_KEY, pop('MIN'),
     'Removes and returns the members with the lowest scores in a sorted set',
     { events: emits('z', 'zpopmin'), portion: costly(COUNTED_CELLS) }],

@@ -1,5 +1,5 @@
 /** The commands that read, count, copy or remove an interval of a sorted set. */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { ZSET } from '../collections/types.ts';
@@ -141,7 +141,7 @@ const LIMIT = '[LIMIT offset count]';
 const CHOICES = `start stop [BYSCORE | BYLEX] [REV] ${LIMIT}`;
 
 // biome-ignore format: a table
-export const RANGE_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
+export const RANGE_COMMANDS = commands('sorted-set', SINCE.collections, [
   [`ZRANGE key ${CHOICES} [WITHSCORES]`, -4, READS, ONE_KEY,
     ...reading({ source: 1, fixed: null }, "Returns a range of a sorted set's members, by rank, score or name")],
   [`ZRANGESTORE destination source ${CHOICES}`, -5, GROWS | EXPANDS, TWO_KEYS,

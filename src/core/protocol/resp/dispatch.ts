@@ -10,6 +10,7 @@
  */
 
 import { ACCESS } from '../../access/rights.ts';
+import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
@@ -20,7 +21,6 @@ import {
   storeCommandNamed,
   takesStoredLongKeys,
 } from '../../commands/table.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { signLast } from '../authors.ts';
@@ -180,7 +180,7 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const isNative =
     !isUntouched && hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
   const prefersWords = call.server.takesWords();
-  if (command.level < COMMANDS_LEVEL && (!prefersWords || (isNative && watch === null))) {
+  if (command.level < SINCE.commandWords && (!prefersWords || (isNative && watch === null))) {
     const reply = command.translate!(call, state);
     const isOneStep = payload.count <= 1 && !payload.hasLongKey;
     if (call.targetDatabase === call.database && (!prefersWords || isOneStep)) {
@@ -238,7 +238,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   if (args.spanBytes > PLAIN_BYTES_MAX || call.accessControl.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
   const level = call.server.level();
-  if (level < Math.max(command.level, COMMANDS_LEVEL)) return false;
+  if (level < Math.max(command.level, SINCE.commandWords)) return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
@@ -247,7 +247,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   requests.lone.database = state.database;
   requests.lone.isResp3 = state.isResp3;
   const { login } = state;
-  const isSigned = (~command.flags & WRITING_SCRIPT) === 0 && level >= LEVEL_5;
+  const isSigned = (~command.flags & WRITING_SCRIPT) === 0 && level >= SINCE.auditTrail;
   if (isSigned && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isSigned ? login.scriptAuthor : null);
   describeRow(state, requests, REPLIES);
@@ -280,7 +280,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   frame.valueBytes = 0;
   if (list.commands + list.conditions > 0) {
     const isUntouched = state.isNoTouch && (list.flags & MAY_USE_KEYS) !== 0;
-    if (isUntouched && call.server.level() >= LEVEL_6) list.askForNoTouch();
+    if (isUntouched && call.server.level() >= SINCE.clientControl) list.askForNoTouch();
     list.finish(rights);
     frame.command = (list.flags & COMMAND.WRITES) === 0 ? REQUEST.READ_CALL : REQUEST.CALL;
     frame.database = 0;

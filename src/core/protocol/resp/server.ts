@@ -1,6 +1,7 @@
 /** What the commands that a node answers can ask it. */
+
+import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { ProcessFacts } from '../../process-facts.ts';
-import { FEATURE_LEVEL_MAX } from '../../settings.ts';
 import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';

@@ -3,13 +3,13 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
 import type { Rights } from '../../access/rights.ts';
+import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList } from '../../commands/payload.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
@@ -229,7 +229,7 @@ export class Call implements Translation {
   /** A node that does not know the level yet accepts any database. The leader checks each command. */
   get databases(): number {
     const level = this.server.level();
-    return level > 0 && level < COMMANDS_LEVEL ? 1 : DATABASES;
+    return level > 0 && level < SINCE.databases ? 1 : DATABASES;
   }
 
   random(): number {

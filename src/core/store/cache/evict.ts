@@ -4,8 +4,8 @@
  */
 import { getU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { CATALOG, STATUS } from '../../types.ts';
 import { EVICTION } from '../change-lane.ts';
 import { dropStoredTrees, nextRevision, removeRecord, storeRecord } from '../changes.ts';
@@ -31,7 +31,8 @@ export const isEvictionHeld = (state: StoreState): boolean =>
 export function evict(state: StoreState, bytes: Uint8Array, view: CommandView): number {
   const { valueAt } = view;
   const end = valueAt + view.valueBytes;
-  const isValid = state.settings!.featureLevel >= LEVEL_5 && areVictimsValid(bytes, valueAt, end);
+  const isValid =
+    state.settings!.featureLevel >= SINCE.eviction && areVictimsValid(bytes, valueAt, end);
   if (!isValid) return STATUS.MALFORMED;
   const { eviction, revision } = state;
   if (eviction === null || isEvictionHeld(state)) return STATUS.OK;

@@ -1,7 +1,7 @@
 /** The keys that the settings allow to evict. An empty list of prefixes or databases limits nothing. */
 import { equalRanges } from '../../../base/copy.ts';
 import { encodeUtf8 } from '../../../base/text.ts';
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { DATABASES, type Settings } from '../../types.ts';
 import type { ChangedKey } from '../change-lane.ts';
 import { HAS_FIELD_DEADLINES, ownDeadlineOf, TYPED } from '../collections/typed-value.ts';
@@ -18,7 +18,7 @@ export class Scope {
     this.isVolatile = maxmemoryPolicy.startsWith('volatile');
     // Apply checks the scope, and at level 5 a final star is a part of the prefix.
     this.#prefixes = maxmemoryPrefixes.map((prefix) =>
-      encodeUtf8(featureLevel >= LEVEL_6 ? prefix.replace(/\*$/, '') : prefix),
+      encodeUtf8(featureLevel >= SINCE.starInPrefixes ? prefix.replace(/\*$/, '') : prefix),
     );
     this.#databases = maxmemoryDatabases;
   }

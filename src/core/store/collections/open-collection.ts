@@ -1,6 +1,7 @@
 /** A collection that a request uses. It owns its trees until the request ends. */
 import { getU16, getU32, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import { SINCE } from '../../capabilities.ts';
 import {
   type Collection,
   type CollectionType,
@@ -11,7 +12,6 @@ import {
 } from '../../commands/collections/collection.ts';
 import { ExpiringFields, NO_DEADLINE } from '../../commands/collections/expiring-fields.ts';
 import { cellOverheadOf, discountOf } from '../../commands/collections/quota.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
@@ -68,7 +68,9 @@ export class OpenCollection implements Collection, Owner {
   }
 
   get small(): Limits {
-    return this.type.code === TYPE.HASH && this.#space.level >= LEVEL_5 ? SMALL_HASH : this.#small;
+    return this.type.code === TYPE.HASH && this.#space.level >= SINCE.largerSmallHashes
+      ? SMALL_HASH
+      : this.#small;
   }
 
   get exists(): boolean {
@@ -86,7 +88,7 @@ export class OpenCollection implements Collection, Owner {
       cells += count;
       overheadBytes += count * cellOverheadOf(type, n, root === 0);
     }
-    if (this.#space.level < LEVEL_6) return flatBytes;
+    if (this.#space.level < SINCE.leanCollections) return flatBytes;
     return flatBytes - discountOf(flatBytes, cells, overheadBytes);
   }
 

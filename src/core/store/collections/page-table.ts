@@ -17,8 +17,8 @@ import { copyWords } from '../../../base/copier.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Span } from '../../commands/collections/collection.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import { ETCD, PAGES } from '../../types.ts';
 import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
@@ -94,7 +94,7 @@ export class Pages {
 
   /** Whether rule 6 is in force. */
   get areTrimmed(): boolean {
-    return this.#state.table.level >= LEVEL_6;
+    return this.#state.table.level >= SINCE.leanCollections;
   }
 
   /** Pages and blobs. */

@@ -12,8 +12,8 @@
 
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import { noteRefusal } from '../quota-refusals.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
@@ -47,7 +47,7 @@ function isShortOfRoom(space: EtcdSpace): boolean {
   const { state, historyBytes } = space;
   const { quotaBytes, featureLevel } = state.settings!;
   const limitBytes =
-    featureLevel < LEVEL_6 ? quotaBytes : (state.eviction?.shareBytes ?? state.limitBytes);
+    featureLevel < SINCE.etcdLimits ? quotaBytes : (state.eviction?.shareBytes ?? state.limitBytes);
   if (historyBytes <= limitBytes / WORTH_SHARE) return false;
   if (historyBytes <= Math.min(quotaBytes / WORTH_SHARE, KEPT_BYTES_MIN)) return false;
   return space.roomUnder(limitBytes) < Math.min(limitBytes / SHORT_SHARE, historyBytes);
@@ -58,7 +58,9 @@ function isOverdrawn(space: EtcdSpace): boolean {
   const { quotaBytes, featureLevel } = space.state.settings!;
   const slackBytes = quotaBytes / WORTH_SHARE;
   return (
-    featureLevel >= LEVEL_6 && space.historyBytes > slackBytes && space.roomBytes < -slackBytes
+    featureLevel >= SINCE.etcdLimits &&
+    space.historyBytes > slackBytes &&
+    space.roomBytes < -slackBytes
   );
 }
 

@@ -9,7 +9,6 @@ import { ETCD_ERROR } from '../../etcd/errors.ts';
 import { ProtoReader } from '../../etcd/protobuf.ts';
 import { KIND, parseRequest } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, range, remove, txn } from '../../etcd/testing/calls.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { fillOf } from '../cache/fill.ts';
 import { checkWholeStore } from '../check.ts';
@@ -25,7 +24,7 @@ const ALL = ['\0', '\0'] as const;
 const REVISION = 4;
 
 const formed = (settings: Partial<Settings> = {}): Replica =>
-  Replica.formed({ featureLevel: LEVEL_5, ...settings }, CONFIG);
+  Replica.formed({ featureLevel: 5, ...settings }, CONFIG);
 
 const commandOf = ({ kind, fields }: Call): Command => ({
   operation: OPERATION.ETCD,
@@ -74,10 +73,7 @@ function keysIn(parts: Uint8Array[]): number {
 }
 
 test('the command exists only at level 5, in group 0', () => {
-  const others = [
-    formed({ featureLevel: COMMANDS_LEVEL }),
-    Replica.formed({ featureLevel: LEVEL_5 }),
-  ];
+  const others = [formed({ featureLevel: 4 }), Replica.formed({ featureLevel: 5 })];
   for (const replica of others)
     expect(replica.one(commandOf(put('a'))).status).toBe(STATUS.MALFORMED);
 });
@@ -233,7 +229,7 @@ test('history is pinned only below a limit that does not compact it', () => {
 });
 
 test('from level 6 on, a write whose response would be too long changes nothing', () => {
-  const replica = formed({ featureLevel: LEVEL_6 });
+  const replica = formed({ featureLevel: 6 });
   const large = 'v'.repeat(1_000_000);
   write(replica, ...[...'abcdefghi'].map((key) => put(key, large)), put('0'));
   const nine = (request: Call) => Array<Call>(9).fill(request);

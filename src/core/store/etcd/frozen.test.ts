@@ -3,7 +3,6 @@ import { concatBytes } from '../../../base/bytes.ts';
 import { cellOf, LEASE_ROW, type Listing, sortedBy, VERSION_ROW } from '../../etcd/file/listing.ts';
 import { KIND } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, remove } from '../../etcd/testing/calls.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { OPERATION } from '../../types.ts';
 import { Replica } from '../testing/fixture.ts';
 import { hasHistoryWork } from './compaction.ts';
@@ -13,7 +12,7 @@ import { etcdSpace } from './space.ts';
 
 /** The keys a and b have the leases 1 and 2. The listing has paused after the first lease. */
 function begin(keptBytesMax?: number) {
-  const replica = Replica.formed({ featureLevel: LEVEL_5 }, { group: 0 });
+  const replica = Replica.formed({ featureLevel: 5 }, { group: 0 });
   const space = etcdSpace(replica.state);
   const write = (...calls: Call[]) =>
     replica.run(

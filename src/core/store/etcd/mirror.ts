@@ -7,9 +7,9 @@
  */
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import type { CopiedChange, EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
-import { LEVEL_7 } from '../../settings.ts';
 import { standbyLimitBytes } from '../quota-margins.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
@@ -70,7 +70,7 @@ function* fitsStandby(
   growth: number,
 ): Steps<boolean> {
   const { state, version } = space;
-  if (state.settings!.featureLevel < LEVEL_7) return false;
+  if (state.settings!.featureLevel < SINCE.standbyMargin) return false;
   let roomBytes = space.roomUnder(standbyLimitBytes(state)) + space.historyBytes;
   const seen = new Set<string>();
   for (const change of changes) {

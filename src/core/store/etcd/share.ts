@@ -8,12 +8,12 @@
  *
  * A read can create the space on one replica alone. So an empty space must count like none.
  */
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { StoreState } from '../state.ts';
 
 /** The history that rule 1 leaves out. */
 export const uncountedHistoryBytes = ({ etcd, settings }: StoreState): number =>
-  etcd !== null && settings!.featureLevel >= LEVEL_6 ? etcd.historyBytes : 0;
+  etcd !== null && settings!.featureLevel >= SINCE.etcdLimits ? etcd.historyBytes : 0;
 
 /** The quota without the part of the reserve that etcd's present keys and leases do not use. */
 export function unreservedQuotaBytes({ etcd, settings, etcdReserveBytes }: StoreState): number {

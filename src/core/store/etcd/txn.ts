@@ -6,6 +6,7 @@
  * A range in a Txn sees the writes before it.
  */
 import { compareBytes } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import {
   COMPARE_RESULT,
@@ -17,7 +18,6 @@ import {
   type Put,
   type Txn,
 } from '../../etcd/requests.ts';
-import { LEVEL_6 } from '../../settings.ts';
 import { deleteKey, putKey, storedBytesOf } from './changes.ts';
 import { makeRoom } from './compaction.ts';
 import { LIST } from './names.ts';
@@ -61,7 +61,9 @@ const isChange = ({ kind }: Operation): boolean => kind !== KIND.RANGE;
 
 /** Operations that only read can still be refused after they have run. */
 const needsMeasuring = ({ state }: EtcdSpace, chosen: readonly Operation[]): boolean =>
-  state.settings!.featureLevel >= LEVEL_6 && chosen.some(returnsKeys) && chosen.some(isChange);
+  state.settings!.featureLevel >= SINCE.etcdLimits &&
+  chosen.some(returnsKeys) &&
+  chosen.some(isChange);
 
 function* decide(run: Run, txn: Txn, plan: Plan): Steps<void> {
   let succeeds = true;

@@ -4,6 +4,7 @@
  * A request may pause at the budget. Its revision becomes the space's only when it ends.
  */
 import { concatBytes } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import { checkRequest, isWrite, limitsAt } from '../../etcd/checks.ts';
@@ -11,7 +12,6 @@ import { APPLY_ERRORS } from '../../etcd/command.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
 import type { ResultLane } from '../../results.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { CATALOG_GROUP, STATUS } from '../../types.ts';
 import { isRestoring } from '../restore.ts';
 import type { StoreState } from '../state.ts';
@@ -32,7 +32,8 @@ export function beginEtcdWrite(
   { valueAt, valueBytes, database }: CommandView,
   lane: ResultLane,
 ): void {
-  const isKnown = state.settings!.featureLevel >= LEVEL_5 && state.config.group === CATALOG_GROUP;
+  const isKnown =
+    state.settings!.featureLevel >= SINCE.etcdKeys && state.config.group === CATALOG_GROUP;
   const isWhole = isKnown && database === 0 && valueBytes > 0;
   const end = valueAt + valueBytes;
   const limits = limitsAt(state.settings!.featureLevel);
@@ -55,7 +56,7 @@ export function continueEtcdWrite({ etcd, scratch }: StoreState): void {
 }
 
 function* applyRequest(space: EtcdSpace, request: Request, lane: ResultLane): Job {
-  const isMeasured = space.state.settings!.featureLevel >= LEVEL_6;
+  const isMeasured = space.state.settings!.featureLevel >= SINCE.etcdLimits;
   const reply = new Reply(space, isMeasured ? MEASURED_REPLY_BYTES_MAX : WRITE_REPLY_BYTES_MAX);
   const present = space.revision;
   const run: Run = { space, reply, pauseBytes: Number.MAX_SAFE_INTEGER, present, oldest: present };

@@ -4,11 +4,11 @@
  */
 
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { EMPTY_ARRAY, error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../commands/row.ts';
 import { redisVersionAt } from '../../commands/settings/redis-version.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { DATABASES } from '../../types.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { ScriptCall } from './callable.ts';
@@ -87,12 +87,12 @@ const numsub: Translate =
 const cluster: Translate = () => error('ERR This instance has cluster support disabled');
 
 export const NODE_COMMANDS = [
-  ...translated<Translate>('server', LEVEL_5, [
+  ...translated<Translate>('server', SINCE.moreInScripts, [
     ['WAIT', 3, LOCAL, NO_KEY, wait, ''],
     ['INFO', -1, LOCAL, NO_KEY, info, ''],
     ['CLUSTER', -2, LOCAL, NO_KEY, cluster, ''],
   ]),
-  ...translated<Translate>('pubsub', LEVEL_5, [
+  ...translated<Translate>('pubsub', SINCE.moreInScripts, [
     ['PUBSUB|CHANNELS', -2, LOCAL, NO_KEY, channels, ''],
     ['PUBSUB|SHARDCHANNELS', -2, LOCAL, NO_KEY, channels, ''],
     ['PUBSUB|NUMSUB', -2, LOCAL, NO_KEY, numsub, ''],

@@ -1,4 +1,6 @@
 /** The commands that a script can call. Scripts see these texts, so they are replicated behaviour. */
+
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { readDatabase } from '../../commands/databases.ts';
 import { hasArity, indexByLevel } from '../../commands/lookup.ts';
@@ -13,7 +15,6 @@ import {
   translated,
 } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import type { StoreState } from '../state.ts';
 import { NODE_COMMANDS } from './about-nodes.ts';
 
@@ -66,8 +67,8 @@ function releasedRows(rows: readonly Callable[]): Callable[] {
   const level = Math.max(...rows.map((row) => row.level));
   return rows.flatMap((row) => {
     const { keysAtLevel4, belowLevel6 } = row;
-    if (level === COMMANDS_LEVEL && keysAtLevel4 !== null) return [{ ...row, keys: keysAtLevel4 }];
-    return level < LEVEL_6 && belowLevel6 !== null ? [{ ...row, ...belowLevel6 }] : [];
+    if (level === SINCE.scripts && keysAtLevel4 !== null) return [{ ...row, keys: keysAtLevel4 }];
+    return level < SINCE.redis8 && belowLevel6 !== null ? [{ ...row, ...belowLevel6 }] : [];
   });
 }
 
@@ -98,7 +99,7 @@ export function findCallable(args: Arguments, level: number): Callable | string 
   const command = index.find(args);
   if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
   const isParent = index.entry(args, 0) !== null;
-  const outside = level < LEVEL_5 ? OUTSIDE : OUTSIDE_FROM_LEVEL_5;
+  const outside = level < SINCE.moreInScripts ? OUTSIDE : OUTSIDE_FROM_LEVEL_5;
   if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
   return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
 }

@@ -10,6 +10,7 @@ import { denialOf } from '../../access/check.ts';
 import { ALL_RIGHTS, type Rights } from '../../access/rights.ts';
 import { Arena } from '../../arena.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
@@ -24,7 +25,6 @@ import {
   type RunningScript,
   type ScriptHost,
 } from '../../script-engine.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
@@ -178,7 +178,11 @@ export class Host implements ScriptHost {
     }
     // Lua's strings do not lie in a row. Level 4 goes by their span all the same, and misses some keys.
     const level = this.#state.settings!.featureLevel;
-    this.#hasLongKey = hasLongKey(command, words, level >= LEVEL_5 ? longest : words.spanBytes);
+    this.#hasLongKey = hasLongKey(
+      command,
+      words,
+      level >= SINCE.keyLimitEverywhere ? longest : words.spanBytes,
+    );
     if (this.#hasLongKey && !takesStoredLongKeys(command, words, level)) {
       return failureText('KEY_TOO_LARGE');
     }

@@ -13,6 +13,7 @@
 import { assert } from '../../../base/assert.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import {
@@ -36,7 +37,6 @@ import {
   type ScriptOutcome,
   type ScriptRun,
 } from '../../script-engine.ts';
-import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
 import { CATALOG, SCRIPTS } from '../../types.ts';
 import { tableOf } from '../databases.ts';
@@ -94,7 +94,11 @@ export class ScriptRunner implements Scripts {
     assert(!this.#context.call.isInScript, 'internal', 'a slice of a script has not ended');
     if (this.#paused === null) return;
     assert(this.#state.paused !== null, 'internal', 'a script has outlived its request');
-    assert(this.#state.settings!.featureLevel >= LEVEL_5, 'internal', 'a script pauses at level 4');
+    assert(
+      this.#state.settings!.featureLevel >= SINCE.longScripts,
+      'internal',
+      'a script pauses at level 4',
+    );
     assert(usedAtPause <= fuel.most, 'internal', 'a script goes on without fuel');
   }
 
@@ -234,10 +238,10 @@ export class ScriptRunner implements Scripts {
     const { spent, limit } = budget;
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
-    const isAtLongLevel = settings!.featureLevel >= LEVEL_5;
+    const isAtLongLevel = settings!.featureLevel >= SINCE.longScripts;
     fuel.begin(settings!.scriptBudget, this.#fuelUsed, isAtLongLevel && !hasRunAway);
     this.#run.fuel = fuel.granted;
-    this.#run.isVersion74 = settings!.featureLevel >= LEVEL_6;
+    this.#run.isVersion74 = settings!.featureLevel >= SINCE.redis8;
     budget.spent = 0;
     call.isInScript = true;
     // Also after it has run away, so that its commands give the same replies.
@@ -329,7 +333,8 @@ export class ScriptRunner implements Scripts {
     const { draft, progress } = this.#context;
     if (progress.mustNotGrow) return 0;
     const { limitBytes, settings } = this.#state;
-    if (settings!.featureLevel >= LEVEL_6) return spareBytes(this.#state, draft, false);
+    if (settings!.featureLevel >= SINCE.restoreBeyondMaxmemory)
+      return spareBytes(this.#state, draft, false);
     // Below that level, `maxmemory` also limits the scripts that a restore or an importer loads.
     return limitBytes - countedBytes(this.#state, limitBytes) - draft.addedBytes;
   }

@@ -8,7 +8,7 @@
  * repeat.
  */
 import { putU64 } from '../../../base/bytes.ts';
-import { SESSIONS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { StoreState } from '../state.ts';
 import { tableHash } from '../table/table.ts';
 
@@ -18,7 +18,7 @@ const TWO_32 = 0x1_0000_0000;
 /** The id for a session opened at the current revision. */
 export function newSessionId(state: StoreState): number {
   const { settings, sessions, revision } = state;
-  if (settings!.featureLevel < SESSIONS_LEVEL) return revision;
+  if (settings!.featureLevel < SINCE.sessionIds) return revision;
   let id = hashId(state);
   while (id === 0 || sessions.find(id) !== null) id = (id % Number.MAX_SAFE_INTEGER) + 1;
   return id;

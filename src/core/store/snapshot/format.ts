@@ -17,17 +17,13 @@
 import { align8, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../../../base/units.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../capabilities.ts';
 import { decodeLineage, encodeLineage, type Lineage, lineageBytes } from '../../lineage.ts';
 import { configurationEnd, decodeConfiguration, encodeConfiguration } from '../../members.ts';
 import {
-  COMMANDS_LEVEL,
   decodeSettings,
   encodeSettings,
   encodeTail,
-  FEATURE_LEVEL_MAX,
-  LEVEL_5,
-  LEVEL_7,
-  SESSIONS_LEVEL,
   SETTINGS_BYTES,
   withTail,
 } from '../../settings.ts';
@@ -136,9 +132,9 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
 
 /** The offset of the configuration. Levels 2, 4 and 5 have added fields before it. */
 function configurationAt({ featureLevel }: Settings, etcdRecords: number): number {
-  if (featureLevel >= LEVEL_5) return etcdRecords > 0 ? ETCD_KEYS_AT + 8 : ETCD_KEYS_AT;
-  if (featureLevel >= COMMANDS_LEVEL) return LEASE_LAG_AT;
-  return featureLevel >= SESSIONS_LEVEL ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
+  if (featureLevel >= SINCE.etcdKeys) return etcdRecords > 0 ? ETCD_KEYS_AT + 8 : ETCD_KEYS_AT;
+  if (featureLevel >= SINCE.clockOffset) return LEASE_LAG_AT;
+  return featureLevel >= SINCE.sessionTime ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
 }
 
 /** The body of the HEAD block. */
@@ -146,7 +142,7 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   const configuration = encodeConfiguration(head.meta.configuration);
   const configurationOffset = configurationAt(head.settings, head.etcdRecords);
   const tail = encodeTail(head.settings);
-  const lineage = head.settings.featureLevel >= LEVEL_7 ? encodeLineage(head.lineage) : [];
+  const lineage = head.settings.featureLevel >= SINCE.lineage ? encodeLineage(head.lineage) : [];
   const lineageOffset = configurationOffset + configuration.length;
   const bytes = new Uint8Array(lineageOffset + lineage.length + tail.length);
   putU64(bytes, 0, head.meta.index);
@@ -200,11 +196,12 @@ export function decodeHead(
   }
   const first = decodeSettings(bytes, at + HEAD_BYTES, end);
   if (first === null) return null;
-  const etcdRecords = first.featureLevel >= LEVEL_5 ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
+  const etcdRecords =
+    first.featureLevel >= SINCE.etcdKeys ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
   const configurationOffset = configurationAt(first, etcdRecords);
   const lineageAt = configurationEnd(bytes, at + configurationOffset, end);
   const configuration = decodeConfiguration(bytes, at + configurationOffset, lineageAt);
-  const hasLineage = first.featureLevel >= LEVEL_7;
+  const hasLineage = first.featureLevel >= SINCE.lineage;
   const lineage = hasLineage ? decodeLineage(bytes, lineageAt, end) : [];
   if (lineage === null) return null;
   const tailAt = lineageAt + (hasLineage ? lineageBytes(lineage) : 0);

@@ -11,7 +11,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId } from '../../../base/units.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { SESSION_WINDOW } from '../../types.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
@@ -180,7 +180,7 @@ export class SnapshotReader {
   #isExpected(kind: number): boolean {
     const isFirst = this.#blocks === 1;
     if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
-    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= COMMANDS_LEVEL;
+    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= SINCE.commandWords;
     return kind > 0 && kind <= BLOCK_KIND.END;
   }
 

@@ -15,7 +15,7 @@ import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
 import { NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
-import { LEVEL_6 } from '../../settings.ts';
+import { SINCE } from '../../capabilities.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
 import { discountOfTyped, quotaOfTyped } from '../collections/typed-value.ts';
 import { type Element, Sum } from '../digest.ts';
@@ -42,7 +42,8 @@ import { TableMap } from './table-map.ts';
 const KEYS_RESERVED_MAX = 2 ** 27;
 
 const cellBytesOf = ({ bytes, valueAt }: RecordView, level: number): number =>
-  quotaOfTyped(bytes, valueAt) - (level >= LEVEL_6 ? discountOfTyped(bytes, valueAt) : 0);
+  quotaOfTyped(bytes, valueAt) -
+  (level >= SINCE.leanCollections ? discountOfTyped(bytes, valueAt) : 0);
 
 /** What a key counts towards the quota at this feature level. */
 export function logicalBytesOf(record: RecordView, level: number): number {
@@ -172,8 +173,8 @@ export class Table {
 
   /** No record may be open. */
   setLevel(level: number): void {
-    if (this.level >= LEVEL_6) this.addCellBytes(this.#discountBytes);
-    if (level >= LEVEL_6) this.addCellBytes(0 - this.#discountBytes);
+    if (this.level >= SINCE.leanCollections) this.addCellBytes(this.#discountBytes);
+    if (level >= SINCE.leanCollections) this.addCellBytes(0 - this.#discountBytes);
     this.level = level;
   }
 
@@ -526,7 +527,7 @@ export class Table {
     // Multiplying 0 by the sign would give -0, which V8 stores as a double.
     if (discountBytes > 0) {
       this.#discountBytes += sign * discountBytes;
-      if (this.level >= LEVEL_6) this.addCellBytes(-sign * discountBytes);
+      if (this.level >= SINCE.leanCollections) this.addCellBytes(-sign * discountBytes);
     }
     if (this.#share.isLease) this.leaseKeys += sign;
     if (!this.#share.hasFieldDeadlines) return;

@@ -2,6 +2,7 @@
 
 import { ACCESS } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { WholeGroup } from '../../commands/backup.ts';
 import {
@@ -19,7 +20,6 @@ import type { Run } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
 import { digestOf } from '../../commands/strings/digests.ts';
 import { RespWriter } from '../../commands/writer.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
 import { idOf } from '../cache/use-counts.ts';
@@ -189,7 +189,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   sample(bound: number): number {
-    if (this.level < LEVEL_5) return this.below(bound);
+    if (this.level < SINCE.uniformSamples) return this.below(bound);
     this.#sample = (this.#sample + WEYL_STEP) | 0;
     return Math.floor((mixed(this.#sample) / 2 ** 32) * bound);
   }
@@ -362,6 +362,6 @@ export class StoreCall implements ScriptCall, KeySpace {
     if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
     draft.budget.spent += bytes;
     // At level 4 the budget is the script's fuel, and the script ends when that is spent.
-    return !this.isInScript || this.level >= LEVEL_5 || !draft.budget.isSpent;
+    return !this.isInScript || this.level >= SINCE.longScripts || !draft.budget.isSpent;
   }
 }

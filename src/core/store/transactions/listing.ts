@@ -12,8 +12,8 @@ import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
 import { splitPattern } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { LEVEL_5 } from '../../settings.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
@@ -135,7 +135,8 @@ function* drawKey({ budget, call, draft }: TxContext): Generator<void, KeyWalk |
 
 function* writeRandomKey(context: TxContext): Listing {
   const { call, progress, rows } = context;
-  const drawn = progress.isWords && call.level >= LEVEL_5 ? yield* drawKey(context) : null;
+  const drawn =
+    progress.isWords && call.level >= SINCE.uniformSamples ? yield* drawKey(context) : null;
   const walk = drawn ?? (yield* nextKey(context));
   rows.push(walk === null ? STATUS.NOT_FOUND : STATUS.VALUE, 0);
   if (walk !== null) rows.append(walk.bytes, walk.keyAt, walk.keyBytes);

@@ -14,6 +14,7 @@ import { ROLE_PREFIX, ROOT } from '../../../core/access/etcd-rules.ts';
 import { isUserName } from '../../../core/access/record.ts';
 import { EVERYTHING } from '../../../core/access/rights.ts';
 import type { User, Users } from '../../../core/access/users.ts';
+import { SINCE } from '../../../core/capabilities.ts';
 import { encodeCommand } from '../../../core/command.ts';
 import { latin1 } from '../../../core/commands/arguments.ts';
 import { redacted } from '../../../core/commands/audit/actions.ts';
@@ -27,7 +28,6 @@ import { signed } from '../../../core/protocol/authors.ts';
 import type { Message, MessageName } from '../../../core/protocol/grpc/messages.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../../core/protocol/logins.ts';
-import { LEVEL_6 } from '../../../core/settings.ts';
 import { OPERATION } from '../../../core/types.ts';
 import { responseOf } from '../cluster.ts';
 import { NOT_READY } from '../errors.ts';
@@ -171,7 +171,7 @@ function revokePermission(request: Message<'RoleRevokePermissionRequest'>): Chan
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
   if (!mayChangeUsers(caller.user)) return deny(node, caller);
   if (node.connections.logins.accessControl.isSeeding) return NOT_READY;
-  return storeOf(node).settings!.featureLevel < LEVEL_6 ? NEEDS_LEVEL_6 : null;
+  return storeOf(node).settings!.featureLevel < SINCE.etcdUsers ? NEEDS_LEVEL_6 : null;
 }
 
 const changing = <Name extends MessageName>(

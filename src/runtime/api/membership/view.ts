@@ -1,8 +1,9 @@
 /** Merges the wanted members with the leaders' reports. */
+
+import { SINCE } from '../../../core/capabilities.ts';
 import { allMembers } from '../../../core/members.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
 import type { MemberLine } from '../../../core/roster/record.ts';
-import { COMMANDS_LEVEL } from '../../../core/settings.ts';
 import { CATALOG_GROUP } from '../../../core/types.ts';
 import { findGroup } from '../../../node/common.ts';
 import { isLeading } from '../../../node/group.ts';
@@ -33,7 +34,7 @@ export interface NodeReport {
 /** The clusters of the members that belong to another one, by id. */
 type Foreign = ReadonlyMap<number, string>;
 
-const RAISE = `\`kv config set feature-level ${COMMANDS_LEVEL}\``;
+const RAISE = `\`kv config set feature-level ${SINCE.memberChanges}\``;
 
 export function nodeReport(node: NodeState, moving: readonly number[]): NodeReport {
   const catalog = findGroup(node, CATALOG_GROUP);
@@ -50,17 +51,17 @@ export function nodeReport(node: NodeState, moving: readonly number[]): NodeRepo
 /** Null: the feature level is high enough. A follower hears only from some of the members. */
 export function levelAdvice(node: NodeState): string | null {
   const group = findGroup(node, CATALOG_GROUP);
-  const level = group?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
-  if (group === null || level >= COMMANDS_LEVEL) return null;
-  const lead = `members change from feature level ${COMMANDS_LEVEL} on, and the cluster is at ${level}`;
+  const level = group?.store.settings?.featureLevel ?? SINCE.memberChanges;
+  if (group === null || level >= SINCE.memberChanges) return null;
+  const lead = `members change from feature level ${SINCE.memberChanges} on, and the cluster is at ${level}`;
   const older = allMembers(currentConfiguration(group.raft))
-    .filter((member) => (node.levels.of(member) ?? COMMANDS_LEVEL) < COMMANDS_LEVEL)
+    .filter((member) => (node.levels.of(member) ?? SINCE.memberChanges) < SINCE.memberChanges)
     .map(({ id }) => id);
   if (older.length > 0) {
     const verb = older.length === 1 ? 'runs' : 'run';
     return `${lead}. First upgrade ${nodesText(older)}, which ${verb} an older version, then run ${RAISE}`;
   }
-  const isSilent = isLeading(group) && checkLevel(node, group, COMMANDS_LEVEL) !== null;
+  const isSilent = isLeading(group) && checkLevel(node, group, SINCE.memberChanges) !== null;
   return `${lead}. First ${isSilent ? 'start all members on this version, then ' : ''}run ${RAISE}`;
 }
 

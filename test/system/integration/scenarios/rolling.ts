@@ -1,7 +1,7 @@
 /** A cluster of a release with groups is upgraded node by node, and then its level is raised. */
 
+import { FEATURE_LEVEL_MAX } from '../../../../src/core/capabilities.ts';
 import { latin1Bytes } from '../../../../src/core/commands/arguments.ts';
-import { FEATURE_LEVEL_MAX, LEVEL_5 } from '../../../../src/core/settings.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
@@ -66,7 +66,7 @@ async function runCommands({ cluster, load }: Stage, random: RandomCommands): Pr
       await redis
         .pipeline(commands.map((words) => words.map(latin1Bytes)))
         .finally(() => redis.close());
-      if (random.level < LEVEL_5) return;
+      if (random.level < 5) return;
       await new EtcdWriter(id).write(cluster.address(id), ETCD_WRITES_PER_NODE);
     }),
   );

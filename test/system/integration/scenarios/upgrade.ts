@@ -4,8 +4,8 @@ import {
   firstDifference,
   TRANSCRIPT_COMMANDS,
 } from '../../../../src/cli/client/testing/transcript.ts';
+import { FEATURE_LEVEL_MAX } from '../../../../src/core/capabilities.ts';
 import { textOf } from '../../../../src/core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../../../src/core/settings.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { CURRENT } from '../../harness/node-process.ts';
 import { connect } from '../../harness/redis-server.ts';
@@ -39,7 +39,7 @@ export const releasedData = (release: Release): Scenario => ({
     const { cluster, load } = stage;
     await load.restAndVerify();
     const count = await demandReleasedKeys(cluster);
-    const hasCommands = release.featureLevel >= COMMANDS_LEVEL;
+    const hasCommands = release.featureLevel >= 4;
     if (hasCommands) {
       await demandContents(stage, release, 'data');
       await demandRefusedAbove(cluster, NEW_NODE, release.featureLevel);

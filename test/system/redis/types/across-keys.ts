@@ -1,5 +1,4 @@
 /** Commands that reach keys which their words do not name: SORT with patterns, and SWAPDB. */
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import { sortable } from './shared.ts';
@@ -51,7 +50,7 @@ export const ACROSS_KEYS: TypeTest = {
   kinds(draw) {
     const database = (): string => draw.select()[1]!;
     const swapping = (): Words[] => [['SWAPDB', database(), database()]];
-    return draw.level < LEVEL_5
+    return draw.level < 5
       ? []
       : [() => sorting(draw), () => draw.pick([swapping(), sorting(draw)])];
   },

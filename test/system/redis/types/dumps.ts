@@ -1,6 +1,5 @@
 import { SAMPLES } from '../../../../sim/run/calls/samples.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import { ABSOLUTE_MS_MIN, type Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 
@@ -28,7 +27,7 @@ export const DUMPS: TypeTest = {
       const name = draw.below(8) === 0 ? 'RESTORE-ASKING' : 'RESTORE';
       return [name, draw.key(), time!, payload, ...absolute, ...draw.some(3, option).flat()];
     };
-    return draw.level < LEVEL_5 ? [] : [() => [restore()], () => [['DUMP', draw.key()]]];
+    return draw.level < 5 ? [] : [() => [restore()], () => [['DUMP', draw.key()]]];
   },
   probes: [],
   // The servers choose other encodings.

@@ -3,7 +3,6 @@
 import { dumpOf } from '../../../../sim/check/reference/scripts/known-libraries.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../../src/core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 
@@ -65,7 +64,7 @@ function sortedList(reply: RespReply): string {
 
 export const FUNCTIONS: TypeTest = {
   kinds(draw) {
-    if (draw.level < LEVEL_5) return [];
+    if (draw.level < 5) return [];
     const register = (name: string): string => {
       const callback = `function(keys, args) ${draw.pick(BODIES)} end`;
       if (draw.below(3) === 0) return `redis.register_function('${name}', ${callback})`;

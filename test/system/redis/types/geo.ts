@@ -4,7 +4,6 @@
  */
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import { I64_MAX, keyOf, keysOf, member, several } from './shared.ts';
@@ -122,7 +121,7 @@ const SEARCHES = ['GEOSEARCH', 'GEORADIUS', 'GEORADIUSBYMEMBER'];
 
 export const GEO: TypeTest = {
   kinds(draw) {
-    if (draw.level < LEVEL_5) return [];
+    if (draw.level < 5) return [];
     const key = (): string => geoKey(draw);
     // Any score is a position.
     const anyKey = (): string => draw.pick([key, keyOf(draw, 'z')])();

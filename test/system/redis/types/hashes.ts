@@ -1,5 +1,4 @@
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import {
@@ -61,7 +60,7 @@ export const HASHES: TypeTest = {
       ['DEL', 'h:new'],
     ];
     const long = (): Words[] => {
-      const length = draw.pick([100, draw.level >= LEVEL_5 ? 500 : 116]);
+      const length = draw.pick([100, draw.level >= 5 ? 500 : 116]);
       return [
         ['HSET', ORDERED, ...Array.from({ length }, (_, n) => [`g${n}`, 'value']).flat()],
         ['HKEYS', ORDERED],

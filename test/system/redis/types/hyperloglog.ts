@@ -2,7 +2,6 @@
  * HyperLogLog. Redis' PFCOUNT of one key stores its estimate in the value. So only keys of this file
  * get that command, and their bytes are compared without the estimate.
  */
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import { keyOf, keysOf, member } from './shared.ts';
@@ -45,7 +44,7 @@ const onForged = (draw: RandomCommands): Words[] => [
 
 export const HYPERLOGLOGS: TypeTest = {
   kinds(draw) {
-    if (draw.level < LEVEL_5) return [];
+    if (draw.level < 5) return [];
     const key = keyOf(draw, 'p');
     const own = (): string => draw.pick(keysOf('p'));
     const element = (): string => draw.pick([member(draw), draw.value(), `${draw.below(1e9)}`]);

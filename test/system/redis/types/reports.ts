@@ -1,5 +1,4 @@
 /** The commands of feature level 5 that describe a node or a key. */
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { TypeTest } from './index.ts';
 
 /** Neither server syncs in this test, and neither has its latency monitor on. */
@@ -14,7 +13,7 @@ const LINES = [
 
 export const REPORTS: TypeTest = {
   kinds: (draw) =>
-    draw.level < LEVEL_5
+    draw.level < 5
       ? []
       : [
           // Two commands are not wrapped in a script, which could not call these.

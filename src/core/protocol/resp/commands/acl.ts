@@ -3,6 +3,7 @@ import { CATEGORY_NAMES, CLASS_CATEGORIES, rulingCategories } from '../../../acc
 import { type Denied, explainDenial } from '../../../access/check.ts';
 import type { RefusalEntry } from '../../../access/refusal-log.ts';
 import { EVERY_DATABASE } from '../../../access/rights.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { Arguments } from '../../../commands/arguments.ts';
 import { type CommandIndex, hasArity } from '../../../commands/lookup.ts';
 import {
@@ -15,7 +16,6 @@ import {
 } from '../../../commands/replies.ts';
 import { hasFlag, LOCAL, NO_KEY, SLOW, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { LEVEL_5, LEVEL_6 } from '../../../settings.ts';
 import {
   ADMIN,
   type Answer,
@@ -157,7 +157,7 @@ export const ACL_COMMANDS = [
     ['ACL|READABLE', 2, LOCAL, NO_KEY, readable, 'Lists the keys and prefixes that the user may read'],
     ['ACL|SAVE', 2, LOCAL | ADMIN, NO_KEY, () => OK, 'Returns OK and does nothing, because users are always saved'],
   ]),
-  ...translated<Answer>('server', LEVEL_6, [
+  ...translated<Answer>('server', SINCE.clientControl, [
     ['ACL|GENPASS [bits]', -2, LOCAL, NO_KEY, generatePassword, 'Returns a random password in hexadecimal'],
   ]),
 ];
@@ -165,7 +165,7 @@ export const ACL_COMMANDS = [
 /** `index` is asked only when a command runs, because it holds these rows too. */
 // biome-ignore format: a table
 export const aclCommandsOfLevel5 = (index: IndexOf): readonly AnyCommand[] =>
-  translated<Answer>('server', LEVEL_5, [
+  translated<Answer>('server', SINCE.commandRights, [
     ['ACL|CAT [category]', -2, LOCAL | SLOW, NO_KEY, categories(index),
       'Lists the ACL categories, or the commands in one category'],
     ['ACL|DRYRUN username command [argument ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, dryRun(index),

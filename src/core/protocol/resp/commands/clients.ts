@@ -1,6 +1,7 @@
 /** The commands that list, close, pause and watch clients. LIST and KILL ID may ask other nodes. */
 
 import { mayMonitor } from '../../../access/check.ts';
+import { SINCE } from '../../../capabilities.ts';
 import {
   error,
   NOT_AN_INTEGER,
@@ -10,7 +11,6 @@ import {
   SYNTAX_ERROR,
 } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, SLOW, translated } from '../../../commands/row.ts';
-import { LEVEL_5, LEVEL_6 } from '../../../settings.ts';
 import type { Activity } from '../activity/activity.ts';
 import { ALL_NODES, type Answers, asking, NO_ANSWERS, nodeOfClient, silent } from '../directory.ts';
 import {
@@ -156,7 +156,8 @@ function nodeIn({ args, activity }: Call, word: number): number | null {
 
 const list: Answer = (call, { connection }) => {
   const { args, activity, server } = call;
-  const namesNode = args.count >= 4 && args.is(2, 'NODE') && server.offeredLevel() >= LEVEL_5;
+  const namesNode =
+    args.count >= 4 && args.is(2, 'NODE') && server.offeredLevel() >= SINCE.discovery;
   const node = namesNode ? nodeIn(call, 3) : ALL_NODES;
   if (node === null) return error("ERR NODE takes a node's id, THIS or ALL");
   const filters = readFilters(call, namesNode ? 4 : 2, connection, false);
@@ -186,7 +187,8 @@ function killAll(activity: Activity, tests: readonly Test[], caller: number): nu
 
 /** `victims` are clients of other nodes. The reply also counts those that `killOwn` closes. */
 function killElsewhere({ server }: Call, victims: readonly number[], killOwn: () => number): Reply {
-  if (victims.length > 1 && server.level() < LEVEL_6) return refusal('FEATURE_LEVEL_TOO_LOW');
+  if (victims.length > 1 && server.level() < SINCE.clientControl)
+    return refusal('FEATURE_LEVEL_TOO_LOW');
   const nodes = [...new Set(victims.map(nodeOfClient))];
   const node = nodes.length === 1 ? nodes[0]! : ALL_NODES;
   return asking({ kind: 'KILL', node, text: victims.join(' ') }, (answers) => (out, rows) => {
@@ -286,7 +288,7 @@ export const CLIENT_COMMANDS = [
     ['CLIENT|REPLY <ON | OFF | SKIP>', 3, CONNECTION, NO_KEY, reply,
       'Turns replies on or off, or skips the next one'],
   ]),
-  ...translated<Answer>('connection', LEVEL_6, [
+  ...translated<Answer>('connection', SINCE.clientControl, [
     ['CLIENT|PAUSE timeout [WRITE | ALL]', -3, LOCAL | ADMIN, NO_KEY, pause,
       "Holds the commands of this node's Redis clients for some milliseconds"],
     ['CLIENT|UNPAUSE', 2, LOCAL | ADMIN, NO_KEY, unpause, 'Resumes the clients that CLIENT PAUSE holds at this node', { passesPause: true }],

@@ -6,6 +6,7 @@
  */
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { DEFAULT_USER } from '../../../access/record.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { readClasses } from '../../../commands/events.ts';
 import { EVICTION_SETTINGS } from '../../../commands/eviction.ts';
@@ -20,7 +21,6 @@ import { storeCommand } from '../../../commands/table.ts';
 import { plainText } from '../../../setting-kinds.ts';
 import { changeOf, isInGroups, valuesIn } from '../../../setting-stores.ts';
 import { type Assignment, parseSetting, type Setting, valuesFrom } from '../../../setting-table.ts';
-import { COMMANDS_LEVEL, LEVEL_6 } from '../../../settings.ts';
 import { type Login, PASSWORD_BYTES_MAX } from '../../logins.ts';
 import { refuse, WAIT } from '../local.ts';
 import type { Call } from '../state.ts';
@@ -37,7 +37,7 @@ const isOfEviction = ({ key }: Setting): boolean => EVICTION_SETTINGS.some((it) 
 const levelOf = (setting: Setting): number =>
   setting.store === 'notify' || isOfEviction(setting)
     ? setting.level
-    : Math.max(LEVEL_6, setting.level);
+    : Math.max(SINCE.allSettings, setting.level);
 
 const UNSURE = 'this node is starting or has no leader. Try again';
 
@@ -114,7 +114,7 @@ export class ClusterChange {
     if (args.bytes[word]! > PASSWORD_BYTES_MAX)
       return `a password has at most ${PASSWORD_BYTES_MAX} bytes`;
     this.#password = latin1(args.view(word));
-    return this.#obstacleAt(COMMANDS_LEVEL, 'ACL SETUSER');
+    return this.#obstacleAt(SINCE.users, 'ACL SETUSER');
   }
 
   #obstacleTo(setting: Setting): string | null {

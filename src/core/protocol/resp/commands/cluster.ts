@@ -2,10 +2,11 @@
  * With the setting cluster-mode, the cluster looks like a Redis Cluster of one shard (ADR 0023). So a
  * client that asks every master sees each key once. Any node serves any key, and none says MOVED.
  */
+
+import { SINCE } from '../../../capabilities.ts';
 import { error, literal, OK, type Reply, refusal } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { LEVEL_5, LEVEL_6 } from '../../../settings.ts';
 import { KEY_BYTES_MAX } from '../../../types.ts';
 import type { Place, Topology } from '../directory.ts';
 import { type Answer, inOrder, refuse } from '../local.ts';
@@ -156,7 +157,7 @@ const readWrite = inClusterMode((_, state) => {
 
 // biome-ignore format: a table
 export const CLUSTER_COMMANDS = [
-  ...translated<Answer>('server', LEVEL_5, [
+  ...translated<Answer>('server', SINCE.discovery, [
     ['CLUSTER|SLOTS', 2, LOCAL, NO_KEY, slots, 'Reports one node as the master of all slots, and the others as its replicas'],
     ['CLUSTER|SHARDS', 2, LOCAL, NO_KEY, shards, 'Describes the cluster as one shard that has all slots'],
     ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes each live node on one line, as a master or a replica'],
@@ -164,11 +165,11 @@ export const CLUSTER_COMMANDS = [
     ['CLUSTER|KEYSLOT name', 3, LOCAL, NO_KEY, keySlot, 'Returns the slot that a key has in Redis'],
     ['CLUSTER|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's id in the format of Redis Cluster"],
   ]),
-  ...translated<Answer>('server', LEVEL_6, [
+  ...translated<Answer>('server', SINCE.sentinelControl, [
     ['CLUSTER|REPLICAS node', 3, LOCAL, NO_KEY, replicasOf, "Describes the master's live replicas in the format of CLUSTER NODES"],
     ['CLUSTER|SLAVES node', 3, LOCAL, NO_KEY, replicasOf, 'The same as CLUSTER REPLICAS'],
   ]),
-  ...translated<Answer>('connection', LEVEL_5, [
+  ...translated<Answer>('connection', SINCE.discovery, [
     ['READONLY', 1, CONNECTION, NO_KEY, readOnly, 'In cluster mode, makes PUBSUB count nothing at a replica. Every node serves reads without it'],
     ['READWRITE', 1, CONNECTION, NO_KEY, readWrite, 'In cluster mode, takes READONLY back. Every node serves writes without it'],
   ]),

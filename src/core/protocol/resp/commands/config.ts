@@ -6,12 +6,12 @@
 import { Glob } from '../../../../base/glob.ts';
 import { parseLargeSize } from '../../../../base/quantities.ts';
 import { encodeUtf8 } from '../../../../base/text.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { spanOf } from '../../../commands/collections/collection.ts';
 import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { SETTING_TABLE, type Setting } from '../../../setting-table.ts';
-import { LEVEL_5 } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, SECRET } from '../local.ts';
@@ -159,7 +159,9 @@ const PASSWORD = 'requirepass';
 function offered(call: Call, name: string): NodeSetting | Setting | null {
   const setting = SETTINGS.get(name) ?? null;
   if (setting !== null && 'store' in setting) return isInConfig(call, setting) ? setting : null;
-  return name in LATENCY_SETTINGS && call.server.offeredLevel() < LEVEL_5 ? null : setting;
+  return name in LATENCY_SETTINGS && call.server.offeredLevel() < SINCE.serverReports
+    ? null
+    : setting;
 }
 
 const get: Answer = (call) => {

@@ -1,8 +1,9 @@
 /** CROSSSLOT finds what would fail with several groups. The node counts it (node/spreading/crossings.ts). */
+
+import { SINCE } from '../../../capabilities.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { error, OK } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, SLOW, translated } from '../../../commands/row.ts';
-import { LEVEL_5 } from '../../../settings.ts';
 import { readTagPatterns, TAG_PATTERNS_HELP } from '../../../tag-patterns.ts';
 import { ADMIN, type Answer, inOrder, REVEALS, wrongSubcommand } from '../local.ts';
 
@@ -42,7 +43,7 @@ const report: Answer = (call) => {
 };
 
 // biome-ignore format: a table
-export const CROSSSLOT_COMMANDS = translated<Answer>('server', LEVEL_5, [
+export const CROSSSLOT_COMMANDS = translated<Answer>('server', SINCE.serverReports, [
   ['CROSSSLOT|START milliseconds [tag-patterns]', -3, LOCAL | ADMIN, NO_KEY, start,
     'Counts the requests at this node that several groups would refuse'],
   ['CROSSSLOT|REPORT', 2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, report,

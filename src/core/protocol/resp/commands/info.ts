@@ -1,11 +1,12 @@
 /** INFO. Figures that we do not have are left out. */
+
+import { FEATURE_LEVEL_MAX, SINCE } from '../../../capabilities.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
 import { redisVersionAt } from '../../../commands/settings/redis-version.ts';
 import type { ProcessFacts } from '../../../process-facts.ts';
-import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../../settings.ts';
 import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
@@ -161,7 +162,7 @@ function keyspaceOf(databases: readonly DatabaseStatus[]): Fields {
 /** Returns 0 while the node is not sure of the level. It then offers the commands of all levels. */
 function certainLevel(server: Server): number {
   const level = server.level();
-  return Math.max(level, COMMANDS_LEVEL) === server.offeredLevel() ? level : 0;
+  return Math.max(level, SINCE.commandWords) === server.offeredLevel() ? level : 0;
 }
 
 const DBSIZE = Arguments.of([latin1Bytes('DBSIZE')]);

@@ -1,8 +1,9 @@
 /** LATENCY. It has one of Redis' events, `command`, whose times run from arrival to reply. */
+
+import { SINCE } from '../../../capabilities.ts';
 import { error } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { LEVEL_5 } from '../../../settings.ts';
 import type { Latency } from '../activity/latency.ts';
 import { ADMIN, type Answer, inOrder } from '../local.ts';
 
@@ -120,7 +121,7 @@ function writeHistogram(out: RespWriter, buckets: Float64Array): void {
 const FLAGS = LOCAL | ADMIN;
 
 // biome-ignore format: a table
-export const LATENCY_COMMANDS = translated<Answer>('server', LEVEL_5, [
+export const LATENCY_COMMANDS = translated<Answer>('server', SINCE.serverReports, [
   ['LATENCY|LATEST', 2, FLAGS, NO_KEY, latest, 'Returns the latest and the longest latency spike'],
   ['LATENCY|HISTORY event', 3, FLAGS, NO_KEY, history, "Returns an event's latest 160 latency spikes"],
   ['LATENCY|GRAPH event', 3, FLAGS, NO_KEY, graph, "Draws a graph of an event's latest latency spikes"],

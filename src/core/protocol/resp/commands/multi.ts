@@ -9,6 +9,7 @@
  */
 
 import { WORK } from '../../../budget.ts';
+import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { CommandList } from '../../../commands/payload.ts';
 import {
@@ -23,7 +24,6 @@ import {
 import { Rows } from '../../../commands/result-reader.ts';
 import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../../commands/row.ts';
 import { hasLongKey } from '../../../commands/table.ts';
-import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';
 import type { Login, Refusal } from '../../logins.ts';
 import { errorWord } from '../activity/counts.ts';
@@ -237,7 +237,7 @@ function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): 
   const parts: Reply[] = [];
   for (const own of replies) {
     const command = own === null ? reader.next() : null;
-    if (command !== null && (command.level >= COMMANDS_LEVEL || reader.database !== database))
+    if (command !== null && (command.level >= SINCE.commandWords || reader.database !== database))
       break;
     const { count } = payload;
     const reply = own ?? command!.translate!(step);

@@ -6,11 +6,11 @@
  */
 
 import { encodeUtf8 } from '../../../../base/text.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { error, literal, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { LEVEL_5, LEVEL_6 } from '../../../settings.ts';
 import {
   type Answers,
   asking,
@@ -164,7 +164,7 @@ const failover: Answer = (call, { login }) => {
   if (args.count > 4 || (args.count === 4 && !args.is(3, 'COORDINATED'))) return SYNTAX_ERROR;
   serviceOf(call);
   const node = server.directory.topology().master?.id;
-  if (node === undefined || server.level() < LEVEL_6) return refuse(call, NO_LEADER);
+  if (node === undefined || server.level() < SINCE.sentinelControl) return refuse(call, NO_LEADER);
   accessControl.report(login, 'change-requested', 'SENTINEL FAILOVER');
   const reply = (answers: Answers): Reply =>
     FAILOVER_REPLIES.get(answers.get(node)) ?? silent(node);
@@ -173,7 +173,7 @@ const failover: Answer = (call, { login }) => {
 
 // biome-ignore format: a table
 export const SENTINEL_COMMANDS = [
-  ...translated<Answer>('server', LEVEL_5, [
+  ...translated<Answer>('server', SINCE.discovery, [
     ['SENTINEL|GET-MASTER-ADDR-BY-NAME name', 3, LOCAL, NO_KEY, address,
       'Returns the address of a healthy node, usually the leader', OF_SENTINEL],
     ['SENTINEL|MASTER name', 3, LOCAL, NO_KEY, master, 'Describes a healthy node, usually the leader, as the master', OF_SENTINEL],
@@ -186,7 +186,7 @@ export const SENTINEL_COMMANDS = [
       'Describes all nodes but this one as Sentinels', OF_SENTINEL],
     ['SENTINEL|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's id as a Sentinel", OF_SENTINEL],
   ]),
-  ...translated<Answer>('server', LEVEL_6, [
+  ...translated<Answer>('server', SINCE.sentinelControl, [
     ['SENTINEL|CKQUORUM name', 3, LOCAL, NO_KEY, checkQuorum,
       'Says whether this node reaches a quorum of every group', OF_SENTINEL],
     ['SENTINEL|FAILOVER name [COORDINATED]', -3, LOCAL | ADMIN, NO_KEY, failover,

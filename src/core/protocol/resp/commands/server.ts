@@ -1,8 +1,9 @@
 /** The small commands about the server. */
+
+import { SINCE } from '../../../capabilities.ts';
 import { flushFault } from '../../../commands/functions/changes.ts';
 import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
-import { LEVEL_5 } from '../../../settings.ts';
 import { type Answer, localCommands, timeoutFault } from '../local.ts';
 import { NO_CLUSTER } from './cluster.ts';
 import { info } from './info.ts';
@@ -75,7 +76,7 @@ export const LOCAL_SCRIPT_COMMANDS = [
   ...localCommands('scripting', [
     ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Returns an error, because a script stops by itself when it exceeds its budget'],
   ]),
-  ...translated<Answer>('scripting', LEVEL_5, [
+  ...translated<Answer>('scripting', SINCE.functions, [
     ['FUNCTION|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Returns an error, because a function stops by itself when it exceeds its budget'],
   ]),
 ];
@@ -92,7 +93,7 @@ export const SERVER_COMMANDS = localCommands('server', [
 ]);
 
 // biome-ignore format: a table
-export const REPORT_COMMANDS = translated<Answer>('server', LEVEL_5, [
+export const REPORT_COMMANDS = translated<Answer>('server', SINCE.serverReports, [
   ['WAITAOF numlocal numreplicas timeout', 4, LOCAL, NO_KEY, waitForSync,
     'Counts the disks that have synced every acknowledged write'],
   ['ROLE', 1, LOCAL, NO_KEY, role, 'Says whether the node reports as a master or as a replica'],

@@ -1,4 +1,6 @@
 /** CLIENT TRACKING and its relatives, and the keys that a tracked connection reads. */
+
+import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
 import {
   error,
@@ -18,7 +20,6 @@ import {
   NO_KEY,
   someKey,
 } from '../../../commands/row.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
 import { STATUS, STORED_KEY_BYTES_MAX } from '../../../types.ts';
 import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import type { Call, Queue, RespState } from '../state.ts';
@@ -116,7 +117,7 @@ const tracking: Answer = (call, state) => {
     if (fault !== null) return error(`ERR ${fault}`);
     if (!server.watching.isEnabled) return refusal('WATCH_DISABLED');
     const level = server.level();
-    if (level > 0 && level < COMMANDS_LEVEL) return refusal('FEATURE_LEVEL_TOO_LOW');
+    if (level > 0 && level < SINCE.changeFeeds) return refusal('FEATURE_LEVEL_TOO_LOW');
   }
   state.tracking = isOn ? trackingOf(options, old) : null;
   if (server.watching.track(state)) return OK;
@@ -192,7 +193,11 @@ function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
 
 /** The keys of the request that the command has made. `queue`: what EXEC has sent. */
 function keysOf(call: Call, command: AnyCommand, queue: Queue | null): Keys {
-  const keys: Keys = { read: [], written: [], asksStore: call.server.level() >= LEVEL_5 };
+  const keys: Keys = {
+    read: [],
+    written: [],
+    asksStore: call.server.level() >= SINCE.moreInScripts,
+  };
   if (call.payload.count + call.list.commands === 0) return keys;
   if (!hasFlag(command, COMMAND.LOCAL)) addKeys(keys, command, call.args);
   else if (queue !== null) {

@@ -1,0 +1,144 @@
+/**
+ * What each feature level adds. Code asks for a capability, as in `level >= SINCE.geo`, and never
+ * for a number; scripts/lint/feature-levels.grit rejects that.
+ *
+ * A released level never changes. A change to what apply does, or to a format, gets a new row with
+ * FEATURE_LEVEL_MAX's number. Each row's comment is its text in docs/operate/upgrades.md, which
+ * `vitest run test/feature-levels -u` writes.
+ */
+
+/** A higher level needs a later version: see node/replication/feature-level.ts. */
+export const FEATURE_LEVEL_MAX = 7;
+
+const FIRST_LEVELS = {
+  /** Session ids do not repeat in a recreated cluster. */
+  sessionIds: 2,
+  /** Sessions outlive a jump of the clocks. */
+  sessionTime: 2,
+
+  /** Transactions, expiry, conditions, float counters, scans, and Redis' other commands on strings and keys. */
+  transactions: 3,
+
+  /** Redis' commands are logged as their words, and a session keeps their results. */
+  commandWords: 4,
+  /** Several databases. */
+  databases: 4,
+  /** Lists, hashes, sets, sorted sets and streams. */
+  collections: 4,
+  /** Bitmaps and bit fields. */
+  bitmaps: 4,
+  /** Indexes of ordered ranges. */
+  ranges: 4,
+  /** Leases and locks. */
+  leases: 4,
+  /** Lua scripts and their budget. */
+  scripts: 4,
+  /** Blocking commands. */
+  blocking: 4,
+  /** Pub/sub, watches, notifications and client tracking. */
+  changeFeeds: 4,
+  /** Users and their rights. */
+  users: 4,
+  /** Adding and removing members. */
+  memberChanges: 4,
+  /** Several groups. */
+  groups: 4,
+  /** Restoring a backup. */
+  restores: 4,
+  /** Read leases, follower reads and direct reads. */
+  fastReads: 4,
+  /** Times to live keep running when the clocks are set back. */
+  clockOffset: 4,
+
+  /** etcd's API. */
+  etcdKeys: 5,
+  /** Fields of hashes that expire, and HGETDEL. */
+  expiringFields: 5,
+  /** HyperLogLog. */
+  hyperLogLog: 5,
+  /** Geo commands. */
+  geo: 5,
+  /** Libraries of functions. */
+  functions: 5,
+  /** DUMP and RESTORE. */
+  dumps: 5,
+  /** MSETEX, SWAPDB, OBJECT, SORT's patterns, and NOVALUES and NOSCORES in scans. */
+  moreKeyCommands: 5,
+  /** RANDOMKEY and the samples of collections are spread evenly. */
+  uniformSamples: 5,
+  /** Hashes stay compact up to more fields. */
+  largerSmallHashes: 5,
+  /** Reads of streams and scans return what fits into a reply. */
+  shorterReplies: 5,
+  /** A long script pauses between turns. */
+  longScripts: 5,
+  /** Scripts take quoted flags and commands about nodes, and report the keys that they read. */
+  moreInScripts: 5,
+  /** Scripts and SORT cannot store a key above the limit. */
+  keyLimitEverywhere: 5,
+  /** Eviction. */
+  eviction: 5,
+  /** The settings of eviction, of Cluster and Sentinel, and of tag patterns. */
+  namedSettings: 5,
+  /** Clients of Sentinel and Cluster, and the clients of other nodes in CLIENT. */
+  discovery: 5,
+  /** LATENCY, CROSSSLOT, WAITAOF and other reports of a node. */
+  serverReports: 5,
+  /** Following Redis or another cluster. */
+  following: 5,
+  /** `--await-restore`. */
+  awaitedRestore: 5,
+  /** The audit trail. */
+  auditTrail: 5,
+  /** Rights for single commands. */
+  commandRights: 5,
+  /** Leases do not run while their group has no leader. */
+  leaseClock: 5,
+  /** The client's node draws a session's id. */
+  drawnSessionIds: 5,
+
+  /** The commands and options of Redis 8. */
+  redis8: 6,
+  /** Moving from etcd, and keeping its leases in a restore. */
+  etcdMove: 6,
+  /** etcd's users and roles. */
+  etcdUsers: 6,
+  /** etcd's options as settings, and a history that takes no room from other keys. */
+  etcdLimits: 6,
+  /** A standby's status, users and settings, and going back. */
+  standby: 6,
+  /** Revoked certificates, and removed nodes stay out. */
+  revocations: 6,
+  /** Immediate failover when the leader's process ends. */
+  immediateFailover: 6,
+  /** CLIENT PAUSE and NO-TOUCH, killing several clients of other nodes, and ACL GENPASS. */
+  clientControl: 6,
+  /** SENTINEL FAILOVER and CKQUORUM, CLUSTER REPLICAS, and the settings of Sentinel. */
+  sentinelControl: 6,
+  /** CONFIG SET changes every setting, and a new cluster can form with each. */
+  allSettings: 6,
+  /** A `*` at the end of a prefix in `maxmemory-prefixes` is ignored. */
+  starInPrefixes: 6,
+  /** Collections count less towards the quota. */
+  leanCollections: 6,
+  /** No command stores a field and value that together exceed the limit. */
+  pairLimit: 6,
+  /** A stored key above the limit can be read, renamed and deleted. */
+  storedLongKeys: 6,
+  /** Only the quota limits the scripts that a restore or an importer loads. */
+  restoreBeyondMaxmemory: 6,
+
+  /** Standbys, archives and restores check that two copies of the data have the same history, also where the log was compacted. */
+  lineage: 7,
+  /** [An older copy of a volume](runbooks.md#a-volume-was-put-back) is noticed also after an election. */
+  setBackReports: 7,
+  /** [Redis and etcd move into one cluster](../migrate/from-etcd.md#redis-and-etcd-together) in either order. */
+  movesByApi: 7,
+  /** A standby needs no more quota than its source. */
+  standbyMargin: 7,
+  /** Valkey's rule `alldbs`. */
+  valkeyRules: 7,
+};
+
+/** The first feature level that has each capability. */
+export const SINCE: Readonly<typeof FIRST_LEVELS> = FIRST_LEVELS;

@@ -9,7 +9,7 @@ const ALL = ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'];
 /** These open no socket, start no process and mock no module. */
 const MACHINES = [
   'src/{base,core,lua,node}/**/*.test.ts',
-  'sim/{budgets,check,moves,mutants,run,scenarios,swim,world}/**/*.test.ts',
+  'sim/{budgets,check,faults,moves,mutants,run,scenarios,swim,workloads,world}/**/*.test.ts',
 ];
 
 /** The slowest of them, which `npm test` leaves to `npm run ci`. */
@@ -25,16 +25,16 @@ const LONG = [
   'sim/check/{linearizable/check,probes/probes,reference/etcd/store}.test.ts',
   'sim/run/{raft-trace,safety}.test.ts',
   'sim/swim/world.test.ts',
-  'sim/scenarios/{client-pause,revocations}.test.ts',
-  'sim/scenarios/{blocked-followers,costly-entries,forward-window,large-requests}.test.ts',
-  'sim/scenarios/{low-disk-space,removed-members,rolling-restart,superseded-snapshots}.test.ts',
-  'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
-  'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots,snapshot-room}.test.ts',
-  'sim/scenarios/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
-  'sim/scenarios/{all-faults,disk-damage,published-bugs,redis-failover,unsafe-power-loss}.test.ts',
-  'sim/scenarios/{follower-overload,heavy-clients,large-replies,long-commands}.test.ts',
-  'sim/scenarios/{blocking,direct-reads,directory,eviction,feeds,follow,groups}.test.ts',
-  'sim/scenarios/{etcd-clients,etcd-snapshots,etcd-watch,pubsub,waiting-requests,watch}.test.ts',
+  'sim/scenarios/*/{client-pause,revocations}.test.ts',
+  'sim/scenarios/*/{blocked-followers,costly-entries,forward-window,large-requests}.test.ts',
+  'sim/scenarios/*/{low-disk-space,removed-members,rolling-restart,superseded-snapshots}.test.ts',
+  'sim/scenarios/*/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
+  'sim/scenarios/*/{mandates,member-changes,permanent-node-loss,slow-snapshots,snapshot-room}.test.ts',
+  'sim/scenarios/*/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
+  'sim/scenarios/*/{all-faults,disk-damage,published-bugs,redis-failover,unsafe-power-loss}.test.ts',
+  'sim/scenarios/*/{follower-overload,heavy-clients,large-replies,long-commands}.test.ts',
+  'sim/scenarios/*/{blocking,direct-reads,directory,eviction,feeds,follow,groups}.test.ts',
+  'sim/scenarios/*/{etcd-clients,etcd-snapshots,etcd-watch,pubsub,waiting-requests,watch}.test.ts',
 ];
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */

@@ -1,6 +1,6 @@
 /** What every row of the table must keep to. */
 import { describe, expect, test } from 'vitest';
-import { SAMPLES } from '../sim/run/calls/samples.ts';
+import { SAMPLES } from '../sim/workloads/draws/calls/samples.ts';
 import { latin1 } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { ALL_KEYS, COMMAND, type Command, hasFlag, hasKeys } from '../src/core/commands/row.ts';

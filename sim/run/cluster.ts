@@ -50,15 +50,15 @@ import type { Journal } from '../check/reference/journal.ts';
 import type { ReferenceStore } from '../check/reference/store.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
+import { Atlas } from '../faults/fault-atlas.ts';
+import { type NodeCopy, SetBacks } from '../faults/set-backs.ts';
 import type { CopyKind } from '../world/disk-file.ts';
 import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
 import type { Chronicle } from './chronicle.ts';
 import { type NodeKnobs, nodeIds, type RunConfig, zoneOf } from './config.ts';
-import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
-import { type NodeCopy, SetBacks } from './set-backs.ts';
 import { Sites } from './sites.ts';
 
 /** Receives every Raft event of group 0, in order. */

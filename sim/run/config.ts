@@ -10,10 +10,10 @@ import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
+import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
-import { SCRIPT_BUDGETS } from './random-scripts.ts';
 import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
 import { uniformWorld } from './uniform-world.ts';
 

@@ -12,9 +12,9 @@ import { type Group, isLeading } from '../../src/node/group.ts';
 import { stampOf } from '../../src/node/replication/log-clock.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { isQuorum } from '../check/online/quorum.ts';
+import { isAtRest } from '../faults/ring.ts';
 import type { Cluster } from './cluster.ts';
 import { isRing } from './membership.ts';
-import { isAtRest } from './ring.ts';
 
 /**
  * Convergence waits for keys that expire this soon: the leader must remove them without any

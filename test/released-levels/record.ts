@@ -1,6 +1,6 @@
 /** Run it once, on the commit that releases a feature level: node test/released-levels/record.ts */
-import { FIELD_CALLS } from '../../sim/run/calls/hashes.ts';
-import { TEMPLATES } from '../../sim/run/random-calls.ts';
+import { FIELD_CALLS } from '../../sim/workloads/draws/calls/hashes.ts';
+import { TEMPLATES } from '../../sim/workloads/draws/random-calls.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { CATALOG_GROUP, type Settings } from '../../src/core/types.ts';
 import { RandomCommands } from '../system/redis/random-commands.ts';

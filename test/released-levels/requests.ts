@@ -1,8 +1,13 @@
 /** Draws the requests that record.ts records. Each function returns the requests of one round. */
-import { RandomRequests } from '../../sim/run/etcd/random-requests.ts';
-import { type CallSetting, drawCall, GROWING_CALLS } from '../../sim/run/random-calls.ts';
-import { drawLibraryChange } from '../../sim/run/random-scripts.ts';
-import { drawTransaction } from '../../sim/run/random-transactions.ts';
+
+import {
+  type CallSetting,
+  drawCall,
+  GROWING_CALLS,
+} from '../../sim/workloads/draws/random-calls.ts';
+import { drawLibraryChange } from '../../sim/workloads/draws/random-scripts.ts';
+import { drawTransaction } from '../../sim/workloads/draws/random-transactions.ts';
+import { RandomRequests } from '../../sim/workloads/etcd/random-requests.ts';
 import { Streams } from '../../sim/world/streams.ts';
 import { concatBytes, putU32, putU64 } from '../../src/base/bytes.ts';
 import { isWrite } from '../../src/core/etcd/checks.ts';

@@ -11,7 +11,7 @@ import {
 import { SETTINGS } from '../../../src/core/store/testing/fixture.ts';
 import { isWellFormed } from '../../../src/core/store/well-formed.ts';
 import { CATALOG_GROUP, type Settings } from '../../../src/core/types.ts';
-import { drawSettings } from '../../run/random-settings.ts';
+import { drawSettings } from '../../faults/random-settings.ts';
 import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
 import { isValidCommand, settingsAfter } from './operands.ts';

@@ -1,6 +1,6 @@
 /** Snapshots are damaged in an idle cluster, where no writes trigger new ones. */
 import type { GroupId, NodeId } from '../../../src/base/units.ts';
-import { damageFile } from '../../run/damage-faults.ts';
+import { damageFile } from '../../faults/damage-faults.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 import { SNAPSHOTS_SENT } from './recovery.ts';

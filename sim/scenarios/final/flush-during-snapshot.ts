@@ -6,7 +6,7 @@
 import { asciiBytes } from '../../../src/base/text.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { OPERATION } from '../../../src/core/types.ts';
-import { flushAll } from '../../run/raw-commands.ts';
+import { flushAll } from '../../workloads/entries/raw-commands.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { isCatchingUp } from '../../../src/node/group.ts';
 import { mayKeepState } from '../../../src/node/snapshots/install.ts';
-import { Burst } from '../../run/bursts.ts';
+import { Burst } from '../../workloads/native/bursts.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 import { leaderships } from './leadership.ts';

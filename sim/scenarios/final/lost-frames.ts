@@ -10,7 +10,7 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
-import { Burst } from '../../run/bursts.ts';
+import { Burst } from '../../workloads/native/bursts.ts';
 import type { Rule } from '../../world/net-peers.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';

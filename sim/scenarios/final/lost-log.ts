@@ -8,7 +8,7 @@
  *    before a peer can help.
  */
 
-import { loseLastFlush, loseLog } from '../../run/log-damage.ts';
+import { loseLastFlush, loseLog } from '../../faults/log-damage.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 import { SNAPSHOTS_SENT } from './recovery.ts';

@@ -12,7 +12,7 @@ import { encodeCommand } from '../../../src/core/command.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../../../src/core/types.ts';
-import { putUntil } from '../../run/raw-commands.ts';
+import { putUntil } from '../../workloads/entries/raw-commands.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -2,9 +2,10 @@
  * Clients send transactions and calls while a leader loses power. These flush database 0, which the
  * random phase cannot: it would remove the keys of the recorded clients.
  */
-import { CallClient } from '../../run/call-client.ts';
-import { flushAll } from '../../run/raw-commands.ts';
-import { TransactionClient } from '../../run/transaction-client.ts';
+
+import { flushAll } from '../../workloads/entries/raw-commands.ts';
+import { CallClient } from '../../workloads/native/call-client.ts';
+import { TransactionClient } from '../../workloads/native/transaction-client.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 import { awaitRecovery } from './recovery.ts';

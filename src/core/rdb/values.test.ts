@@ -7,7 +7,7 @@ import {
   payloadOf,
   UNMETERED,
 } from '../../../sim/check/reference/payloads.ts';
-import { SAMPLES } from '../../../sim/run/calls/samples.ts';
+import { SAMPLES } from '../../../sim/workloads/draws/calls/samples.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { Crc64 } from './crc64.ts';

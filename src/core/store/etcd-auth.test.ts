@@ -1,4 +1,4 @@
-/** The limits of ETCDAUTH. sim/scenarios/etcd-operators.test.ts has its use in a cluster. */
+/** The limits of ETCDAUTH. sim/scenarios/etcd/etcd-operators.test.ts has its use in a cluster. */
 import { expect, test } from 'vitest';
 import { ROLES_MAX } from '../access/etcd-rules.ts';
 import { GRANTS_MAX } from '../access/rules.ts';

@@ -1,4 +1,4 @@
-/** The store's part of lease time. sim/scenarios/lease-time.test.ts has real outages. */
+/** The store's part of lease time. sim/scenarios/commands/lease-time.test.ts has real outages. */
 import { expect, test } from 'vitest';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, sealEntry } from '../entry.ts';

@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest';
 import { framed, payloadOf } from '../../../sim/check/reference/payloads.ts';
 import { Search } from '../../../sim/cli/testing/search.ts';
-import { SAMPLES } from '../../../sim/run/calls/samples.ts';
+import { SAMPLES } from '../../../sim/workloads/draws/calls/samples.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';

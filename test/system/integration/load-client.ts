@@ -8,8 +8,8 @@
  * 3. Some writes go to ledger keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Action, drawAction } from '../../../sim/run/actions.ts';
 import type { WorkloadConfig } from '../../../sim/run/config.ts';
+import { type Action, drawAction } from '../../../sim/workloads/native/actions.ts';
 import type { Stream } from '../../../sim/world/streams.ts';
 import type { Address } from '../../../src/client/address.ts';
 import { newRequestView, type RequestView } from '../../../src/core/protocol/client.ts';

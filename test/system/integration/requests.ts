@@ -1,7 +1,7 @@
 /** Converts client actions to requests and history calls, and records their answers. */
 
 import type { StoreCall } from '../../../sim/check/linearizable/store.ts';
-import { type Action, put, resultOf } from '../../../sim/run/actions.ts';
+import { type Action, put, resultOf } from '../../../sim/workloads/native/actions.ts';
 import { isErrorCode } from '../../../src/base/errors.ts';
 import { asciiBytes } from '../../../src/base/text.ts';
 import { newRequestView, type RequestView } from '../../../src/core/protocol/client.ts';

@@ -1,7 +1,7 @@
 /** Draws requests of etcd's API at its limits, and sends requests over gRPC. */
 import { connect } from 'node:http2';
 import type { EtcdRequest } from '../../../sim/check/etcd-replies.ts';
-import { METHODS } from '../../../sim/run/etcd/connection.ts';
+import { METHODS } from '../../../sim/workloads/etcd/connection.ts';
 import type { Stream } from '../../../sim/world/streams.ts';
 import type { Address } from '../../../src/client/address.ts';
 import {

@@ -5,9 +5,9 @@
  * can be left out.
  */
 import type { EtcdRequest } from '../../../sim/check/etcd-replies.ts';
-import { RandomRequests } from '../../../sim/run/etcd/random-requests.ts';
-import { drawCall } from '../../../sim/run/random-calls.ts';
-import { NO_SCRIPTS } from '../../../sim/run/random-scripts.ts';
+import { drawCall } from '../../../sim/workloads/draws/random-calls.ts';
+import { NO_SCRIPTS } from '../../../sim/workloads/draws/random-scripts.ts';
+import { RandomRequests } from '../../../sim/workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { COMMAND, hasFlag } from '../../../src/core/commands/row.ts';

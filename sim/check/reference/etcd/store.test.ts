@@ -23,7 +23,7 @@ import {
   SETTINGS,
 } from '../../../../src/core/store/testing/fixture.ts';
 import { OPERATION, type Settings, STATUS } from '../../../../src/core/types.ts';
-import { RandomRequests } from '../../../run/etcd/random-requests.ts';
+import { RandomRequests } from '../../../workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../world/streams.ts';
 import type { EtcdRequest } from '../../etcd-replies.ts';
 import { ReferenceStore } from '../store.ts';

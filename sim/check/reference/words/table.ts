@@ -2,8 +2,8 @@
  * The reference's commands on keys, written from Redis' documentation and docs/develop/redis.md.
  * They do not use src/core/commands, because a shared bug would go unnoticed.
  *
- * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts or
- * in sim/run/calls.
+ * To add a command, write its row in the file of its group, and a line in sim/workloads/draws/random-calls.ts or
+ * in sim/workloads/draws/calls.
  */
 
 import type { Draft } from '../draft.ts';

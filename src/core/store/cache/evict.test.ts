@@ -1,4 +1,4 @@
-/** What apply does with a leader's choice. sim/scenarios/eviction.test.ts has the leader. */
+/** What apply does with a leader's choice. sim/scenarios/limits/eviction.test.ts has the leader. */
 import { expect, test } from 'vitest';
 import { concatBytes, putU32, putU64 } from '../../../base/bytes.ts';
 import { OPERATION, STATUS } from '../../types.ts';

@@ -1,4 +1,4 @@
-import { SAMPLES } from '../../../../sim/run/calls/samples.ts';
+import { SAMPLES } from '../../../../sim/workloads/draws/calls/samples.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { ABSOLUTE_MS_MIN, type Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';

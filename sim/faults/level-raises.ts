@@ -1,0 +1,34 @@
+/** An operator raises the feature level of a running cluster. The other groups follow group 0. */
+import type { GroupId } from '../../src/base/units.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
+import { encodeCommand } from '../../src/core/command.ts';
+import { encodeChanges } from '../../src/core/settings.ts';
+import { OPERATION } from '../../src/core/types.ts';
+import type { Cluster } from '../run/cluster.ts';
+import { newestLeader } from '../run/membership.ts';
+import { recur } from '../run/recur.ts';
+import { eventKind } from '../world/trace.ts';
+
+const RAISE_EVENT = eventKind('raise');
+/** Mean intervals. 0: the run stays at its level. */
+const INTERVALS_MS = [0, 2_000, 8_000];
+
+export function startLevelRaises(cluster: Cluster, isOver: () => boolean): void {
+  const { scheduler, streams } = cluster.world;
+  const { featureLevel } = cluster.config.node.settings;
+  if (featureLevel === FEATURE_LEVEL_MAX) return;
+  const stream = streams.stream('raise');
+  recur({ scheduler, kind: RAISE_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
+    if (isOver()) return 'over';
+    const group = 0 as GroupId;
+    const leader = newestLeader(cluster, group)?.config.self.id;
+    const led = leader && cluster.node(leader)?.state.groups.find(({ id }) => id === group);
+    const level = led?.store.settings?.featureLevel || FEATURE_LEVEL_MAX;
+    if (level === FEATURE_LEVEL_MAX) return 'again';
+    const next = stream.between(level + 1, FEATURE_LEVEL_MAX);
+    const value = encodeChanges([{ name: 'featureLevel', value: next }]);
+    const commands = [encodeCommand({ operation: OPERATION.SETTINGS, value })];
+    cluster.admin(leader!, { kind: 'propose', group, commands });
+    return 'again';
+  });
+}

@@ -1,0 +1,85 @@
+/** Libraries in a cluster: every group gets them, and all end with the same ones. */
+import { expect, test } from 'vitest';
+import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
+import { librariesRevision } from '../../../src/core/store/scripts/stored-libraries.ts';
+import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
+import { startScenario } from '../directed.ts';
+import { ScriptedRedisClient } from '../redis-client.ts';
+import { SpreadCluster } from '../spread-cluster.ts';
+
+const OK = '+OK\r\n';
+const MAIN = '$4\r\nmain\r\n';
+const [FIRST, SECOND] = LIBRARIES.map(({ source }) => ['FUNCTION', 'LOAD', 'REPLACE', source]) as [
+  string[],
+  string[],
+];
+
+/** The version of the library that each group runs. */
+function versions(cluster: SpreadCluster, client: ScriptedRedisClient): string[] {
+  const keys = cluster.keysOfAll();
+  client.ask(...keys.map((key) => `FCALL count 1 ${key}`));
+  return client.ask(...keys.map((key) => `GETDEL ${key}`)).map((it) => it.split('\r\n')[1]!);
+}
+
+test('a change has reached every group before the next command of its pipeline', () => {
+  const cluster = new SpreadCluster();
+  const client = cluster.connect();
+  const calls = cluster.keysOfAll().map((key) => `FCALL count 1 ${key}`);
+  const replies = client.ask(FIRST, ...calls, 'FUNCTION DELETE main', ...calls);
+  const missing = calls.map(() => '-ERR Function not found\r\n');
+  expect(replies).toEqual([MAIN, OK, OK, OK, OK, ...missing]);
+  expect(client.ask('MULTI', FIRST, calls[0]!, 'EXEC')[3]).toMatch(/^-CROSSSLOT/);
+});
+
+test('changes that race at different nodes leave all groups with the same library', () => {
+  const cluster = new SpreadCluster();
+  const clients = cluster.scenario.world.nodes.map((node) => cluster.connect(node));
+  for (let round = 0; round < 6; round++) {
+    for (const [at, client] of clients.entries()) client.send([(at + round) % 2 ? FIRST : SECOND]);
+    for (const client of clients) expect(client.texts(1)).toEqual([MAIN]);
+    const isFirst = clients[0]!.ask('FUNCTION LIST')[0]!.includes('move');
+    expect(versions(cluster, clients[0]!)).toEqual(Array(3).fill(isFirst ? 'first:1' : 'second:1'));
+  }
+});
+
+test("if the client's node dies after group 0, the leaders copy the library", () => {
+  const cluster = new SpreadCluster();
+  const { scenario } = cluster;
+  const leader = scenario.leader()!;
+  const node = scenario.others(leader)[0]!;
+  scenario.hold(leader, node);
+  cluster.connect(node).send([FIRST]);
+  scenario.until(() => librariesRevision(scenario.replica(leader)!.store) > 0);
+  scenario.kill(node);
+  scenario.pass(scenario.timeouts(8));
+  expect(versions(cluster, cluster.connect(leader))).toEqual(Array(3).fill('first:1'));
+});
+
+test('a change is UNCERTAIN if a group cannot follow, and that group gets it later', () => {
+  const cluster = new SpreadCluster({ replicas: 1, requestTimeoutMs: 1_000 });
+  const { scenario, leader } = cluster;
+  scenario.kill(leader);
+  scenario.pass(scenario.timeouts(4));
+  const client = cluster.connect();
+  expect(client.ask(FIRST)[0]).toMatch(/^-UNCERTAIN/);
+  scenario.start(leader);
+  scenario.pass(scenario.timeouts(8));
+  expect(versions(cluster, client)).toEqual(Array(3).fill('first:1'));
+});
+
+function connect(featureLevel: number): ScriptedRedisClient {
+  const settings = { ...DEFAULT_SETTINGS, featureLevel };
+  const scenario = startScenario(3, { settings }, { clients: 0 });
+  scenario.converge();
+  return new ScriptedRedisClient(scenario, scenario.follower());
+}
+
+test('at level 4 there is only the FUNCTION FLUSH that does nothing', () => {
+  const replies = connect(4).ask(FIRST, 'FCALL count 1 k', 'FUNCTION FLUSH', 'FUNCTION HELP');
+  expect(replies).toEqual([
+    "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.\r\n",
+    expect.stringMatching(/^-ERR unknown command 'FCALL'/),
+    OK,
+    expect.stringMatching(/^\*5\r\n.*there are no functions/s),
+  ]);
+});

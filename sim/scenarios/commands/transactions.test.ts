@@ -1,0 +1,138 @@
+/** Transactions in a cluster: feature levels, expiry across leaders, and full disks. */
+import { expect, test } from 'vitest';
+import { asciiBytes } from '../../../src/base/text.ts';
+import { nodeId } from '../../../src/base/units.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
+import { FLAG, REQUEST } from '../../../src/core/protocol/wire.ts';
+import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
+import { CONDITION, EXPIRY, TX } from '../../../src/core/transaction.ts';
+import { encodeTransaction, type TxCommand } from '../../../src/core/transaction-objects.ts';
+import { OPERATION, STATUS } from '../../../src/core/types.ts';
+import { checkLevel } from '../../../src/node/replication/feature-level.ts';
+import type { Client, Reply } from '../client.ts';
+import { startScenario } from '../directed.ts';
+import type { Scenario } from '../scenario.ts';
+
+const key = asciiBytes('lock');
+const SET: TxCommand = { operation: TX.SET, key, value: asciiBytes('mine') };
+const GET: TxCommand = { operation: TX.GET, key };
+const AT_LEVEL_TWO = { settings: { ...DEFAULT_SETTINGS, featureLevel: 2 } };
+const RAISE = encodeCommand({
+  operation: OPERATION.SETTINGS,
+  value: encodeChanges([{ name: 'featureLevel', value: 3 }]),
+});
+
+function ask(client: Client, commands: readonly TxCommand[], flags: number = FLAG.TYPED): Reply {
+  const isRead = commands.every(({ operation }) => operation < TX.SET);
+  const value = encodeTransaction(commands);
+  client.send(isRead ? REQUEST.READ : REQUEST.TRANSACTION, '', '', { value, flags });
+  return client.answer()!;
+}
+
+function start(knobs = {}): Scenario {
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  scenario.request((client) => client.put('k', 'v'));
+  scenario.converge();
+  return scenario;
+}
+
+const levelAt = (scenario: Scenario, id: number): number =>
+  scenario.replica(id)!.store.settings!.featureLevel;
+
+/** From now on `observer` sees the frames of `id` as those of a version that knows level 2. */
+function downgrade(scenario: Scenario, observer: number, id: number): void {
+  const { levels } = scenario.state(observer);
+  const note = levels.note.bind(levels);
+  levels.note = (member, level) => note(member, member.id === id ? 2 : level);
+  scenario.pass(200);
+}
+
+test('below level 3 every node refuses transactions, and none reaches the log', () => {
+  const scenario = start(AT_LEVEL_TWO);
+  const before = scenario.log(scenario.leader()!).lastIndex;
+  for (const id of scenario.world.nodes) {
+    const client = scenario.client(id);
+    for (const reply of [ask(client, [SET]), ask(client, [GET]), ask(client, [GET], FLAG.STALE)]) {
+      expect(reply).toMatchObject({ code: 'FEATURE_LEVEL_TOO_LOW', outcome: 'not-applied' });
+    }
+  }
+  expect(scenario.log(scenario.leader()!).lastIndex).toBe(before);
+  scenario.propose(scenario.leader()!, RAISE);
+  scenario.until(() => levelAt(scenario, scenario.leader()!) === 3);
+  expect(ask(scenario.client(scenario.follower()), [SET]).status).toBe(STATUS.VALUE);
+  scenario.finish();
+});
+
+test('a follower forwards no transaction to a leader of an older version', () => {
+  const scenario = start();
+  const follower = scenario.follower();
+  downgrade(scenario, follower, scenario.leader()!);
+  expect(ask(scenario.client(follower), [SET]).code).toBe('FEATURE_LEVEL_TOO_LOW');
+  expect(scenario.read('lock')).toBe(null);
+});
+
+test('the level is not raised while a member knows only a lower one', () => {
+  const scenario = start(AT_LEVEL_TWO);
+  const [leader, follower] = [scenario.leader()!, scenario.follower()];
+  downgrade(scenario, leader, follower);
+  expect(checkLevel(scenario.state(leader), scenario.replica(leader)!, 3)?.detail).toBe(
+    `feature level 3: node ${follower} knows levels up to 2; upgrade it first`,
+  );
+  scenario.propose(leader, RAISE);
+  scenario.pass(500);
+  expect(levelAt(scenario, leader)).toBe(2);
+});
+
+test('the level is not raised while a member has not named its own', () => {
+  const scenario = start(AT_LEVEL_TWO);
+  const down = scenario.follower();
+  scenario.kill(down);
+  scenario.powerCycle(scenario.others(down));
+  scenario.request((client) => client.put('k', 'w'));
+  scenario.propose(scenario.leader()!, RAISE);
+  scenario.pass(500);
+  expect(levelAt(scenario, scenario.leader()!)).toBe(2);
+});
+
+test('a new cluster begins at the highest level that all its members know', () => {
+  expect(levelAt(start(), 1)).toBe(DEFAULT_SETTINGS.featureLevel);
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.until(() => scenario.cluster.node(nodeId(1)) !== null, { stepUs: 1 });
+  downgrade(scenario, 1, 3);
+  scenario.request((client) => client.put('k', 'v'));
+  scenario.converge();
+  expect(levelAt(scenario, 2)).toBe(2);
+});
+
+test('a time to live counts from its entry, also after a long silence and a new leader', () => {
+  const scenario = start();
+  scenario.pass(60_000);
+  scenario.powerCycle(scenario.world.nodes);
+  const value = encodeTransaction([{ ...SET, expiry: EXPIRY.AFTER, number: 3_000 }]);
+  scenario.request((client) => client.send(REQUEST.TRANSACTION, '', '', { value }));
+  const endUs = scenario.nowUs() + 3_000_000;
+  scenario.powerCycle([scenario.leader()!]);
+  scenario.until(() => scenario.nowUs() > endUs - 200_000);
+  expect(scenario.read('lock')).toBe('mine');
+  scenario.until(() => scenario.nowUs() > endUs + 100_000);
+  expect(scenario.read('lock')).toBe(null);
+  scenario.finish();
+});
+
+test('a lock can be released on a disk that is too full for writes', () => {
+  const scenario = startScenario(
+    1,
+    { segmentBytes: 1 << 20, diskReserveBytes: 2 << 20 },
+    { clients: 0 },
+  );
+  scenario.request((client) => client.put('lock', 'mine'));
+  scenario.pass(2_000);
+  const disk = scenario.world.disk(nodeId(1));
+  disk.occupy(disk.freeBytes() - 1_000_000);
+  scenario.until(() => scenario.state(1).space.level === 'short');
+  const client = scenario.client(1);
+  const release = { operation: TX.DELETE, key, condition: CONDITION.EQUALS, expected: SET.value! };
+  expect(ask(client, [release, SET]).code).toBe('DISK_FULL');
+  expect(ask(client, [GET, release]).status).toBe(STATUS.VALUE);
+  expect(scenario.read('lock')).toBe(null);
+});

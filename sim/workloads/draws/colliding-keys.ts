@@ -1,0 +1,22 @@
+/**
+ * Keys that share a few shards of a table. Spread over all shards, the few keys of a run would fill
+ * none.
+ */
+import { asciiBytes } from '../../../src/base/text.ts';
+import { SHARDS, shardOf } from '../../../src/core/store/table/shard.ts';
+import { tableHash } from '../../../src/core/store/table/table.ts';
+
+/** Selects four shards. */
+const SHARDS_APART = SHARDS / 4;
+
+/** Returns `count` keys, which depend only on the table's seed. */
+export function collidingKeys(tableSeed: string, count: number): Uint8Array[] {
+  const hash = tableHash(tableSeed);
+  const keys: Uint8Array[] = [];
+  for (let at = 0; keys.length < count; at++) {
+    const key = asciiBytes(`n${at}`);
+    hash.hash(key, 0, key.length);
+    if (shardOf(hash.high) % SHARDS_APART === 0) keys.push(key);
+  }
+  return keys;
+}

@@ -1,0 +1,157 @@
+/**
+ * In a part of the runs, the cluster is a cache too. An operator keeps `maxmemory` near the size of the
+ * data, and Redis clients use keys inside and outside the scope of eviction, some of them under a lease.
+ *
+ * The scope may also hold the hashes and leases of combined-features.ts. No other client's key is in
+ * it, so every other check also shows that such keys stay. The reference store judges each eviction
+ * (check/reference/eviction.ts).
+ */
+
+import { SINCE } from '../../../src/core/capabilities.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
+import type { NamedChange } from '../../../src/core/named-settings.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { dataGroupCount } from '../../../src/core/router/ring.ts';
+import { encodeChanges } from '../../../src/core/settings.ts';
+import { logicalBytes } from '../../../src/core/store/state.ts';
+import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
+import { newestLeader } from '../../run/membership.ts';
+import { recur } from '../../run/recur.ts';
+import type { Scenario } from '../../scenarios/scenario.ts';
+import type { Stream } from '../../world/streams.ts';
+import { eventKind } from '../../world/trace.ts';
+import { Caller } from './caller.ts';
+
+const CACHE_EVENT = eventKind('cache');
+/** Mean intervals between the clients' requests. 0: the run has no cache. */
+const INTERVALS_MS = [0, 0, 10, 30];
+const OPERATOR_MS = 400;
+const REQUESTS_MAX = 1_000;
+const CLIENTS = 2;
+const KEYS = 120;
+const DATABASE = 7;
+
+const POLICIES = [
+  ...(['allkeys-lru', 'allkeys-lru', 'allkeys-lru', 'allkeys-lfu', 'allkeys-random'] as const),
+  ...(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'] as const),
+];
+const SCOPES = [
+  { prefixes: ['cache:'], databases: [] },
+  { prefixes: ['cache:', '{a}h', '{a}e'], databases: [] },
+  { prefixes: ['cache:', 'page:*', '{a}h'], databases: [0] },
+  { prefixes: [], databases: [DATABASE] },
+];
+const LINES = [
+  ...['SET key value', 'SET key value', 'SET key value', 'SET key value PX 300'],
+  ...['SET key value EX 60', 'HSET key field value', 'HPEXPIRE key 200 FIELDS 1 field'],
+  ...['HSETEX key PX 20 FIELDS 2 field value other 1', 'FCALL call 1 key SET key value'],
+  ...['RPUSH key value value', 'GET key', 'GET key', 'GET key', 'OBJECT IDLETIME key'],
+];
+
+export class CacheClients {
+  readonly #scenario: Scenario;
+  readonly #stream: Stream;
+  readonly #callers: (Caller | null)[] = new Array(CLIENTS).fill(null);
+  #requests = 0;
+  #isOver = false;
+
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+    this.#stream = scenario.world.streams.stream('cache');
+  }
+
+  start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
+    const { world, cluster } = this.#scenario;
+    if (meanMs === 0 || cluster.config.node.settings.featureLevel < SINCE.eviction) return;
+    const timing = { scheduler: world.scheduler, kind: CACHE_EVENT, stream: this.#stream };
+    recur({ ...timing, meanMs }, () => {
+      if (this.#isOver || this.#requests >= REQUESTS_MAX) return 'over';
+      this.#stepClient(this.#stream.below(CLIENTS));
+      return 'again';
+    });
+    // An earlier change may still commit after the end, so the operator stays.
+    recur({ ...timing, meanMs: OPERATOR_MS }, () => {
+      this.#operate();
+      return 'again';
+    });
+  }
+
+  end(): void {
+    this.#isOver = true;
+    for (const caller of this.#callers) caller?.disconnect();
+  }
+
+  #operate(): void {
+    const { cluster } = this.#scenario;
+    const leader = newestLeader(cluster, CATALOG_GROUP)?.config.self.id;
+    const groups = leader === undefined ? [] : (cluster.node(leader)?.state.groups ?? []);
+    const settings = groups[0]?.store.settings ?? null;
+    if (settings === null) return;
+    const isOff = settings.named.maxmemory === 0 && settings.named.maxmemoryPolicy === 'noeviction';
+    const isStuck = groups.some(({ store }) => store.eviction?.isExhausted === true);
+    const isDue = !isOff && this.#stream.permille(isStuck ? 800 : 200);
+    if (this.#isOver ? !isOff : isOff || isDue) {
+      const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
+      const changes = this.#isOver ? OFF : this.#draw(bytes, dataGroupCount(settings.groupCount));
+      const command = encodeCommand({
+        operation: OPERATION.SETTINGS,
+        value: encodeChanges(changes),
+      });
+      cluster.admin(leader!, { kind: 'propose', group: CATALOG_GROUP, commands: [command] });
+    }
+  }
+
+  #draw(bytes: number, groups: number): NamedChange[] {
+    const stream = this.#stream;
+    const { prefixes, databases } = stream.pick(SCOPES);
+    const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
+    return [
+      { name: 'maxmemory', value: stream.permille(100) ? 0 : share * groups },
+      { name: 'maxmemoryPolicy', value: stream.pick(POLICIES) },
+      { name: 'maxmemoryPrefixes', value: prefixes },
+      { name: 'maxmemoryDatabases', value: databases },
+    ];
+  }
+
+  #stepClient(at: number): void {
+    const stream = this.#stream;
+    const caller = this.#callers[at] ?? null;
+    if (caller === null || caller.isOver || caller.isOverdue) {
+      caller?.disconnect();
+      const node = stream.pick(this.#scenario.reachable);
+      this.#callers[at] = new Caller(this.#scenario, node, 'cache');
+    } else if (caller.isIdle) {
+      this.#requests++;
+      if (stream.permille(50)) caller.send(['SELECT', `${stream.pick([0, 0, DATABASE])}`]);
+      else if (stream.permille(80)) this.#attach(caller);
+      else for (let left = stream.between(1, 3); left > 0; left--) caller.send(this.#words());
+    }
+  }
+
+  #key(): string {
+    const prefix = this.#stream.pick(['cache:', 'cache:', 'cache:', 'page:', 'job:']);
+    return `${prefix}{ca}${this.#stream.below(prefix === 'cache:' ? KEYS : 3)}`;
+  }
+
+  #words(): string[] {
+    const stream = this.#stream;
+    const key = this.#key();
+    const isRoomy = key.startsWith('cache:') && this.#scenario.knobs.settings.quotaBytes > 100_000;
+    const value = 'v'.repeat(stream.pick(isRoomy ? [1, 600, 1_200] : [1, 20]));
+    const fill = (word: string) => (word === 'key' ? key : word === 'value' ? value : word);
+    return stream.pick(LINES).split(' ').map(fill);
+  }
+
+  #attach(caller: Caller): void {
+    const [lease, key] = ['cache:{ca}lease', this.#key()];
+    caller.send(['SET', key, 'leased', 'EX', '60']);
+    caller.send(['LEASE', 'GRANT', lease, '3000', 'OWNER', 'cache'], (reply) => {
+      if (reply.kind === ':') caller.send(['LEASE', 'ATTACH', lease, textOf(reply)!, '1', key]);
+    });
+  }
+}
+
+const OFF: readonly NamedChange[] = [
+  { name: 'maxmemory', value: 0 },
+  { name: 'maxmemoryPolicy', value: 'noeviction' },
+];

@@ -1,0 +1,217 @@
+/**
+ * Redis clients that push numbered elements, and others that wait for them at any node.
+ * check/elements.ts judges where they end up. Their requests are not in the history.
+ *
+ * A consumer leaves by half-closing, and reads on. So it sees every element that its node hands out.
+ */
+import type { NodeId } from '../../../src/base/units.ts';
+import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { ElementCheck } from '../../check/elements.ts';
+import { recur } from '../../run/recur.ts';
+import type { Scenario } from '../../scenarios/scenario.ts';
+import type { Stream } from '../../world/streams.ts';
+import { eventKind } from '../../world/trace.ts';
+import { Caller } from './caller.ts';
+
+const QUEUE_EVENT = eventKind('queues');
+/** Mean intervals between the steps of these clients. 0: the run has none. */
+const INTERVALS_MS = [0, 30, 100, 250];
+const ELEMENTS_MAX = 400;
+const PRODUCERS = 2;
+const CONSUMERS = 5;
+const TAKEN_MAX = 2;
+const SETTLING = { ms: 60_000, stepUs: 50_000 };
+
+/** The first two may be in different groups. */
+const [A, B, MOVED, SORTED] = ['{qa}', '{qb}', '{qa}moved', '{qz}'] as const;
+const POPS = [
+  `BLPOP ${A} timeout`,
+  `BRPOP ${B} ${A} timeout`,
+  `BLMPOP timeout 2 ${A} ${B} RIGHT COUNT ${TAKEN_MAX}`,
+  `BLMOVE ${A} ${MOVED} LEFT RIGHT timeout`,
+  `BZPOPMIN ${SORTED} timeout`,
+  `BZMPOP timeout 1 ${SORTED} MAX COUNT ${TAKEN_MAX}`,
+];
+const TIMEOUTS = ['0', '0', '0.001', '0.05', '1'];
+
+interface Consumer {
+  readonly caller: Caller;
+  readonly node: NodeId;
+  isLeaving: boolean;
+  /** Its unanswered command, and its node when that was sent. */
+  open: { readonly words: string[]; readonly state: NodeState | null } | null;
+}
+
+const elementsIn = (reply: RespReply): number[] =>
+  /^e\d+$/.test(textOf(reply) ?? '')
+    ? [Number(textOf(reply)!.slice(1))]
+    : reply.items.flatMap(elementsIn);
+
+const isUncertain = (reply: RespReply): boolean => textOf(reply)?.startsWith('UNCERTAIN') === true;
+
+export class QueueClients {
+  readonly check = new ElementCheck();
+  readonly #scenario: Scenario;
+  readonly #stream: Stream;
+  readonly #producers: (Caller | null)[] = new Array(PRODUCERS).fill(null);
+  readonly #consumers: (Consumer | null)[] = new Array(CONSUMERS).fill(null);
+  /** They have gone without a reply, and their nodes may still have to put something back. */
+  #gone: Consumer[] = [];
+  #isOver = false;
+
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+    this.#stream = scenario.world.streams.stream('queues');
+  }
+
+  start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
+    const stream = this.#stream;
+    recur({ scheduler: this.#scenario.world.scheduler, kind: QUEUE_EVENT, stream, meanMs }, () => {
+      if (this.#isOver || this.check.pushed >= ELEMENTS_MAX) return 'over';
+      this.#settleGone();
+      if (stream.permille(400)) this.#stepProducer(stream.below(PRODUCERS));
+      this.#stepConsumer(stream.below(CONSUMERS));
+      return 'again';
+    });
+  }
+
+  end(): void {
+    this.#isOver = true;
+  }
+
+  /** Once the nodes work again, nobody waits beside an element, and all elements are somewhere. */
+  finish(isLive: boolean): void {
+    const scenario = this.#scenario;
+    const consumers = this.#consumers.filter((it) => it !== null);
+    for (const caller of this.#producers) caller?.disconnect();
+    if (isLive && this.#contents() !== null) this.#judge(consumers);
+    for (const { caller } of consumers) caller.disconnect();
+    scenario.pass(1);
+  }
+
+  #judge(consumers: readonly Consumer[]): void {
+    const scenario = this.#scenario;
+    const served = consumers.filter((it) => it.open !== null && this.#hasNode(it));
+    const isNobodyLeft = (): boolean => {
+      const contents = this.#contents();
+      const isBeside = ({ open, caller }: Consumer): boolean =>
+        !caller.isOver &&
+        (open?.words ?? []).some((key) => key !== MOVED && contents?.get(key)?.length);
+      return contents !== null && !served.some(isBeside);
+    };
+    scenario.check(
+      scenario.wait(isNobodyLeft, SETTLING),
+      'a client waits beside an element',
+      'delivery',
+    );
+    for (const consumer of served) this.#leave(consumer);
+    scenario.wait(() => served.every(({ caller }) => caller.isOver), SETTLING);
+    this.#gone.push(...consumers.filter(({ open }) => open !== null));
+    // A full quota can keep an element from going back.
+    const isSettled = scenario.wait(() => this.#settleGone() === 0, { ...SETTLING, ms: 10_000 });
+    const contents = this.#contents();
+    if (!isSettled || contents === null) return;
+    for (const id of [...contents.values()].flat()) this.check.find(id);
+    this.check.finish();
+  }
+
+  /** Null: nothing was pushed, or the read has failed, as it does below feature level 4. */
+  #contents(): Map<string, number[]> | null {
+    if (this.check.pushed === 0) return null;
+    const scenario = this.#scenario;
+    const caller = new Caller(scenario, this.#stream.pick(scenario.reachable), 'queues');
+    const contents = new Map<string, number[]>();
+    scenario.wait(() => caller.isIdle || caller.isOver, { stepUs: 5_000 });
+    for (const key of caller.isIdle ? [A, B, MOVED, SORTED] : []) {
+      caller.send([key === SORTED ? 'ZRANGE' : 'LRANGE', key, '0', '-1'], (reply) => {
+        if (reply.kind === '*') contents.set(key, elementsIn(reply));
+      });
+    }
+    scenario.wait(() => caller.isIdle || caller.isOver, { stepUs: 5_000 });
+    caller.disconnect();
+    return contents.size === 4 ? contents : null;
+  }
+
+  #connect(): { caller: Caller; node: NodeId } {
+    const node = this.#stream.pick(this.#scenario.reachable);
+    return { caller: new Caller(this.#scenario, node, 'queues'), node };
+  }
+
+  #stepProducer(at: number): void {
+    const caller = this.#producers[at] ?? null;
+    if (caller === null || caller.isOver) this.#producers[at] = this.#connect().caller;
+    else if (caller.isOverdue) caller.disconnect();
+    else if (caller.isIdle) this.#push(caller);
+  }
+
+  #push(caller: Caller): void {
+    const stream = this.#stream;
+    const key = stream.pick([A, A, B, SORTED]);
+    const ids = Array.from({ length: stream.pick([1, 1, 3]) }, () => this.check.push());
+    const elements = ids.flatMap((id) => (key === SORTED ? [`${id}.5`, `e${id}`] : [`e${id}`]));
+    caller.send([key === SORTED ? 'ZADD' : 'RPUSH', key, ...elements], (reply) => {
+      if (isUncertain(reply)) return;
+      for (const id of ids) this.check.settle(id, reply.kind === ':' ? 'acknowledged' : 'refused');
+    });
+    // This makes some leave while their attempt is under way.
+    const consumer = stream.pick(this.#consumers);
+    if (!stream.permille(400) || consumer?.open?.words.includes(key) !== true) return;
+    this.#scenario.world.scheduler.after(stream.below(8_000), QUEUE_EVENT, 0, () =>
+      this.#leave(consumer),
+    );
+  }
+
+  #leave(consumer: Consumer): void {
+    if (!consumer.isLeaving && !consumer.caller.isOver) consumer.caller.connection.halfClose();
+    consumer.isLeaving = true;
+  }
+
+  #stepConsumer(at: number): void {
+    const consumer = this.#consumers[at] ?? null;
+    if (consumer === null || consumer.caller.isOver) {
+      if (consumer?.open) this.#gone.push(consumer);
+      this.#consumers[at] = { ...this.#connect(), isLeaving: false, open: null };
+    } else if (consumer.open !== null) {
+      if (this.#stream.permille(50)) this.#leave(consumer);
+    } else if (consumer.caller.isIdle && !consumer.isLeaving) this.#pop(consumer);
+  }
+
+  #pop(consumer: Consumer): void {
+    const stream = this.#stream;
+    const words = stream.pick(POPS).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
+    const state = this.#scenario.cluster.node(consumer.node)?.state ?? null;
+    consumer.open = { words, state };
+    if (stream.permille(100)) consumer.caller.send(['HELLO', '3']);
+    consumer.caller.send(words, (reply) => {
+      consumer.open = null;
+      if (words[0] === 'BLMOVE') return;
+      if (isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
+      this.#scenario.cluster.probes.sometimes('element-awaited', elementsIn(reply).length > 0);
+      for (const id of elementsIn(reply)) this.check.find(id);
+    });
+  }
+
+  /** Whether the process that got its command still serves. */
+  #hasNode({ node, open }: Consumer): boolean {
+    const state = this.#scenario.cluster.node(node)?.state;
+    const isSame = state === open!.state && state?.phase === 'serving';
+    return isSame && this.#scenario.reachable.includes(node);
+  }
+
+  /** Counts the excuses of those whose nodes are done with them. Returns how many are left. */
+  #settleGone(): number {
+    this.#gone = this.#gone.filter((consumer) => {
+      const { caller, open } = consumer;
+      if (open === null || open.words[0] === 'BLMOVE') return false;
+      const hasNode = this.#hasNode(consumer);
+      if (hasNode && open.state!.waiters.mayHoldElements) return true;
+      const mayBeHidden = open.state?.groups.some(({ install }) => install.lastIndex > 0) === true;
+      if (mayBeHidden) this.check.mayRepeat += TAKEN_MAX;
+      const { closedFor } = caller.connection;
+      if (mayBeHidden || !hasNode || closedFor !== 'closed') this.check.mayLose += TAKEN_MAX;
+      return false;
+    });
+    return this.#gone.length;
+  }
+}

@@ -45,10 +45,10 @@ import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { RequestTimeout } from './requests/request-timeout.ts';
+import { newRunningEntry } from './requests/running-entry.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
-import { newRunningEntry } from './running-entry.ts';
 import { serverStatus } from './server-status.ts';
 import { Crossings } from './spreading/crossings.ts';
 import { HeldPublishes } from './spreading/held-publishes.ts';

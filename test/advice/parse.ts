@@ -95,7 +95,7 @@ function settingRefusalOf([name, value]: readonly string[]): string | null {
 
 /** Numbers, sizes and constants need no quotes. Lists of flags are quoted where they are made. */
 const NEEDS_NO_QUOTES =
-  /\bshellWord\b|^exact(Size|Duration)Text\(|^[A-Z_\d]+$|(^|\.)(id|node|group|index|level|revision|count|port)$|[fF]lags\b/;
+  /\bshellWord\b|^exact(Size|Duration)Text\(|^[A-Z_\d]+$|^SINCE\.|(^|\.)(id|node|group|index|level|revision|count|port)$|[fF]lags\b/;
 
 /** Says what is wrong with the advice and how to correct it, or returns null. */
 export function faultOf(advice: Advice): string | null {

@@ -53,6 +53,7 @@ function setup({
     config: { arePeersCertified },
     roster: { removedIds },
     memberWatch: { hasCaughtUp: true },
+    setBack: { witness: 0 },
     groups: [{ id: 0, raft, store: { settings: { featureLevel } } }],
     wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
   };

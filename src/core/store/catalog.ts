@@ -5,12 +5,8 @@ import { ListReader } from '../commands/payload-reader.ts';
 import { storeCommand } from '../commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../entry.ts';
 import { CATALOG, OPERATION } from '../types.ts';
-import { storeRecord } from './changes.ts';
-import { select } from './databases.ts';
 import type { StoreState } from './state.ts';
-import { NO_DEADLINE, newRecordView, readRecord } from './table/record.ts';
-
-const NO_TAIL = new Uint8Array(0);
+import { newRecordView, readRecord } from './table/record.ts';
 
 export interface CatalogRecord {
   /** Valid until the store's next step. */
@@ -25,31 +21,6 @@ export function readCatalog({ tables, slab }: StoreState, name: Uint8Array): Cat
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   const { bytes, valueAt, valueBytes, revision } = record;
   return { value: bytes.subarray(valueAt, valueAt + valueBytes), revision };
-}
-
-/** Stores a record without a draft, so no limit can refuse it. Database 0 is selected afterwards. */
-export function writeCatalog(
-  state: StoreState,
-  name: Uint8Array,
-  value: Uint8Array,
-  revision: number,
-): void {
-  const { write } = state.scratch;
-  select(state, CATALOG);
-  state.table.locate(name, 0, name.length);
-  write.key = name;
-  write.keyAt = 0;
-  write.keyBytes = name.length;
-  write.head = value;
-  write.headAt = 0;
-  write.headBytes = value.length;
-  write.tail = NO_TAIL;
-  write.tailBytes = 0;
-  write.deadline = NO_DEADLINE;
-  write.revision = revision;
-  write.isTyped = false;
-  storeRecord(state);
-  select(state, 0);
 }
 
 /** `mayChangeUsers` for one entry at a time. The function keeps its last entry in memory. */

@@ -6,8 +6,8 @@ import type { StoreEvent, StoreOut, StoreState } from '../../core/store/state.ts
 import type { Connections } from '../clients/connection-table.ts';
 import type { Group } from '../group.ts';
 import type { MetricsView } from '../metrics/view.ts';
-import type { RunningEntry } from '../running-entry.ts';
 import type { RequestTimeout } from './request-timeout.ts';
+import type { RunningEntry } from './running-entry.ts';
 import type { ScriptCosts } from './script-costs.ts';
 import type { PausedJob } from './store-jobs.ts';
 import type { Summary } from './summary.ts';

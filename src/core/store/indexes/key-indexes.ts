@@ -17,7 +17,8 @@ import {
   startsWith,
   writeDeclared,
 } from '../../commands/ranges/declared.ts';
-import { readCatalog, writeCatalog } from '../catalog.ts';
+import { readCatalog } from '../catalog.ts';
+import { writeCatalog } from '../catalog-writes.ts';
 import { nextRevision } from '../changes.ts';
 import { newPart } from '../collections/cursor.ts';
 import { storedSpace } from '../collections/stored-space.ts';

@@ -3,7 +3,7 @@
  *
  * A node has one such record and reuses it, because at most one of its jobs is unfinished.
  */
-import type { Group } from './group.ts';
+import type { Group } from '../group.ts';
 
 export interface RunningEntry {
   /** The group and the entry are null between entries. */

@@ -176,9 +176,12 @@ function* workAndEnd(state: StoreState): Job {
  */
 function advanceTime(state: StoreState, header: EntryHeader): void {
   const { stamp, term } = header;
-  const { sessions, settings } = state;
+  const { sessions, settings, lineage } = state;
   if (settings !== null && settings.featureLevel >= SINCE.lineage) {
-    state.lineage = lineageAfter(state.lineage, header, state.logTime);
+    // Nearly every entry continues a dated epoch of its term, and then costs no call.
+    const last = lineage.length === 0 ? null : lineage[lineage.length - 1]!;
+    if (last?.term !== term || last.stamp === last.stampBefore)
+      state.lineage = lineageAfter(lineage, header, state.logTime);
   }
   const elapsed = stamp - state.logTime;
   state.logTime = stamp;

@@ -17,13 +17,13 @@ const OK = null;
 const NO_QUORUM = /no leader|NO_LEADER|CLUSTERDOWN|no (reply|result) within/;
 const AWAITING = /awaiting a restore|RESTORING|is being restored/;
 const FILLING = /is being filled|first copy into this cluster is unfinished/;
-const EMPTIED = /is emptied/;
+const EMPTIED = /(is|was) emptied/;
 const SEALED = /is sealed/;
 const SET_BACK = /was set back|has gone back to an earlier state|_DIVERGED/;
 const FULL = /quota is used up|QUOTA_EXCEEDED/;
 const READ_ONLY = /READ_ONLY/;
 const OTHER = /has the data of another source/;
-const ALIVE = /still answers/;
+const ALIVE = /still answers, so/;
 const CLOSED = /does not take writes/;
 const NO_COPY = /has no whole copy/;
 const BEHIND = /entries behind/;
@@ -71,7 +71,7 @@ const TABLE: Record<Side, readonly Row[]> = {
     reads('etcd snapshot', tools.saveEtcd,                        OK,       NO_QUORUM, AWAITING, FILLING,      OK,        EMPTIED,   OK,       OK),
     reads('new standby', tools.follow,                            OK,       NO_QUORUM, AWAITING, FILLING,      OK,        EMPTIED,   OK,       OK),
     reads('recover', tools.recoverDirectory,                      OK,       OK,        AWAITING, FILLING,      OK,        EMPTIED,   OK,       OK),
-    writes('promote', 'standby', (it) => tools.promote(it),       ALIVE,    OK,        OTHER,    ALIVE,        ALIVE,     ALIVE,     ALIVE,    ALIVE),
+    writes('promote', 'standby', (it) => tools.promote(it),       ALIVE,    OK,        OTHER,    FILLING,      ALIVE,     EMPTIED,   SET_BACK, ALIVE),
     writes('standby follow', 'standby', tools.follow,             OK,       NO_QUORUM, OTHER,    FILLING,      OK,        EMPTIED,   SET_BACK, OK),
     writes('switch-over', 'standby', tools.switchOver,            OK,       NO_QUORUM, AWAITING, FILLING,      SEALED,    EMPTIED,   SET_BACK, OK),
     writes('go-back', 'promoted', tools.goBack,                   OK,       NO_QUORUM, AWAITING, CLOSED,       CLOSED,    CLOSED,    CLOSED,   OK),

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError, isDenial } from '../../client/access.ts';
 import { Unserved } from '../../client/failover.ts';
 import { RespCaller } from '../../client/resp-caller.ts';
+import { entryOf, marksToCheck, verdictOnMark } from '../../core/switch-over/history.ts';
 import type { Sighting } from '../../core/switch-over/state.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { type Named, namesOf } from '../../transfer/switch-over/advice.ts';
@@ -21,11 +22,11 @@ export interface Lookout extends Named {
 }
 
 /** Either kind of port may be closed to this machine while clients still reach the source. */
-export const lookoutFor = (from: ClusterAccess): Lookout => ({
+export const lookoutFor = (from: ClusterAccess, standby: Fence): Lookout => ({
   ...namesOf(from),
   async look() {
     const sightings = await Promise.all(
-      [atHttpPorts(from), ...atClientPorts(from)].map((asking) =>
+      [atHttpPorts(from, standby), ...atClientPorts(from)].map((asking) =>
         asking.catch(throwOfSource).catch(sightingOf),
       ),
     );
@@ -61,15 +62,31 @@ function sightingOf(error: unknown): Sighting {
   return isDenial(error.code) ? { kind: 'denial', detail: error.message } : { kind: 'nothing' };
 }
 
-async function atHttpPorts({ http, access }: ClusterAccess): Promise<Sighting> {
+async function atHttpPorts({ http, access }: ClusterAccess, standby: Fence): Promise<Sighting> {
   const source = await Source.open(http, access);
-  const serves = Array.from({ length: source.groups }, (_, group) =>
+  const asking = Array.from({ length: source.groups }, (_, group) =>
     source.position(group).then(
       () => true,
       (error) => (sightingOf(error).kind === 'nothing' ? false : Promise.reject(error)),
     ),
   );
-  return { kind: 'cluster', cluster: source.cluster, serves: await Promise.all(serves) };
+  const serves = await Promise.all(asking);
+  // The obstacle only chooses the advice. A source that has just answered must not count as lost.
+  const obstacle = serves.includes(false)
+    ? undefined
+    : await obstacleAt(source, standby).catch(() => undefined);
+  return { kind: 'cluster', cluster: source.cluster, serves, obstacle };
+}
+
+/** Call it after each group has told its position, which also tells whether it is complete. */
+async function obstacleAt(source: Source, standby: Fence) {
+  if (source.incomplete.some(Boolean)) return 'source-incomplete';
+  const marks = marksToCheck(await standby.statuses());
+  for (const mark of marks.filter(({ history }) => history === source.cluster)) {
+    const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
+    if (verdictOnMark(mark, await source.testimony(entry)) === 'other') return 'source-diverged';
+  }
+  return undefined;
 }
 
 /** An error reply counts as an answer. A proxy that only accepts the connection does not. */

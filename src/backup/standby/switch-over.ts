@@ -59,7 +59,8 @@ export async function cutOverFrom(
     { source: old, target: fence, tips, testimony: origin.testimony, check, progress, timeoutMs },
     { source: origin, target: fence },
   );
-  if (seen.every(isEnded)) await demandNotEmptied(pair);
+  // One open group is enough to skip the check of the copy.
+  if (seen.some(isEnded)) await demandNotEmptied(pair);
 }
 
 export async function reopen({ origin, old, fence }: Pair, progress: Progress): Promise<void> {

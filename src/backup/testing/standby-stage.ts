@@ -35,7 +35,7 @@ export async function start(from: number | LoneNode, to: number | LoneNode) {
     await Promise.all([old.close(), fence.close()]);
   });
   // A promotion with these sides finds the source gone, while the test can still read it.
-  const lookout = lookoutFor({ ...cluster, nodes: [], http: [] });
+  const lookout = lookoutFor({ ...cluster, nodes: [], http: [] }, fence);
   const sides = { origin, old, fence, connection, lookout };
   let running: Promise<void> = new Promise(() => {});
   const caughtUp = () => Promise.race([running, catchUp(sides, TIMEOUT_MS, 'behind')]);

@@ -62,7 +62,7 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
     const choices = { isForced, sparesSuccessor, acceptsSettings: flags.acceptSettings === true };
     if (step !== 'promote')
       return await runStep(step, { from, fence, connection, ...choices }, progress);
-    const lookout = withImporter(lookoutFor(from), fence);
+    const lookout = withImporter(lookoutFor(from, fence), fence);
     await promote({ lookout, fence, connection, isForced }, progress);
     return EXIT.OK;
   } finally {

@@ -54,7 +54,7 @@ function* demandGone(state: SwitchState, target: Statuses): Procedure<void> {
     if (seen.kind === 'client-port') refuse({ reason: 'source-unclear' });
     if (seen.kind === 'importer') refuse({ reason: 'source-feeds' });
     demand(followsOnly(target, seen.cluster), 'follows-other');
-    demand(seen.serves.includes(false), 'source-serves');
+    demand(seen.serves.includes(false), seen.obstacle ?? 'source-serves');
     if (isLast) return demand(!seen.serves.includes(true), 'source-serves-partly');
     yield { notice: { kind: 'waiting', because: { reason: 'source-elects' } } };
     yield { pauseMs: LOOK_MS };

@@ -37,8 +37,14 @@ export type Sighting =
   | { readonly kind: 'client-port' }
   /** Nothing serves there, but the target's importer still reaches its source. */
   | { readonly kind: 'importer' }
-  /** `serves` says for each group whether it has a leader with a quorum. */
-  | { readonly kind: 'cluster'; readonly cluster: string; readonly serves: readonly boolean[] };
+  | {
+      readonly kind: 'cluster';
+      readonly cluster: string;
+      /** Says for each group whether it has a leader with a quorum. */
+      readonly serves: readonly boolean[];
+      /** Why a switch-over would be refused, although all groups serve. */
+      readonly obstacle?: 'source-diverged' | 'source-incomplete' | undefined;
+    };
 
 export type Request =
   | { readonly kind: 'status'; readonly side: Side; readonly group: number }
@@ -110,6 +116,7 @@ export type Reason =
   | 'same-cluster'
   | 'source-mixed'
   | 'source-diverged'
+  | 'source-incomplete'
   | 'source-follows'
   | 'source-closed'
   | 'source-writes'

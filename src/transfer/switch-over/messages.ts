@@ -66,6 +66,9 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `SOURCE_DIVERGED ${source} has gone back to an earlier state, so ${target} has writes that it has lost, and lacks its later ones. ` +
       `To go on with the data of ${source}, back up ${target} if you need those writes, and run ${commandText('follow', wording, '--force')}. ` +
       `To go on with the data of ${target}, run ${promote} and then ${goBackText(wording)}.`,
+    'source-incomplete':
+      `${source} still answers, but it was emptied or is being filled, so a switch-over would be refused too. ${target} was not promoted. ` +
+      `If another cluster has taken over from ${source}, go on with that one. To go on with the data of ${target}, run ${promote}.`,
     'source-follows': `${source} follows another server, so it takes no writes. If it is the standby of ${target}, swap the two addresses.`,
     'source-closed': `${source} does not take writes, so ${target} cannot become its standby. Put the active cluster into the URL, or end its switch-over or promotion first.`,
     'source-writes': `${source} still takes writes. Stop them, so that ${target} can take over.`,
@@ -110,6 +113,7 @@ const EXITS: { readonly [Name in Refusal['reason']]?: ExitStatus } = {
   'source-diverged': EXIT.CLUSTER_UNHEALTHY,
   'source-writes': EXIT.UNAVAILABLE,
   'source-denies': EXIT.NOT_AUTHORISED,
+  'source-incomplete': EXIT.USAGE,
   'source-serves': EXIT.USAGE,
   'source-serves-partly': EXIT.USAGE,
   'source-unclear': EXIT.USAGE,

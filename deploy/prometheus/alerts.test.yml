@@ -662,7 +662,16 @@ tests:
       - { series: 'apex_backup_age_seconds{job="kv-backup",instance="c"}', values: 3 3 stale }
       - { series: 'apex_backup_gaps_total{job="kv-backup",instance="a"}', values: 0x20 }
       - { series: 'apex_backup_gaps_total{job="kv-backup",instance="b"}', values: 0x5 1x15 }
+      - { series: 'apex_backup_diverged{job="kv-backup",instance="a"}', values: 0x5 1x15 }
+      - { series: 'apex_backup_diverged{job="kv-backup",instance="b"}', values: 0x20 }
     alert_rule_test:
+      - alertname: ApexBackupDiverged
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "kv-backup", instance: "a" }
+            exp_annotations:
+              summary: The cluster has gone back to an earlier state, so a archives nothing.
+              remedy: Keep the archive, which has the lost writes. Restart kv backup follow with a new folder or prefix.
       - alertname: ApexBackupStale
         eval_time: 10m
         exp_alerts:

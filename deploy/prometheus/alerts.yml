@@ -364,6 +364,15 @@ groups:
           remedy: >-
             Its log says why it has ended. Start it again.
 
+      - alert: ApexBackupDiverged
+        expr: apex_backup_diverged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The cluster has gone back to an earlier state, so {{ $labels.instance }} archives nothing.
+          remedy: >-
+            Keep the archive, which has the lost writes. Restart kv backup follow with a new folder or prefix.
+
       - alert: ApexBackupGap
         expr: increase(apex_backup_gaps_total[1h]) > 0
         labels: { severity: warning }

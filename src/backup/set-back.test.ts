@@ -1,13 +1,15 @@
 /** An archive and a restore never join two histories of one cluster (ADR 0104). */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Archiver } from './archiving/archiver.ts';
+import { manifestFile } from './file.ts';
 import { takeFull } from './full.ts';
 import { laterOf } from './joining.ts';
-import type { GroupState } from './manifest.ts';
+import { type GroupState, headName } from './manifest.ts';
 import { recover } from './survivors.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
 import { numbers } from './testing/standby-stage.ts';
-import { planLatest } from './timeline.ts';
+import { planAt, planLatest } from './timeline.ts';
 import { verifyArchive } from './verify.ts';
 
 const OPTIONS = { intervalMs: 20, snapshotEveryMs: 1e9, keepMs: 1e9, bufferBytes: 1e9 };
@@ -50,6 +52,47 @@ test.each([
   await putForward();
   await (await node.follow(place)).stop();
   expect((await archiveIn(place)).head!.hasDiverged).toBeUndefined();
+});
+
+test('an archiver that stays reports the mismatch, until the right disk is back', async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  const putBack = await node.copy();
+  const { stop } = await node.follow(place);
+  await write(node, 'lost', 2);
+  await stop();
+  const putForward = await node.copy();
+  await putBack();
+  await expect(archiveAgain(node, place)).rejects.toThrow(DIVERGED);
+  const archive = await archiveIn(place);
+  expect(() => planAt(archive, Date.now(), null)).toThrow(/went back to an earlier state/);
+
+  const archiver = await Archiver.open(place, await node.source(), OPTIONS, new Transcript());
+  expect(archiver.hasDiverged).toBe(true);
+  expect(await archiver.untilSameHistory(AbortSignal.timeout(100))).toBe(false);
+  const waiting = archiver.untilSameHistory(new AbortController().signal);
+  await putForward();
+  expect(await waiting).toBe(true);
+});
+
+test('a group that has lost nothing adds no later writes to the archive', async () => {
+  const [node, place] = [await LoneNode.boot({ groupCount: 4 }), new MemoryPlace()];
+  await (await node.follow(place)).stop();
+  // The archive has another entry than the cluster in only one group, as after a short lost tail.
+  const head = (await archiveIn(place)).head!;
+  const groups = head.groups.map((it) => (it.group === 1 ? { ...it, stamp: 1 } : it));
+  await place.write(headName(head.cluster), manifestFile({ ...head, groups }));
+  await write(node, 'new', 20);
+
+  const source = await node.source();
+  const position = source.position.bind(source);
+  const log = source.log.bind(source);
+  // A mismatch is told late, so that the other groups have time to read their logs.
+  const late = (error: unknown) => sleep(300).then(() => Promise.reject(error));
+  source.position = (...words) => position(...words).catch(late);
+  source.log = (...words) => log(...words).catch(late);
+  const archiver = await Archiver.open(place, source, OPTIONS, new Transcript());
+  await expect(archiver.run(new AbortController().signal)).rejects.toThrow(DIVERGED);
+  expect(await restoredKeys(place)).toEqual([]);
 });
 
 test('a restore does not continue a backup with the log of another history', async () => {

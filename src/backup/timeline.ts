@@ -16,7 +16,7 @@ import {
   type Unreadable,
 } from './archive.ts';
 import { BackupError } from './failure.ts';
-import { type GroupEnd, isOfOtherHistory, laterOf } from './joining.ts';
+import { DIVERGED_TEXT, type GroupEnd, isOfOtherHistory, laterOf } from './joining.ts';
 import {
   clockOf,
   type HeadManifest,
@@ -358,6 +358,7 @@ function notCovered(archive: Archive, what: string, faults: string[], cold: stri
     `${what} cannot be restored`,
     ...causes,
     ...cold,
+    ...(archive.head?.hasDiverged ? [DIVERGED_TEXT] : []),
     ...(choices.length > 0 ? [`--at takes ${choices.slice(-5).join(', ')}`] : []),
   ];
   const code = cold.length > 0 ? 'BACKUP_COLD' : 'BACKUP_NOT_FOUND';

@@ -7,7 +7,7 @@ import { serveMetrics } from '../backup/archiving/metrics.ts';
 import { openFullFile } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
 import { demandRecipients } from '../backup/encryption/plain-guard.ts';
-import { BackupError, runAction } from '../backup/failure.ts';
+import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
@@ -19,7 +19,7 @@ import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { formOf, type OutputForm } from '../terminal/output.ts';
+import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
@@ -180,8 +180,8 @@ const follow: Action = async (command, flags, progress) => {
   if (isNew && !flags.allowPlain) await demandRecipients({ place, file }, progress);
   const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
   const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
-  const follower = await Archiver.open(place, source, options, progress);
-  const server = metrics === undefined ? null : await serveMetrics(follower, metrics);
+  let follower = await Archiver.open(place, source, options, progress);
+  const server = metrics === undefined ? null : await serveMetrics(() => follower, metrics);
   const stop = stopSignal();
   const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;
   progress.say(`archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`);
@@ -191,13 +191,33 @@ const follow: Action = async (command, flags, progress) => {
       progress.say('note: the earlier files in this place stay unencrypted');
     }
   }
-  await follower.run(stop).finally(() => server?.close().closeAllConnections());
+  try {
+    for (;;) {
+      const mismatch = await follower.run(stop).catch(expecting('BACKUP_DIVERGED'));
+      if (mismatch === undefined) break;
+      if (server === null || stop.aborted) throw mismatch;
+      // Only a process that stays can keep its alert firing.
+      const status = printFailure(mismatch);
+      progress.say('nothing is archived now. This process stays to serve apex_backup_diverged');
+      if (!(await follower.untilSameHistory(stop))) {
+        process.exitCode = status;
+        return;
+      }
+      progress.say('the cluster has the history of the archive again, so archiving goes on');
+      follower = await Archiver.open(place, source, options, progress);
+    }
+  } finally {
+    server?.close().closeAllConnections();
+  }
   progress.say('stopped; everything that was read is stored');
 };
 
 const list: Action = async (command, flags, progress) => {
-  const rows = (await archivesOf(command, flags, progress)).flatMap(rowsOf);
-  progress.print(listingText(rows, formOf(flags.output)));
+  const archives = await archivesOf(command, flags, progress);
+  progress.print(listingText(archives.flatMap(rowsOf), formOf(flags.output)));
+  for (const { id } of archives.filter(({ head }) => head?.hasDiverged)) {
+    progress.say(`note: cluster ${id}: ${DIVERGED_TEXT}`);
+  }
 };
 
 const verify: Action = async (command, flags, progress) => {

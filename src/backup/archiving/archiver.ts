@@ -33,6 +33,8 @@ const RETRY_MS = { least: 100, most: 5000 };
 /** After a request to stop. */
 const LAST_POSITION_WITHIN_MS = 3000;
 const SNAPSHOT_PATIENCE_MS = 10_000;
+/** A group without a leader delays the start of the others by this time. */
+const FIRST_CHECK_WITHIN_MS = 3000;
 
 export interface FollowOptions extends UpkeepOptions {
   readonly bufferBytes: number;
@@ -41,6 +43,8 @@ export interface FollowOptions extends UpkeepOptions {
 export class Archiver {
   readonly counts = { gaps: 0, failures: 0 };
   readonly writer: ArchiveWriter;
+  /** Whether the cluster is known to have lost the history of the archive. */
+  hasDiverged: boolean;
   readonly #source: Source;
   readonly #options: FollowOptions;
   readonly #progress: Progress;
@@ -57,6 +61,7 @@ export class Archiver {
     const restorable = start.restorable ?? Date.now();
     this.#safeAt = performance.now() - Math.max(0, Date.now() - restorable);
     this.writer = new ArchiveWriter(start, source.cluster, options.intervalMs);
+    this.hasDiverged = start.archive.head?.hasDiverged === true;
     this.#upkeep = new Upkeep(this.writer, options, progress);
     this.#source = source;
     this.#options = options;
@@ -69,12 +74,7 @@ export class Archiver {
 
   static async open(place: Place, source: Source, options: FollowOptions, progress: Progress) {
     useHelper();
-    const start = await startOf(place, source);
-    if (start.archive.head?.hasDiverged === true) {
-      const verdicts = await verdictsOn(start.groups, source);
-      if (verdicts.some((verdict) => verdict !== 'same')) throw divergence(place);
-    }
-    return new Archiver(start, source, options, progress);
+    return new Archiver(await startOf(place, source), source, options, progress);
   }
 
   /** How much a restore from the archive would lose now. */
@@ -87,6 +87,51 @@ export class Archiver {
 
   /** Ends when `stop` fires and the rest is stored, or with a failure that no retry can remove. */
   async run(stop: AbortSignal): Promise<void> {
+    const { place } = this.writer.archive;
+    if (this.hasDiverged && !(await this.#hasSameHistory())) throw divergence(place);
+    this.hasDiverged = false;
+    const archiving = this.#checkAllGroups().then(() => this.#archive(stop));
+    if (!(await archiving.catch(expecting('BACKUP_DIVERGED')))) return await this.writer.finish();
+    this.hasDiverged = true;
+    // The entries that wait here may be the only copy of what the cluster has lost.
+    this.writer.noteDivergence();
+    await this.writer.finish().catch((error) => {
+      if (!(error instanceof CommandError)) throw error;
+      this.#progress.say(`the last entries could not be stored: ${error.message}`);
+    });
+    throw divergence(place);
+  }
+
+  /**
+   * Call it after `run` has ended with BACKUP_DIVERGED. It returns true once the cluster has the archive's
+   * history again, so that a new archiver can go on, and false if `stop` fires first.
+   */
+  async untilSameHistory(stop: AbortSignal): Promise<boolean> {
+    for (;;) {
+      await sleep(this.#options.intervalMs, null, { signal: stop }).catch(() => null);
+      try {
+        if (stop.aborted || (await this.#hasSameHistory(stop))) return !stop.aborted;
+      } catch (error) {
+        if (!stop.aborted && !isRetried(error)) throw error;
+      }
+    }
+  }
+
+  async #hasSameHistory(signal?: AbortSignal): Promise<boolean> {
+    const received = this.#tails.map((tail) => tail.received);
+    return (await verdictsOn(received, this.#source, signal)).every((it) => it === 'same');
+  }
+
+  /** A group that was idle during the lost writes would otherwise add the cluster's later ones to the archive. */
+  async #checkAllGroups(): Promise<void> {
+    if (this.#tails.length === 1) return;
+    const late = AbortSignal.timeout(FIRST_CHECK_WITHIN_MS);
+    await throwDivergence(
+      this.#tails.map(({ received }) => this.#source.position(received.group, late, received)),
+    );
+  }
+
+  async #archive(stop: AbortSignal): Promise<void> {
     const loops = [
       ...this.#tails.map((tail) => this.#repeat('reading the log', () => this.#read(tail))),
       ...this.#tails.map((tail) => this.#repeat('asking the leader', () => this.#tick(tail))),
@@ -94,23 +139,13 @@ export class Archiver {
       this.#repeat('taking a snapshot', () => this.#snapshot()),
       this.#repeat('merging and pruning', () => this.#keepUp()),
     ];
-    let mismatch: BackupError | undefined;
     try {
-      const ending = Promise.race([...loops, this.#finish(stop)]);
-      mismatch = (await ending.catch(expecting('BACKUP_DIVERGED'))) ?? undefined;
+      await Promise.race([...loops, this.#finish(stop)]);
     } finally {
       this.#stopping.abort();
       await Promise.allSettled(loops);
       for (const tail of this.#tails) tail.flush();
     }
-    if (mismatch === undefined) return await this.writer.finish();
-    // The entries that wait here may be the only copy of what the cluster has lost.
-    this.writer.noteDivergence();
-    await this.writer.finish().catch((error) => {
-      if (!(error instanceof CommandError)) throw error;
-      this.#progress.say(`the last entries could not be stored: ${error.message}`);
-    });
-    throw divergence(this.writer.archive.place);
   }
 
   async #finish(stop: AbortSignal): Promise<void> {
@@ -122,10 +157,7 @@ export class Archiver {
       await this.#ask(tail, late);
       while (tail.isBehind && !late.aborted) await sleep(LOOK_EVERY_MS);
     };
-    for (const result of await Promise.allSettled(this.#tails.map(catchUp))) {
-      if (result.status === 'rejected' && result.reason?.code === 'BACKUP_DIVERGED')
-        throw result.reason;
-    }
+    await throwDivergence(this.#tails.map(catchUp));
   }
 
   /** Reports a failure when it begins, changes or ends. */
@@ -138,7 +170,7 @@ export class Archiver {
         [said, pauseMs] = ['', 0];
       } catch (error) {
         if (signal.aborted) return;
-        if (!(error instanceof CommandError) || FINAL.includes(error.code)) throw error;
+        if (!isRetried(error)) throw error;
         this.counts.failures++;
         if (said !== error.code)
           this.#progress.say(`${what} fails, and is retried: ${error.message}`);
@@ -282,6 +314,14 @@ function verdictsOn(entries: readonly ReadEntry[], source: Source, signal?: Abor
   return Promise.all(entries.map(verdictOf));
 }
 
+/** Waits for all of them, and ignores every failure but BACKUP_DIVERGED. */
+async function throwDivergence(questions: readonly Promise<unknown>[]): Promise<void> {
+  for (const result of await Promise.allSettled(questions)) {
+    if (result.status === 'rejected' && result.reason?.code === 'BACKUP_DIVERGED')
+      throw result.reason;
+  }
+}
+
 const divergence = (place: Place): BackupError =>
   new BackupError(
     'BACKUP_DIVERGED',
@@ -290,6 +330,9 @@ const divergence = (place: Place): BackupError =>
 
 /** A new cluster or new credentials need a new start. A cluster that lost entries needs a new place. */
 const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];
+
+const isRetried = (error: unknown): error is CommandError =>
+  error instanceof CommandError && !FINAL.includes(error.code);
 
 /** The stream's chunks, without their lengths. */
 export async function* chunksOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -8,31 +8,38 @@ import { newSeries } from '../../runtime/metrics/series.ts';
 import { BackupError } from '../failure.ts';
 import type { Archiver } from './archiver.ts';
 
-function registryOf(follower: Archiver): Registry {
+function registryOf(current: () => Archiver): Registry {
   const { registry, counter, gauge } = newSeries();
-  const { counts, writer } = follower;
   const age = 'A restore from the archive would lose the writes of this many seconds.';
-  gauge('apex_backup_age_seconds', age, () => Math.round(follower.ageMs) / 1000);
+  gauge('apex_backup_age_seconds', age, () => Math.round(current().ageMs) / 1000);
+  gauge(
+    'apex_backup_diverged',
+    'Whether the cluster has gone back to an earlier state, so that nothing is archived.',
+    () => Number(current().hasDiverged),
+  );
   gauge(
     'apex_backup_buffered_bytes',
     'Bytes of log entries that are not stored in the archive yet.',
-    () => writer.bufferedBytes,
+    () => current().writer.bufferedBytes,
   );
   counter(
     'apex_backup_gaps_total',
     'Gaps that this process has recorded in the archive.',
-    () => counts.gaps,
+    () => current().counts.gaps,
   );
   counter(
     'apex_backup_failures_total',
     'Steps of archiving that failed and were retried.',
-    () => counts.failures,
+    () => current().counts.failures,
   );
   return registry;
 }
 
-export async function serveMetrics(follower: Archiver, address: Address): Promise<http.Server> {
-  const registry = registryOf(follower);
+export async function serveMetrics(
+  current: () => Archiver,
+  address: Address,
+): Promise<http.Server> {
+  const registry = registryOf(current);
   const server = http.createServer(async (request, response) => {
     if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end('try /metrics\n');
     else response.setHeader('content-type', registry.contentType).end(await registry.metrics());

@@ -166,7 +166,8 @@ const groups: Part = async (cluster, monitor) => {
   );
 };
 
-const backup: Part = async (cluster, monitor, fixture) => {
+/** Returns once the archive has a snapshot. */
+async function startArchiver(...[cluster, monitor, fixture]: Parameters<Part>): Promise<Started> {
   const archive = join(fixture.folder, 'archive');
   const metrics = `${HOST}:${await freePort(new Set())}`;
   const flags = ['--nodes', cluster.nodes(), '--metrics', metrics];
@@ -174,6 +175,11 @@ const backup: Part = async (cluster, monitor, fixture) => {
   const read = async () => (await fetch(`http://${metrics}/metrics`)).text();
   monitor.targets.set('archiver', () => read().catch(() => null));
   await eventually(() => succeed([LAUNCHER, 'backup', 'verify', archive]));
+  return archiver;
+}
+
+const backup: Part = async (cluster, monitor, fixture) => {
+  const archiver = await startArchiver(cluster, monitor, fixture);
   await monitor.expect(['ApexBackupGap'], async () => {
     archiver.signal('SIGSTOP');
     for (let round = 0; round < 40; round++) await send(cluster, 1, 8, () => `SET key ${LARGE}`);
@@ -219,7 +225,8 @@ const setBack: Part = async (cluster, monitor, fixture) => {
     cluster.nodes(),
   ]);
   await eventually(() => succeed([LAUNCHER, 'standby', 'status', cluster.nodes()]));
-  await monitor.expect(['ApexStandbyDiverged'], () =>
+  await startArchiver(source, monitor, fixture);
+  await monitor.expect(['ApexStandbyDiverged', 'ApexBackupDiverged'], () =>
     restartAround(() => {
       source.wipe(1);
       cpSync(copy, source.directory(1), { recursive: true });

@@ -134,7 +134,7 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
   }),
   inCluster('LOAN24', 'a node lends below feature level 4', {
     file: STEP,
-    find: 'if (!isAtCommandsLevel(store)) return false;',
+    find: 'if (!hasCapability(store, SINCE.fastReads)) return false;',
     replace: '',
   }),
   mutant('LOAN25', 'a node lends under CLIENT PAUSE ALL', {

@@ -192,7 +192,7 @@ const withCommands = (level: number): number =>
 /** They match some keys of the workload, and some of checked-keys.ts. */
 function withTagPatterns(config: RunConfig, stream: Stream): RunConfig {
   const { settings } = config.node;
-  const mayHave = settings.groupCount > 1 && settings.featureLevel >= SINCE.namedSettings;
+  const mayHave = settings.groupCount > 1 && settings.featureLevel >= SINCE.tagPatterns;
   if (!mayHave || !stream.permille(TAG_PATTERNS_PERMILLE)) return config;
   const named = { ...settings.named, tagPatterns: 'k1 t:*:' };
   return { ...config, node: { ...config.node, settings: { ...settings, named } } };

@@ -124,7 +124,7 @@ export function* itemsOf(
   state: StoreState,
   time: number,
   wants: KeyFilter,
-  level = SINCE.expiringFields,
+  level = SINCE.leanCollections - 1,
 ): Generator<Item> {
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
@@ -142,7 +142,7 @@ export function* itemsAmong(
   { state, database, records }: Database,
   time: number,
   wants: KeyFilter,
-  level = SINCE.expiringFields,
+  level = SINCE.leanCollections - 1,
 ): Generator<Item> {
   const opened = opener(state, time);
   const isLeased = leasedAmong(state, records());

@@ -31,6 +31,6 @@ async function levelByCommands(cluster: Cluster): Promise<number> {
   if (selected!.kind === '-' && codeOf(selected!) !== 'FORBIDDEN') return SINCE.transactions;
   const code = codeOf(expiry!);
   return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW'
-    ? SINCE.commandWords
-    : SINCE.serverReports;
+    ? SINCE.databases
+    : SINCE.expiringFields;
 }

@@ -16,11 +16,13 @@ const FIRST_LEVELS = {
   /** Sessions outlive a jump of the clocks. */
   sessionTime: 2,
 
-  /** Transactions, expiry, conditions, float counters, scans, and Redis' other commands on strings and keys. */
+  /** Transactions, expiry, conditions, float counters, scans, several keys at once, Redis' other commands on strings and keys, and keys over HTTP. */
   transactions: 3,
 
-  /** Redis' commands are logged as their words, and a session keeps their results. */
+  /** Redis' commands are logged as their words. */
   commandWords: 4,
+  /** Sessions keep results of any size for retries. */
+  wholeResults: 4,
   /** Several databases. */
   databases: 4,
   /** Lists, hashes, sets, sorted sets and streams. */
@@ -49,6 +51,12 @@ const FIRST_LEVELS = {
   fastReads: 4,
   /** Times to live keep running when the clocks are set back. */
   clockOffset: 4,
+  /** The removal of expired keys raises the revision. */
+  expiryRevisions: 4,
+  /** The state hash covers values. */
+  hashedValues: 4,
+  /** Replicas take their snapshots one after the other. */
+  staggeredSnapshots: 4,
 
   /** etcd's API. */
   etcdKeys: 5,
@@ -62,13 +70,13 @@ const FIRST_LEVELS = {
   functions: 5,
   /** DUMP and RESTORE. */
   dumps: 5,
-  /** MSETEX, SWAPDB, OBJECT, SORT's patterns, and NOVALUES and NOSCORES in scans. */
+  /** MSETEX, SWAPDB, OBJECT REFCOUNT, SORT's patterns, and NOVALUES and NOSCORES in scans. */
   moreKeyCommands: 5,
   /** RANDOMKEY and the samples of collections are spread evenly. */
   uniformSamples: 5,
   /** Hashes stay compact up to more fields. */
   largerSmallHashes: 5,
-  /** Reads of streams and scans return what fits into a reply. */
+  /** XREAD, XREADGROUP, XAUTOCLAIM and the scans of collections return what fits into a reply. */
   shorterReplies: 5,
   /** A long script pauses between turns. */
   longScripts: 5,
@@ -78,11 +86,13 @@ const FIRST_LEVELS = {
   keyLimitEverywhere: 5,
   /** Eviction. */
   eviction: 5,
-  /** The settings of eviction, of Cluster and Sentinel, and of tag patterns. */
+  /** The log and snapshots can hold further settings. */
   namedSettings: 5,
+  /** Tag patterns. */
+  tagPatterns: 5,
   /** Clients of Sentinel and Cluster, and the clients of other nodes in CLIENT. */
   discovery: 5,
-  /** LATENCY, CROSSSLOT, WAITAOF and other reports of a node. */
+  /** LATENCY, CROSSSLOT, WAITAOF, ROLE and MEMORY STATS. */
   serverReports: 5,
   /** Following Redis or another cluster. */
   following: 5,
@@ -103,20 +113,28 @@ const FIRST_LEVELS = {
   etcdMove: 6,
   /** etcd's users and roles. */
   etcdUsers: 6,
-  /** etcd's options as settings, and a history that takes no room from other keys. */
+  /** etcd's options are settings. */
   etcdLimits: 6,
+  /** etcd's history takes no room from other keys. */
+  etcdHistoryRoom: 6,
+  /** The reply to a write of etcd's API is measured before the write changes anything. */
+  measuredEtcdReplies: 6,
   /** A standby's status, users and settings, and going back. */
   standby: 6,
-  /** Revoked certificates, and removed nodes stay out. */
+  /** Revoked certificates. */
   revocations: 6,
+  /** A removed node stays out until an admin adds it again. */
+  barredMembers: 6,
   /** Immediate failover when the leader's process ends. */
   immediateFailover: 6,
   /** CLIENT PAUSE and NO-TOUCH, killing several clients of other nodes, and ACL GENPASS. */
   clientControl: 6,
   /** SENTINEL FAILOVER and CKQUORUM, CLUSTER REPLICAS, and the settings of Sentinel. */
   sentinelControl: 6,
-  /** CONFIG SET changes every setting, and a new cluster can form with each. */
+  /** SETTINGS, and CONFIG SET for the settings that had no command. A new cluster can form with `notify-keyspace-events`. */
   allSettings: 6,
+  /** The settings `timeout`, `maxclients`, `cluster-name` and `election-timeout`. */
+  serverSettings: 6,
   /** A `*` at the end of a prefix in `maxmemory-prefixes` is ignored. */
   starInPrefixes: 6,
   /** Collections count less towards the quota. */
@@ -127,6 +145,8 @@ const FIRST_LEVELS = {
   storedLongKeys: 6,
   /** Only the quota limits the scripts that a restore or an importer loads. */
   restoreBeyondMaxmemory: 6,
+  /** A restore learns its target's feature level. */
+  levelInBackupStatus: 6,
 
   /** Standbys, archives and restores check that two copies of the data have the same history, also where the log was compacted. */
   lineage: 7,

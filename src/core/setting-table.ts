@@ -2,12 +2,13 @@
  * The cluster's settings, one row each (ADR 0052). `kv config`, the flags of `kv serve`, HTTP,
  * CONFIG, restores, standbys, the dashboard and the manual all read this table.
  *
- * A new setting is a row with the store `named`, an unused field and the open feature level. Code
- * finds its value in `settings.named`. Once that level is released, the row's name, field, bounds
- * and default are part of the format.
+ * A new setting is a row with the store `named`, an unused field and a capability of the feature
+ * level that is not yet released. Code finds its value in `settings.named`. Once that level is
+ * released, the row's name, field, bounds and default are part of the format.
  */
 import type { SizeDialect } from '../base/quantities.ts';
 import { encodeUtf8 } from '../base/text.ts';
+import { SINCE } from './capabilities.ts';
 import { classesText, readClasses } from './commands/events.ts';
 import {
   choice,
@@ -34,7 +35,7 @@ interface Row {
   readonly usual: unknown;
   /** How a cluster below level 5 behaves, if not as `usual` says. */
   readonly before?: unknown;
-  /** The first feature level at which it can be set. */
+  /** The first feature level at which it can be set: a capability, or 0 for every level. */
   readonly level: number;
   /**
    * header      the 64 bytes of settings.ts
@@ -124,79 +125,79 @@ export const SETTING_ROWS = {
     level: 0, store: 'header', restore: null, standby: 'own', page: 'operate/upgrades.md#raise-the-level',
     summary: 'The level that turns on newer commands. It cannot be lowered. A new cluster has the highest that its nodes know' },
   scriptBudget: { name: 'script-budget', kind: steps(10_000, 1_000_000_000), usual: 20_000_000,
-    level: 4, store: 'header', restore: 'early', standby: 'copied', page: 'develop/scripts.md#the-budget',
+    level: SINCE.scripts, store: 'header', restore: 'early', standby: 'copied', page: 'develop/scripts.md#the-budget',
     summary: 'The most work that a script does between two commands' },
   readLeases: { name: 'read-leases', kind: toggle('off'), usual: 'off',
-    level: 4, store: 'header', restore: null, standby: 'own', page: 'concepts/reads.md#read-leases',
+    level: SINCE.fastReads, store: 'header', restore: null, standby: 'own', page: 'concepts/reads.md#read-leases',
     summary: 'Lets leaders read without a round trip, which relies on the clocks' },
   maxmemory: { name: 'maxmemory', kind: size(0), usual: 0,
-    level: 5, store: 'named', field: 256, restore: 'early', standby: 'own', page: 'develop/cache.md',
+    level: SINCE.eviction, store: 'named', field: 256, restore: 'early', standby: 'own', page: 'develop/cache.md',
     summary: 'The size at which eviction begins. With 0 it begins at the quota' },
   maxmemoryPolicy: { name: 'maxmemory-policy', kind: POLICIES, usual: 'noeviction',
-    level: 5, store: 'named', field: 257, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
+    level: SINCE.eviction, store: 'named', field: 257, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
     summary: 'Chooses the keys to evict, as in Redis' },
   maxmemoryPrefixes: { name: 'maxmemory-prefixes', kind: texts(64), usual: [],
-    level: 5, store: 'named', field: 258, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
+    level: SINCE.eviction, store: 'named', field: 258, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
     summary: 'Limits eviction to the keys with these prefixes' },
   maxmemoryDatabases: { name: 'maxmemory-databases', kind: integers(0, 15), usual: [],
-    level: 5, store: 'named', field: 259, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
+    level: SINCE.eviction, store: 'named', field: 259, restore: 'early', standby: 'copied, checked', page: 'develop/cache.md',
     summary: 'Limits eviction to the keys of these databases' },
   clusterMode: { name: 'cluster-mode', kind: toggle('off'), usual: 'off',
-    level: 5, store: 'named', field: 260, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#cluster-mode',
+    level: SINCE.discovery, store: 'named', field: 260, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#cluster-mode',
     summary: 'Admits clients of Redis Cluster' },
   clientList: { name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node',
-    level: 5, store: 'named', field: 261, restore: 'early', standby: 'copied', page: 'operate/redis-operations.md#the-clients-of-all-nodes',
+    level: SINCE.discovery, store: 'named', field: 261, restore: 'early', standby: 'copied', page: 'operate/redis-operations.md#the-clients-of-all-nodes',
     summary: 'Whether CLIENT LIST and CLIENT KILL ID cover the clients of the whole cluster or of one node. An upgraded cluster may still have the value node' },
   sentinelNames: { name: 'sentinel-names', kind: texts(16), usual: [],
-    level: 5, store: 'named', field: 269, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#sentinel',
+    level: SINCE.discovery, store: 'named', field: 269, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#sentinel',
     summary: 'The master names that SENTINEL MASTERS lists. Without any, it lists mymaster' },
   sentinelWithoutLogin: { name: 'sentinel-without-login', kind: toggle('off'), usual: 'off',
-    level: 6, store: 'named', field: 280, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#without-a-login',
+    level: SINCE.sentinelControl, store: 'named', field: 280, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#without-a-login',
     summary: "Lets clients of Sentinel learn the nodes' addresses without a login" },
   followerRole: { name: 'follower-role', kind: choice('master', 'replica'), usual: 'master',
-    level: 6, store: 'named', field: 281, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#reading-from-replicas',
+    level: SINCE.sentinelControl, store: 'named', field: 281, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#reading-from-replicas',
     summary: 'The role that a follower reports in INFO, ROLE and HELLO. A follower serves every command in either role' },
   tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
-    level: 5, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
+    level: SINCE.tagPatterns, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
     summary: 'Keys that start with the same match of a pattern stay in one group' },
   replicas: { name: 'replicas', kind: integer(1, 7), usual: 3,
-    level: 4, store: 'placement', restore: null, standby: 'checked', page: 'concepts/groups.md',
+    level: SINCE.groups, store: 'placement', restore: null, standby: 'checked', page: 'concepts/groups.md',
     summary: 'With several groups, the number of replicas that each group has' },
   healAfterMs: { name: 'heal-after', kind: milliseconds(1000, 365 * DAY_MS), usual: 600_000,
-    level: 4, store: 'placement', restore: null, standby: 'own', page: 'concepts/groups.md#healing',
+    level: SINCE.groups, store: 'placement', restore: null, standby: 'own', page: 'concepts/groups.md#healing',
     summary: "With several groups, the time after which a dead node's replicas are replaced" },
   healing: { name: 'healing', kind: toggle('paused'), usual: 'on',
-    level: 4, store: 'placement', restore: null, standby: 'checked', page: 'concepts/groups.md#healing',
+    level: SINCE.groups, store: 'placement', restore: null, standby: 'checked', page: 'concepts/groups.md#healing',
     summary: "With several groups, whether a dead node's replicas are replaced" },
   notifyKeyspaceEvents: { name: 'notify-keyspace-events', kind: CLASSES, usual: '',
-    level: 4, store: 'notify', field: 271, restore: 'late', standby: 'copied', page: 'develop/watch.md',
+    level: SINCE.changeFeeds, store: 'notify', field: 271, restore: 'late', standby: 'copied', page: 'develop/watch.md',
     summary: 'The classes of keyspace notifications that the nodes publish, as in Redis' },
   timeout: { name: 'timeout', kind: SECONDS, usual: 0,
-    level: 6, store: 'named', field: 272, restore: 'late', standby: 'own', page: 'reference/settings.md#idle-clients',
+    level: SINCE.serverSettings, store: 'named', field: 272, restore: 'late', standby: 'own', page: 'reference/settings.md#idle-clients',
     summary: 'The time after which a node closes an idle client. With 0 it never does' },
   maxclients: { name: 'maxclients', kind: integer(1, 16_000), usual: 10_000,
-    level: 6, store: 'named', field: 273, restore: 'late', standby: 'own', page: 'reference/settings.md#the-number-of-clients',
+    level: SINCE.serverSettings, store: 'named', field: 273, restore: 'late', standby: 'own', page: 'reference/settings.md#the-number-of-clients',
     summary: 'The most client connections that each node accepts' },
   clusterName: { name: 'cluster-name', kind: NAME, usual: '',
-    level: 6, store: 'named', field: 274, restore: null, standby: 'own', page: 'reference/settings.md#the-name-of-a-cluster',
+    level: SINCE.serverSettings, store: 'named', field: 274, restore: null, standby: 'own', page: 'reference/settings.md#the-name-of-a-cluster',
     summary: 'The name that kv status, the dashboard and confirmations show' },
   electionTimeoutMs: { name: 'election-timeout', kind: ELECTION_TIMEOUT, usual: 500,
-    level: 6, store: 'named', field: 275, restore: null, standby: 'own', page: 'reference/settings.md#the-election-timeout',
+    level: SINCE.serverSettings, store: 'named', field: 275, restore: null, standby: 'own', page: 'reference/settings.md#the-election-timeout',
     summary: 'The shortest silence of a leader after which the others elect a new one' },
   etcdReserve: { name: 'etcd-reserve', kind: size(0), usual: 0,
-    level: 6, store: 'named', field: 285, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#room-beside-other-keys',
+    level: SINCE.etcdLimits, store: 'named', field: 285, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#room-beside-other-keys',
     summary: "The part of the quota that only etcd's keys and their history may use" },
   etcdHistoryAgeMs: { name: 'etcd-history-age', kind: milliseconds(0, 365 * DAY_MS), usual: 0,
-    level: 6, store: 'named', field: 286, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#options',
+    level: SINCE.etcdLimits, store: 'named', field: 286, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#options',
     summary: "The age at which the history of etcd's keys is compacted. With 0 its age does not count" },
   etcdHistoryRevisions: { name: 'etcd-history-revisions', kind: integer(0, 2 ** 31 - 1), usual: 0,
-    level: 6, store: 'named', field: 287, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#options',
+    level: SINCE.etcdLimits, store: 'named', field: 287, restore: 'late', standby: 'copied, checked', page: 'operate/etcd.md#options',
     summary: "The number of revisions beyond which the history of etcd's keys is compacted. With 0 their number does not count" },
   etcdRequestBytesMax: { name: 'etcd-max-request', kind: size(1024, 7 * MIB), usual: 1.5 * MIB,
-    level: 6, store: 'named', field: 288, restore: 'late', standby: 'copied', page: 'operate/etcd.md#options',
+    level: SINCE.etcdLimits, store: 'named', field: 288, restore: 'late', standby: 'copied', page: 'operate/etcd.md#options',
     summary: "The size of the largest request that etcd's API accepts" },
   etcdTxnOperationsMax: { name: 'etcd-max-txn-ops', kind: integer(8, 2048), usual: 128,
-    level: 6, store: 'named', field: 289, restore: 'late', standby: 'copied', page: 'operate/etcd.md#options',
+    level: SINCE.etcdLimits, store: 'named', field: 289, restore: 'late', standby: 'copied', page: 'operate/etcd.md#options',
     summary: "The most conditions, and the most operations in each branch, of a transaction of etcd's API" },
 } as const satisfies Record<string, Row>;
 

@@ -198,8 +198,8 @@ export function checkSettings(settings: Settings): Failure | null {
 
 function checkLevel({ featureLevel }: Settings, name: SettingName): Failure | null {
   const isNew = name === 'scriptBudget' || name === 'readLeases';
-  if (!isNew || featureLevel >= SINCE.scripts) return null;
-  return badSetting(`${name}: raise the feature level to ${SINCE.scripts} first`);
+  if (!isNew || featureLevel >= SETTING_ROWS[name].level) return null;
+  return badSetting(`${name}: raise the feature level to ${SETTING_ROWS[name].level} first`);
 }
 
 /** Why `changes` may not be made to `settings`, or null. */

@@ -1,6 +1,16 @@
 /**
  * The part of the node's state that every folder sees: its configuration, its clocks, its phase and
- * its groups. Each folder adds to it in its view.ts, and state.ts joins all views (ADR 0055).
+ * its groups.
+ *
+ * The state is one object, which node.ts builds. A folder takes it as the type in its view.ts, and so
+ * can touch only these fields (ADR 0055):
+ *
+ *   Owned        the fields that the folder declares and maintains
+ *   other views  those of the earlier folders that it calls; each of them includes `CommonView`
+ *   Needed       what it uses of later folders. It may not import their types, so it spells out the
+ *                few members. The compiler checks them against the value in node.ts.
+ *
+ * state.ts joins all views for the turn.
  */
 
 import type { Failure } from '../base/errors.ts';
@@ -78,15 +88,12 @@ export interface CommonView {
 }
 
 /** This node's replica of the group. */
-export function findGroup(node: Pick<CommonView, 'routes'>, id: GroupId): Group | null {
+export function findGroup(node: CommonView, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
 
 /** Call it before the group gets work. */
-export function wake(
-  { awake, sleepers }: Pick<CommonView, 'awake' | 'sleepers'>,
-  group: Group,
-): void {
+export function wake({ awake, sleepers }: CommonView, group: Group): void {
   const { sleep } = group;
   if (sleep === null) return;
   group.sleep = null;

@@ -59,10 +59,7 @@ export function servingReplica({ id, replica, heard }: Route): Group | null {
 }
 
 /** The announcement of a leader that still seems to lead. */
-export function freshWord(
-  { now, config }: Pick<CommonView, 'now' | 'config'>,
-  { heard, replica }: Route,
-): Heard | null {
+export function freshWord({ now, config }: CommonView, { heard, replica }: Route): Heard | null {
   if (heard === null || now > millis(heard.at + config.electionTimeoutMs)) return null;
   if (replica === null) return heard;
   const isDeposed = heard.leader.id === config.id && replica.raft.role !== 'leader';
@@ -70,7 +67,7 @@ export function freshWord(
 }
 
 /** It may be this node. Null: none is known. */
-export function leaderOf(node: Pick<CommonView, 'now' | 'config'>, route: Route): Member | null {
+export function leaderOf(node: CommonView, route: Route): Member | null {
   const raft = servingReplica(route)?.raft;
   if (raft === undefined) return freshWord(node, route)?.leader ?? null;
   return raft.role === 'leader' ? raft.config.self : raft.leaderMember;

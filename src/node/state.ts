@@ -10,6 +10,7 @@ import type { LifecycleView } from './lifecycle/view.ts';
 
 interface OwnedByTurn {
   readonly inputs: NodeEvent[];
+  /** The place of the group whose jobs run first. It advances when a turn spends its budget. */
   firstGroup: number;
   /** The stores have ended a long slice, so the next turn runs no job (apply.ts). */
   mustStoresRest: boolean;

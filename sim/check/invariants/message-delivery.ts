@@ -152,8 +152,8 @@ const removedWithoutVote = ({ roster, groups }: NodeState): number[] =>
 
 function mayRefuse({ memberWatch, groups }: NodeState): boolean {
   const level =
-    groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? SINCE.revocations;
-  return !memberWatch.hasCaughtUp || level >= SINCE.revocations;
+    groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? SINCE.barredMembers;
+  return !memberWatch.hasCaughtUp || level >= SINCE.barredMembers;
 }
 
 /** Runs when the leader stepped down in this turn without a term change. */

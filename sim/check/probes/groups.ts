@@ -223,9 +223,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
     const [before, after] = [seen.settings?.featureLevel, settings?.featureLevel];
     const isRaised =
-      after !== undefined &&
-      after >= SINCE.expiringFields &&
-      (before ?? after) < SINCE.expiringFields;
+      after !== undefined && after >= SINCE.leaseClock && (before ?? after) < SINCE.leaseClock;
     probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }

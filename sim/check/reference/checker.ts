@@ -10,6 +10,7 @@
  */
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -35,7 +36,6 @@ import { type Answer, answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
 import { Journal } from './journal.ts';
 import { nextDeadlineOf } from './key-space.ts';
-import { LEVEL } from './operands.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
 import { ReferenceStore } from './store.ts';
@@ -111,12 +111,12 @@ export class ReferenceChecker {
 
   #advanceChain(header: EntryHeader, statuses: readonly number[], rest: Structure | null): void {
     const store = this.#store;
-    const hasDigest = store !== null && store.settings.featureLevel >= LEVEL.COMMANDS;
+    const hasDigest = store !== null && store.settings.featureLevel >= SINCE.hashedValues;
     const statusesAt = CHAIN_HEAD_BYTES + (hasDigest ? DIGEST_BYTES : 0);
     const bytes = new Uint8Array(statusesAt + statuses.length);
     putU32(bytes, 0, this.#chain.low);
     putU32(bytes, 4, this.#chain.high);
-    const hasNamed = store !== null && store.settings.featureLevel >= LEVEL.FIVE;
+    const hasNamed = store !== null && store.settings.featureLevel >= SINCE.namedSettings;
     putU32(
       bytes,
       8,

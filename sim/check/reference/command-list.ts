@@ -3,12 +3,13 @@
  * docs/internals/protocol/commands.md.
  * It does not use the real reader, because a shared bug would go unnoticed.
  */
+
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
 import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-space.ts';
-import { LEVEL } from './operands.ts';
 import { NAMING_RIGHTS, RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
 import { encode, replyTo, rowOf } from './words/table.ts';
@@ -90,7 +91,9 @@ export function commandListOf(payload: string, level: number): TextCommandList |
   });
   const isValid =
     reader.at === payload.length &&
-    (rights === '' || RIGHTS.has(rights) || (rights === NAMING_RIGHTS && level >= LEVEL.FIVE)) &&
+    (rights === '' ||
+      RIGHTS.has(rights) ||
+      (rights === NAMING_RIGHTS && level >= SINCE.commandRights)) &&
     padding === 0 &&
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&
@@ -105,7 +108,7 @@ const isValidCondition = ({ database, kind, revision, key }: Condition): boolean
 
 /** It does not know which words are keys. No workload sends one that is too long. */
 const isValidCommand = ({ database, protocol, asks, words }: Command, level: number): boolean =>
-  asks <= (level > LEVEL.FIVE ? 3 : 1) &&
+  asks <= (level >= SINCE.clientControl ? 3 : 1) &&
   database < DATABASES &&
   (protocol === 2 || protocol === 3) &&
   words.every(({ length }) => length <= VALUE_BYTES_MAX) &&
@@ -122,7 +125,8 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
   const { conditions, commands } = list;
   const asksForKeys = commands.some(({ asks }) => asks % 2 === 1);
   const mayAsk =
-    draft.level >= LEVEL.FIVE && commands.some(({ words }) => /^(EVAL|FCALL)/i.test(words[0]!));
+    draft.level >= SINCE.moreInScripts &&
+    commands.some(({ words }) => /^(EVAL|FCALL)/i.test(words[0]!));
   if (asksForKeys && !mayAsk) return answer(STATUS.MALFORMED);
   draft.request.rights = list.rights;
   const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);

@@ -4,6 +4,7 @@
  */
 
 import { encodeUtf8 } from '../../../src/base/text.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import {
   changeNamed,
@@ -16,15 +17,6 @@ import { OPERATION, type Settings } from '../../../src/core/types.ts';
 import { bytesOf, type TextCommand, textIn } from './commands.ts';
 import { DATABASES } from './key-space.ts';
 
-/** The feature levels that change how the log is applied. */
-export const LEVEL = {
-  SESSIONS: 2,
-  TRANSACTIONS: 3,
-  COMMANDS: 4,
-  FIVE: 5,
-  SIX: 6,
-  SEVEN: 7,
-} as const;
 const KEY_BYTES_MAX = 65_536;
 
 interface Rule {
@@ -51,14 +43,14 @@ const RULES = new Map<number, Rule>([
   [OPERATION.COMPARE_AND_SWAP, BOTH],
   [OPERATION.INCREMENT, BOTH],
   [OPERATION.APPEND, BOTH],
-  [OPERATION.TRANSACTION, { ...VALUE, hasDatabase: true, level: LEVEL.TRANSACTIONS }],
-  [OPERATION.COMMANDS, { ...VALUE, level: LEVEL.COMMANDS }],
-  [OPERATION.ETCD, { ...VALUE, mayHaveSession: false, level: LEVEL.FIVE }],
-  [OPERATION.EVICT, { ...VALUE, mayHaveSession: false, level: LEVEL.FIVE }],
+  [OPERATION.TRANSACTION, { ...VALUE, hasDatabase: true, level: SINCE.transactions }],
+  [OPERATION.COMMANDS, { ...VALUE, level: SINCE.commandWords }],
+  [OPERATION.ETCD, { ...VALUE, mayHaveSession: false, level: SINCE.etcdKeys }],
+  [OPERATION.EVICT, { ...VALUE, mayHaveSession: false, level: SINCE.eviction }],
   [OPERATION.OPEN_SESSION, { ...NONE, mayHaveSession: false }],
   [OPERATION.CLOSE_SESSION, NONE],
   [OPERATION.SETTINGS, VALUE],
-  [OPERATION.CLOCK, { ...VALUE, mayHaveSession: false, level: LEVEL.COMMANDS }],
+  [OPERATION.CLOCK, { ...VALUE, mayHaveSession: false, level: SINCE.clockOffset }],
 ]);
 
 const WITH_AUTHOR: readonly number[] = [
@@ -72,7 +64,7 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const rule = RULES.get(operation);
   if (rule === undefined || settings.featureLevel < rule.level) return false;
   if ((flags & COMMAND_FLAG.AUTHOR) !== 0) {
-    const mayHave = WITH_AUTHOR.includes(operation) && settings.featureLevel >= LEVEL.FIVE;
+    const mayHave = WITH_AUTHOR.includes(operation) && settings.featureLevel >= SINCE.auditTrail;
     const rest = { ...command, flags: flags & ~COMMAND_FLAG.AUTHOR, key: '' };
     return mayHave && key.length > 0 && key.length <= 512 && isValidCommand(rest, settings);
   }
@@ -88,7 +80,7 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
 
 /** The field is ignored below level 4, and by operations that have no database. */
 export const databaseOf = ({ operation, database }: TextCommand, settings: Settings): number =>
-  settings.featureLevel >= LEVEL.COMMANDS && RULES.get(operation)!.hasDatabase ? database : 0;
+  settings.featureLevel >= SINCE.databases && RULES.get(operation)!.hasDatabase ? database : 0;
 
 const DURABILITIES = ['unsafe', 'durable', 'strict'] as const;
 const LARGEST = Number.MAX_SAFE_INTEGER;
@@ -122,7 +114,7 @@ export function settingsAfter(
     if (byteLength - at < ROW_BYTES) return null;
     if (view.getUint16(at, true) >= NAMED_FIELD_MIN) {
       const changes = decodeNamedChanges(new Uint8Array(buffer), at, byteLength);
-      if (changes === null || before.featureLevel < LEVEL.FIVE) return null;
+      if (changes === null || before.featureLevel < SINCE.namedSettings) return null;
       if (changes.some(({ name }) => NAMED_SETTINGS[name].isFixed)) return null;
       if (changes.some(({ name }) => NAMED_SETTINGS[name].level > before.featureLevel)) return null;
       for (const { name, value: set } of changes) {
@@ -137,10 +129,10 @@ export function settingsAfter(
     const amount = Number(view.getBigUint64(at + 8, true));
     if (field === null || number <= last || amount < field.low || amount > field.high) return null;
     if (field.name === 'featureLevel' && amount < before.featureLevel) return null;
-    const mayBeBudget = amount % 1_000 === 0 && before.featureLevel >= LEVEL.COMMANDS;
+    const mayBeBudget = amount % 1_000 === 0 && before.featureLevel >= SINCE.scripts;
     if (field.name === 'scriptBudget' && !mayBeBudget) return null;
     const setting = field.name === 'durability' ? DURABILITIES[amount] : amount;
-    if (field.name === 'readLeases' && before.featureLevel < LEVEL.COMMANDS) return null;
+    if (field.name === 'readLeases' && before.featureLevel < SINCE.fastReads) return null;
     after = { ...after, [field.name]: field.name === 'readLeases' ? amount === 1 : setting };
     const name = field.name.replace('quotaBytes', 'quota').replace(/[A-Z]/g, '-$&');
     words.push(name.toLowerCase(), `${after[field.name]}`);

@@ -39,14 +39,14 @@ export const payloadOf = (value: Value): Uint8Array =>
 /** Null: its frame is wrong. A text: its damage. */
 export function partsOf(
   bytes: Uint8Array,
-  isBelowLevel6 = false,
+  isBeforeRedis8 = false,
 ): { type: ValueType; parts: Part[] } | string | null {
   const payload = finish(openPayload(bytes, UNMETERED));
   if (payload === null) return null;
   const reader = readerOf(payload.body[0] ?? -1, payload.version);
   if (reader === null) return 'its encoding is unknown';
   const input = inputOf(payload, UNMETERED, 0x100_0000);
-  input.isBelowLevel6 = isBelowLevel6;
+  input.isBeforeRedis8 = isBeforeRedis8;
   const parts: Part[] = [];
   finish(input.byte());
   const damage = finish(damageIn(reader.read(input, (part) => void parts.push(part))));

@@ -1,8 +1,9 @@
 /** The reference's sessions: which commands run, and which results are kept for their retries. */
+
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { type Settings, STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import type { TextCommand } from './commands.ts';
-import { LEVEL } from './operands.ts';
 
 const WINDOW = 1024;
 /** Below level 4, a larger value is not kept. */
@@ -32,7 +33,7 @@ export class ReferenceSessions {
   /** Ends at most `endedMax` sessions, oldest first. */
   beginEntry(elapsedMs: number, endedMax: number): void {
     const { featureLevel, sessionIdleMs, sessionsMax } = this.#store.settings;
-    const most = featureLevel >= LEVEL.SESSIONS ? Math.ceil(sessionIdleMs / 4) : elapsedMs;
+    const most = featureLevel >= SINCE.sessionTime ? Math.ceil(sessionIdleMs / 4) : elapsedMs;
     this.#time += Math.min(elapsedMs, most);
     let ended = 0;
     for (const [id, session] of this.all) {
@@ -78,7 +79,7 @@ export class ReferenceSessions {
   }
 
   get #keepsWhole(): boolean {
-    return this.#store.settings.featureLevel >= LEVEL.COMMANDS;
+    return this.#store.settings.featureLevel >= SINCE.wholeResults;
   }
 
   get #budget(): number {

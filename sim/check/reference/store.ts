@@ -9,6 +9,7 @@
  * operands.ts and a case in `#run`. src/core/store/testing/plan.ts generates it for the property tests.
  */
 
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
@@ -29,7 +30,7 @@ import {
   VALUE_BYTES_MAX,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
-import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts';
+import { databaseOf, isValidCommand, settingsAfter } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
 import { ReferenceSessions } from './sessions.ts';
@@ -91,7 +92,7 @@ export class ReferenceStore {
     this.keys.extendLeases(this.#sparedMs({ term, stamp }));
     this.etcd.extendLeases(this.#sparedMs({ term, stamp }));
     if (stamp > this.time) this.#isTermFresh = false;
-    if (this.#isNew(term)) this.#isTermFresh = this.settings.featureLevel >= LEVEL.FIVE;
+    if (this.#isNew(term)) this.#isTermFresh = this.settings.featureLevel >= SINCE.leaseClock;
     this.#term = term;
     this.time = stamp;
     const due = this.keys.expired(this.expiryTime);
@@ -108,7 +109,7 @@ export class ReferenceStore {
 
   /** How much of the time up to this entry does not count against leases. */
   #sparedMs({ term, stamp }: Stamped): number {
-    if (this.settings.featureLevel < LEVEL.FIVE) return 0;
+    if (this.settings.featureLevel < SINCE.leaseClock) return 0;
     const hadLeader = !this.#isNew(term) && !this.#isTermFresh;
     return Math.max(0, stamp - this.time - (hadLeader ? LEASE_STEP_MS_MAX : 0));
   }
@@ -325,7 +326,7 @@ export class ReferenceStore {
   }
 
   #noteExpiry(): void {
-    if (this.settings.featureLevel >= LEVEL.COMMANDS) this.revision++;
+    if (this.settings.featureLevel >= SINCE.expiryRevisions) this.revision++;
   }
 
   /** Eight bytes, little-endian. 0: it may not be used. */
@@ -333,12 +334,12 @@ export class ReferenceStore {
     const id = [...value].reduceRight((high, byte) => high * 256 + byte.charCodeAt(0), 0);
     const isFree = Number.isSafeInteger(id) && !this.sessions.all.has(id);
     const { groupCount, featureLevel } = this.settings;
-    return isFree && (groupCount > 1 || featureLevel >= LEVEL.FIVE) ? id : 0;
+    return isFree && (groupCount > 1 || featureLevel >= SINCE.drawnSessionIds) ? id : 0;
   }
 
   /** From level 2 on: the first free id at or after a hash of group, term, time and revision. */
   #drawId(): number {
-    if (this.settings.featureLevel < LEVEL.SESSIONS) return this.revision;
+    if (this.settings.featureLevel < SINCE.sessionIds) return this.revision;
     const words = new BigUint64Array(4);
     words.set([this.group, this.#term, this.time, this.revision].map(BigInt));
     let id = Number(BigInt.asUintN(53, this.keys.hashOfBytes(new Uint8Array(words.buffer))));

@@ -9,8 +9,9 @@
  */
 import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId } from '../../../src/base/units.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand, encodeSwap } from '../../../src/core/command.ts';
-import { isAtCommandsLevel } from '../../../src/core/store/databases.ts';
+import { hasCapability } from '../../../src/core/store/databases.ts';
 import { EXPIRY, TX } from '../../../src/core/transaction.ts';
 import { encodeTransaction } from '../../../src/core/transaction-objects.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
@@ -96,7 +97,7 @@ export class EdgeCaseCommands {
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
       proposeDrawn(this.#cluster, drawDataGroup(this.#cluster, stream), (led, wall) => {
-        if (!isAtCommandsLevel(led.store)) return [];
+        if (!hasCapability(led.store, SINCE.commandWords)) return [];
         left--;
         const prefix = stream.pick(['{a}', '{a}', '{b}']);
         const setting = { ...CALLS, prefix, wall, scripts: { ...mix, permille: 900 } };

@@ -52,9 +52,9 @@ export const isClassRule = (rule: string): boolean =>
   CLASS_CATEGORIES.has(categoryIn(rule)) ||
   (rule[0] === '+' && OPEN_CATEGORIES.includes(categoryIn(rule)));
 
-function faultOf(rule: string, isLevel5: boolean): string | null {
+function faultOf(rule: string, hasCommandRights: boolean): string | null {
   if (isClassRule(rule)) return null;
-  if (!isLevel5) {
+  if (!hasCommandRights) {
     const names = [...CLASS_CATEGORIES.keys()].join(', @');
     return `Commands are allowed only by these categories: @${names}`;
   }
@@ -63,8 +63,8 @@ function faultOf(rule: string, isLevel5: boolean): string | null {
 }
 
 /** `rule` is in lower case, and starts with a sign. Returns why it is refused, or null. */
-export function applyCommandRule(held: CommandRules, rule: string, isLevel5: boolean) {
-  const fault = faultOf(rule, isLevel5);
+export function applyCommandRule(held: CommandRules, rule: string, hasCommandRights: boolean) {
+  const fault = faultOf(rule, hasCommandRights);
   if (fault !== null) return fault;
   const category = categoryIn(rule);
   const others = held.exceptions.filter((old) => old.slice(1) !== rule.slice(1));

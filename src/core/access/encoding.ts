@@ -6,9 +6,8 @@ import { COMMAND_RULE_BYTES_MAX, COMMAND_RULES_MAX } from './command-rules.ts';
 import { ALL_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, GRANTS_MAX, RULE_BYTES_MAX, rightsOf, rulesOfRights } from './rules.ts';
 
-const LEVEL_4_BYTES_MAX = (2 * GRANTS_MAX + 1) * (RULE_BYTES_MAX + 1);
-export const RIGHTS_BYTES_MAX =
-  LEVEL_4_BYTES_MAX + COMMAND_RULES_MAX * (COMMAND_RULE_BYTES_MAX + 1);
+const GRANTS_BYTES_MAX = (2 * GRANTS_MAX + 1) * (RULE_BYTES_MAX + 1);
+export const RIGHTS_BYTES_MAX = GRANTS_BYTES_MAX + COMMAND_RULES_MAX * (COMMAND_RULE_BYTES_MAX + 1);
 
 const KEPT_MAX = 64;
 
@@ -54,7 +53,7 @@ export class RightsDecoder {
 
 function parse(text: string): Decoded | null {
   const rules = text.split(' ');
-  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, SINCE.users) : null;
+  const older = text.length <= GRANTS_BYTES_MAX ? accountOf(rules, SINCE.users) : null;
   const account = older ?? accountOf(rules, SINCE.commandRights);
   if (account === null) return null;
   return { rights: rightsOf(account), level: older === null ? SINCE.commandRights : SINCE.users };

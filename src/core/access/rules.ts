@@ -96,20 +96,21 @@ export function applyRule(
   if (level >= SINCE.etcdUsers && isEtcdRule(rule)) return applyEtcdRule(account, rule);
   if (level >= SINCE.valkeyRules && isIdleWord(rule)) return null;
   if (level >= SINCE.valkeyRules && DATABASE_LIST.test(rule)) return NO_DATABASE_LIST;
-  const isLevel5 = level >= SINCE.commandRights;
+  const hasCommandRights = level >= SINCE.commandRights;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);
   if (change !== undefined) {
     Object.assign(account, change);
     return null;
   }
-  if (lower === 'allcommands') return applyCommandRule(account, '+@all', isLevel5);
-  if (lower === 'nocommands') return applyCommandRule(account, '-@all', isLevel5);
+  if (lower === 'allcommands') return applyCommandRule(account, '+@all', hasCommandRights);
+  if (lower === 'nocommands') return applyCommandRule(account, '-@all', hasCommandRights);
   if (rule[0] === '#' || rule[0] === '!') return applyHash(account, rule);
   const grant = GRANT.exec(rule);
-  if (grant !== null && (isLevel5 || grant[5] === undefined)) return applyGrant(account, grant);
+  if (grant !== null && (hasCommandRights || grant[5] === undefined))
+    return applyGrant(account, grant);
   if (rule[0] !== '+' && rule[0] !== '-') return 'Syntax error';
-  return applyCommandRule(account, lower, isLevel5);
+  return applyCommandRule(account, lower, hasCommandRights);
 }
 
 function applyHash(account: Account, rule: string): string | null {

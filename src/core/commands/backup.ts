@@ -109,7 +109,7 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
       latin1(encodeUtf8(JSON.stringify(namedAt(keys.level, group.settings.named)))),
     ]);
   }
-  if (keys.level >= SINCE.allSettings) fields.push(['level', keys.level]);
+  if (keys.level >= SINCE.levelInBackupStatus) fields.push(['level', keys.level]);
   out.map(fields.length);
   for (const [name, value] of fields) {
     out.string(name);
@@ -184,7 +184,7 @@ export function restoredKeyIn(args: Arguments, at: number): RestoredKey {
 
 export function isValidKey(
   { key, value, create, mod, count }: RestoredKey,
-  level = SINCE.etcdMove,
+  level = SINCE.etcdLimits,
 ): boolean {
   const fits =
     key.length <= ETCD_KEY_BYTES_MAX && value.length <= limitsAt(level).etcdRequestBytesMax;

@@ -211,7 +211,7 @@ export class ListReader {
         return 'MALFORMED';
       const command = storeCommand(args);
       if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
-      const released = levelMax < SINCE.redis8 ? command.belowLevel6 : null;
+      const released = levelMax < SINCE.redis8 ? command.beforeRedis8 : null;
       if (hasLongKey(released !== null && 'keys' in released ? released : command, args)) {
         if (this.commands > 1 || !takesStoredLongKeys(command, args, levelMax))
           return 'KEY_TOO_LARGE';

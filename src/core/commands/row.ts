@@ -267,9 +267,9 @@ export interface Traits {
   /** With BLIND: the options after word 2 that reveal the value, and so need the right to read. */
   readonly readingOptions: readonly string[] | null;
   /** Its keys for a script at feature level 4, if a later option has changed how they are found. */
-  readonly keysAtLevel4: KeyWords | null;
+  readonly keysBeforePatterns: KeyWords | null;
   /** What apply sees of the row below feature level 6, if an option of that level has changed it. */
-  readonly belowLevel6: { readonly keys: KeyWords } | Pick<Traits, 'readingOptions'> | null;
+  readonly beforeRedis8: { readonly keys: KeyWords } | Pick<Traits, 'readingOptions'> | null;
   /** Whether finding a key makes it count as used, for eviction. By default that holds for READS. */
   readonly isUse: boolean;
   /** With `isUse`: it counts as a use even after CLIENT NO-TOUCH. */
@@ -335,8 +335,8 @@ const DEFAULT_TRAITS: Traits = {
   switches: false,
   scope: null,
   readingOptions: null,
-  keysAtLevel4: null,
-  belowLevel6: null,
+  keysBeforePatterns: null,
+  beforeRedis8: null,
   isUse: false,
   touches: false,
   findsMaster: false,

@@ -68,7 +68,7 @@ export const HAS_REVOCATIONS = 4;
 const FLAGS_AT = 6;
 const LEVEL_AT = 20;
 /** The versions that write 0 for their highest feature level know this one. */
-const UNNAMED_LEVEL = 2;
+export const UNNAMED_LEVEL = 2;
 const CLUSTER_AT = 24;
 const FROM_STORE_AT = 40;
 const TO_STORE_AT = 56;

@@ -35,7 +35,7 @@ export class RdbInput {
   stringBytes = 0;
   isStarved = false;
   /** A stream then loses its producers, and its released entries go to a consumer without a name. */
-  isBelowLevel6 = false;
+  isBeforeRedis8 = false;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
   /** The offset of `#bytes` in the whole input. */

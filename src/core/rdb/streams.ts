@@ -190,10 +190,10 @@ function* readConsumers(input: RdbInput, form: number, sink: Sink): Job {
     if (input.meter.isDue) yield;
   }
   const released = form >= FORM.RELEASED ? yield* input.length() : 0;
-  if (released > 0 && !hasNameless && input.isBelowLevel6) {
+  if (released > 0 && !hasNameless && input.isBeforeRedis8) {
     sink({ kind: 'consumer', name: NO_NAME, seenMs: 0, activeMs: null });
   }
-  yield* readOwned(input.isBelowLevel6 ? NO_NAME : null, released);
+  yield* readOwned(input.isBeforeRedis8 ? NO_NAME : null, released);
   expect(owned === pending.length, 'a pending entry has no consumer');
 }
 
@@ -229,14 +229,14 @@ function* readProducers(input: RdbInput, sink: Sink): Job {
     const producer = yield* input.string();
     for (let left = yield* input.length(); left > 0; left--) {
       const [message, id] = [yield* input.string(), yield* readId(input)];
-      if (!input.isBelowLevel6 && isMessageName(producer) && isMessageName(message)) {
+      if (!input.isBeforeRedis8 && isMessageName(producer) && isMessageName(message)) {
         sink({ kind: 'produced', producer, message, id });
       }
       if (input.meter.isDue) yield;
     }
     if (input.meter.isDue) yield;
   }
-  if (input.isBelowLevel6) {
+  if (input.isBeforeRedis8) {
     yield* input.length();
     yield* input.length();
     return;

@@ -48,8 +48,8 @@ function textOf(part: Part): string {
   }
 }
 
-function shown(payload: Uint8Array, isBelowLevel6 = false): string | null {
-  const read = partsOf(payload, isBelowLevel6);
+function shown(payload: Uint8Array, isBeforeRedis8 = false): string | null {
+  const read = partsOf(payload, isBeforeRedis8);
   if (read === null || typeof read === 'string') return read;
   return [read.type, ...read.parts.map(textOf)].join(' ');
 }

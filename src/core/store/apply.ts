@@ -40,7 +40,7 @@ import { CHANGE } from './change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
 import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
-import { firstToExpire, hasLeaseClock, isAtCommandsLevel, newTable } from './databases.ts';
+import { firstToExpire, hasCapability, hasLeaseClock, newTable } from './databases.ts';
 import { continueEtcdWrite, endEtcdEntry } from './etcd/write.ts';
 import { removeExpiredFields } from './expire-fields.ts';
 import { Notifier } from './notifier.ts';
@@ -394,7 +394,7 @@ function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   for (let removed = removedBefore; removed < most; ) {
     const table = firstToExpire(state);
     if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
-    if (removed === 0 && isAtCommandsLevel(state)) nextRevision(state);
+    if (removed === 0 && hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
     state.table = table;
     table.locateRecord(table.firstToExpire());
     const fields = table.expiringHashes > 0 ? removeExpiredFields(state, most - removed) : 0;

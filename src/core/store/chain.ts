@@ -16,7 +16,7 @@ import { SINCE } from '../capabilities.ts';
 import type { EntryHeader } from '../entry.ts';
 import { namedChecksum } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
-import { isAtCommandsLevel } from './databases.ts';
+import { hasCapability } from './databases.ts';
 import { liveKeys, logicalBytes, recordsDigest, type StoreState } from './state.ts';
 
 const HEAD_BYTES = 40;
@@ -35,7 +35,7 @@ export function advanceChain(
     const hasNamed = settings !== null && settings.featureLevel >= SINCE.namedSettings;
     scratch.chainSettingsCrc = hasNamed ? namedChecksum(settings.named) | 0 : 0;
   }
-  const outcomesAt = HEAD_BYTES + (isAtCommandsLevel(state) ? DIGEST_BYTES : 0);
+  const outcomesAt = HEAD_BYTES + (hasCapability(state, SINCE.hashedValues) ? DIGEST_BYTES : 0);
   const size = outcomesAt + lane.count - firstRow;
   if (scratch.chainBytes.length < size) scratch.chainBytes = new Uint8Array(size * 2);
   const bytes = scratch.chainBytes;

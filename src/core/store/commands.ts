@@ -34,7 +34,7 @@ import {
   storeEdited,
   storeRecord,
 } from './changes.ts';
-import { isAtCommandsLevel, select } from './databases.ts';
+import { hasCapability, select } from './databases.ts';
 import { countedBytes } from './etcd/share.ts';
 import { beginEtcdWrite } from './etcd/write.ts';
 import { noteRefusal } from './quota-refusals.ts';
@@ -67,7 +67,11 @@ export function execute(
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {
     pushStatus(lane, STATUS.READ_ONLY);
-  } else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {
+  } else if (
+    view.database === 0 ||
+    !usesDatabase(view.operation) ||
+    !hasCapability(state, SINCE.databases)
+  ) {
     executeSelected(state, bytes, view, lane);
   } else if (view.database >= DATABASES) pushStatus(lane, STATUS.MALFORMED);
   else {
@@ -103,7 +107,7 @@ function executeSelected(
       transact(state, bytes, view, lane);
       return;
     case OPERATION.COMMANDS:
-      if (!isAtCommandsLevel(state)) pushStatus(lane, STATUS.MALFORMED);
+      if (!hasCapability(state, SINCE.commandWords)) pushStatus(lane, STATUS.MALFORMED);
       else runRequest(state, bytes, view, lane);
       return;
     case OPERATION.ETCD:
@@ -236,7 +240,7 @@ function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane:
 
 function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView): number {
   const isOffset = view.valueBytes === 8 && isSafeU64(bytes, view.valueAt);
-  if (!isAtCommandsLevel(state) || !isOffset) return STATUS.MALFORMED;
+  if (!hasCapability(state, SINCE.clockOffset) || !isOffset) return STATUS.MALFORMED;
   state.clockOffset = getU64(bytes, view.valueAt);
   return STATUS.OK;
 }
@@ -289,7 +293,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
   if (record.deadline === NO_DEADLINE) return true;
   if (!hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return true;
-  if (isAtCommandsLevel(state)) nextRevision(state);
+  if (hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
   removeRecord(state, CHANGE.EXPIRE);
   state.endedLeases.release();
   table.locate(bytes, view.keyAt, keyEnd);

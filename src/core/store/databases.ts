@@ -8,9 +8,9 @@ import { SINCE } from '../capabilities.ts';
 import type { StoreState } from './state.ts';
 import { hashOfTable, Table } from './table/table.ts';
 
-/** Whether apply follows the rules of feature level 4. */
-export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>
-  settings !== null && settings.featureLevel >= SINCE.commandWords;
+/** Whether the store's feature level has a capability of `SINCE`. Before formation it has none. */
+export const hasCapability = ({ settings }: StoreState, since: number): boolean =>
+  settings !== null && settings.featureLevel >= since;
 
 /** Whether leases have a clock of their own (lease-clock.ts). */
 export const hasLeaseClock = ({ settings }: StoreState): boolean =>

@@ -10,10 +10,11 @@
  * An invalid read is MALFORMED.
  */
 import { WORK } from '../budget.ts';
+import { SINCE } from '../capabilities.ts';
 import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
-import { hasLeaseClock, isAtCommandsLevel, select } from './databases.ts';
+import { hasCapability, hasLeaseClock, select } from './databases.ts';
 import { isRestoring } from './restore.ts';
 import { runRequest } from './shortcuts/entrance.ts';
 import { releaseKey } from './shortcuts/held-key.ts';
@@ -173,7 +174,7 @@ export function continueReads(state: StoreState, cursor: ReadCursor, lane: Resul
 function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const { read } = state.scratch;
   const hasPayload = read.flags === 0 && read.keyBytes === 0;
-  const database = read.database !== 0 && isAtCommandsLevel(state) ? read.database : 0;
+  const database = read.database !== 0 && hasCapability(state, SINCE.databases) ? read.database : 0;
   const isInDatabase = isValidGet(read) || (read.operation === OPERATION.READ && hasPayload);
   if (isInDatabase && isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
   else if (isInDatabase && database < DATABASES) {
@@ -184,7 +185,11 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
       runTransaction(state, bytes, read, lane);
     }
     select(state, 0);
-  } else if (read.operation === OPERATION.READ_COMMANDS && hasPayload && isAtCommandsLevel(state)) {
+  } else if (
+    read.operation === OPERATION.READ_COMMANDS &&
+    hasPayload &&
+    hasCapability(state, SINCE.commandWords)
+  ) {
     runRequest(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ReaderPort } from '../../ports/reader.ts';
 import type { StorageView } from '../storage/view.ts';
 import type { Cache } from './state.ts';
@@ -8,7 +7,7 @@ interface Owned {
   readonly cache: Cache;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly direct: { readonly port: ReaderPort | null };
 }

@@ -1,5 +1,7 @@
 /** The turn's steps for direct reads. state.ts has the theory of operation. */
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+
+import { SINCE } from '../../core/capabilities.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
@@ -103,7 +105,7 @@ function isServing({ phase, stopping, ring, roster, connections }: DirectView): 
 function isFit(node: DirectView, group: Group): boolean {
   const { store } = group;
   if (node.now < node.direct.restUntil || group.rebuild !== null || isTied(group)) return false;
-  if (!isAtCommandsLevel(store)) return false;
+  if (!hasCapability(store, SINCE.fastReads)) return false;
   // The catalog must not be read in the middle of an entry. The gate is closed then.
   if (!isInsideEntry(store) && isRestoring(store)) return false;
   return isLeading(group) || mayReadHere(node, group.route);

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ForwardingView } from '../forwarding/view.ts';
 import type { DirectReads } from './state.ts';
 

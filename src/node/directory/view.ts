@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { MembershipView } from '../membership/view.ts';
 import type { PubsubView } from '../pubsub/view.ts';
 import type { DirectoryState } from './state.ts';

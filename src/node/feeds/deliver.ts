@@ -8,7 +8,7 @@ import type { FeedsView } from './view.ts';
  * missed something. The history finds that by its revisions.
  */
 export function noteKinds(
-  { feeds }: Pick<FeedsView, 'feeds'>,
+  { feeds }: FeedsView,
   route: Route,
   kinds: number,
   isNext: boolean,

@@ -8,11 +8,12 @@
  */
 
 import { asciiBytes } from '../../base/text.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { readClasses } from '../../core/commands/events.ts';
 import { NOTIFICATIONS_RECORD } from '../../core/commands/settings/notifications.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
@@ -96,18 +97,14 @@ function record(node: FeedsView, group: Group, wanted: number, isNext: boolean):
  * False: the group has no history. Below feature level 4, expiry has no revision. A restore does not
  * know which keys the old cluster had, so no cursor may lead through it.
  */
-export function followGroup(
-  { feeds: { history } }: Pick<FeedsView, 'feeds'>,
-  { id, store }: Group,
-): boolean {
-  const isKept = history.bytesMax > 0 && isAtCommandsLevel(store) && !isRestoring(store);
+export function followGroup({ feeds: { history } }: FeedsView, { id, store }: Group): boolean {
+  const isKept =
+    history.bytesMax > 0 && hasCapability(store, SINCE.changeFeeds) && !isRestoring(store);
   if (isKept) history.follow(id, store.revision);
   return isKept;
 }
 
-export function notificationClasses(
-  node: Pick<FeedsView, 'feeds' | 'pausedJob' | 'routes'>,
-): number {
+export function notificationClasses(node: FeedsView): number {
   const { feeds, pausedJob } = node;
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const isRead = feeds.catalog?.store === store && feeds.catalog?.changes === store?.catalogChanges;

@@ -25,7 +25,7 @@ export class Listeners {
     return this.#byGroup.size === 0;
   }
 
-  add({ now, config }: Pick<FeedsView, 'now' | 'config'>, group: Group, member: Member): void {
+  add({ now, config }: FeedsView, group: Group, member: Member): void {
     const listeners = this.#byGroup.get(group) ?? new Map<NodeId, Listener>();
     const told = listeners.get(member.id)?.told ?? 0;
     const until = now + LASTING_TIMEOUTS * config.electionTimeoutMs;

@@ -24,12 +24,7 @@ const REPEAT_HEARTBEATS = 4;
 
 type Head = Omit<MessageHead, 'channel'>;
 
-export function send(
-  node: Pick<FeedsView, 'peers'>,
-  to: Member,
-  head: Head,
-  parts: readonly Uint8Array[],
-): void {
+export function send(node: FeedsView, to: Member, head: Head, parts: readonly Uint8Array[]): void {
   node.peers!.send(to, { channel: CHANNEL.FEED, ...head }, parts);
 }
 

@@ -74,11 +74,7 @@ export function receiveQuestion(node: FeedsView, group: Group, from: Member, bod
   addQuestion(node, group, question);
 }
 
-export function addQuestion(
-  node: Pick<FeedsView, 'awake' | 'sleepers'>,
-  group: Group,
-  question: IndexQuestion,
-): void {
+export function addQuestion(node: FeedsView, group: Group, question: IndexQuestion): void {
   wake(node, group);
   group.readRounds.questions.push(question);
 }

@@ -19,20 +19,14 @@ import { addQuestion, type Reply } from './read-indexes.ts';
 import { FEED_TYPE } from './report.ts';
 import type { FeedsView } from './view.ts';
 
-export const isReleased = ({ levels }: Pick<FeedsView, 'levels'>, peer: Member): boolean =>
+export const isReleased = ({ levels }: FeedsView, peer: Member): boolean =>
   levels.of(peer) === SINCE.changeFeeds;
 
 /** Such a leader takes any voter's question for a proof of its term (rule 1 of read-indexes.ts). */
-export const mayAskReleased = (
-  { self }: Pick<FeedsView, 'self'>,
-  { replica, heard }: Route,
-): boolean => replica !== null || !isVoter(heard!.configuration, self!);
+export const mayAskReleased = ({ self }: FeedsView, { replica, heard }: Route): boolean =>
+  replica !== null || !isVoter(heard!.configuration, self!);
 
-export function askReleasedForCommits(
-  { peers }: Pick<FeedsView, 'peers'>,
-  route: Route,
-  leader: Member,
-): void {
+export function askReleasedForCommits({ peers }: FeedsView, route: Route, leader: Member): void {
   if (route.replica === null) return;
   peers!.send(leader, { channel: CHANNEL.WAITERS, type: 1, group: route.id }, []);
 }

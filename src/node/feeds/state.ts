@@ -34,29 +34,6 @@ import type { FeedsView } from './view.ts';
 /** The memory of a report without its content. */
 const REPORT_BYTES = 256;
 
-/** What the barrier and progress.ts take of a node. It has no log or disk. */
-export type FeedNode = Pick<
-  FeedsView,
-  | 'config'
-  | 'phase'
-  | 'now'
-  | 'awakeSince'
-  | 'nonce'
-  | 'self'
-  | 'roster'
-  | 'ring'
-  | 'routes'
-  | 'groups'
-  | 'awake'
-  | 'sleepers'
-  | 'placement'
-  | 'leaderContactAt'
-  | 'levels'
-  | 'peers'
-  | 'pausedJob'
-  | 'feeds'
->;
-
 /** The subscribers of this node. */
 export interface MessageReaders {
   readonly isListening: boolean;

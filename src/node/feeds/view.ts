@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { LogIndex, Millis } from '../../base/units.ts';
 import type { ForwardRequest } from '../../core/forward/codec.ts';
 import type { Placement } from '../../core/placement/record.ts';
@@ -12,7 +11,7 @@ interface Owned {
   readonly feeds: Feeds;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly served: {
     stream(

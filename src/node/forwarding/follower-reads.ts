@@ -13,9 +13,10 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { operationAt, sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { wake } from '../common.ts';
@@ -132,7 +133,7 @@ function isFit(route: Route, held: FollowerReads): boolean {
   if (store.appliedTerm !== raft.currentTerm || store.appliedIndex < held.missedIndex) return false;
   // A former leader may still have requests of the same connections.
   const left = proposals.waiting.length + readRounds.safe.length + readRounds.expiring.length;
-  return left === 0 && readRounds.retry === null && isAtCommandsLevel(store);
+  return left === 0 && readRounds.retry === null && hasCapability(store, SINCE.fastReads);
 }
 
 /** Runs once a turn while reads are held, after routing. */

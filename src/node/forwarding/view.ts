@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ProposalsView } from '../proposals/view.ts';
 import type { Requester } from '../requester.ts';
 import type { SpreadingView } from '../spreading/view.ts';
@@ -10,7 +10,7 @@ interface Owned {
   readonly served: ServedStreams;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly waiters: { readonly requests: Requester };
   readonly etcd: { readonly writes: Requester } | null;

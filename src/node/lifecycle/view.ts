@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** This folder owns no field of the node's state. ../common.ts explains views. */
 import type { PlacementView } from '../placement/view.ts';
 import type { RoutingView } from '../routing/view.ts';
 

@@ -14,7 +14,7 @@ import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
 import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-settings.ts';
-import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { CHANNEL, UNNAMED_LEVEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeFormation, type Formation, SCRIPT_BUDGET_DEFAULT } from '../../core/settings.ts';
@@ -56,7 +56,7 @@ export function levelToForm({ config: { settings } }: MembershipView): number {
   const named = namedChanges(USUAL_NAMED, settings.named);
   const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
   if (settings.awaitsRestore || fixed.length > 0)
-    return Math.max(SINCE.namedSettings, ...fixed.map(({ level }) => level));
+    return Math.max(SINCE.awaitedRestore, ...fixed.map(({ level }) => level));
   return settings.groupCount > 1 ? SINCE.groups : 0;
 }
 
@@ -141,7 +141,7 @@ function writeFormation(
 ): void {
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
-  const levels = voters.map((member) => levelKnownBy(node, member) ?? SINCE.sessionIds);
+  const levels = voters.map((member) => levelKnownBy(node, member) ?? UNNAMED_LEVEL);
   const asked = node.config.settings;
   const featureLevel = Math.max(levelToForm(node), Math.min(asked.featureLevel, ...levels));
   const scriptBudget = featureLevel < SINCE.scripts ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;

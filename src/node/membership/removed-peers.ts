@@ -23,12 +23,12 @@ const STRANDED_TIMEOUTS = 40;
 
 /** Whether only an admin may bring this id back. */
 export const isBarred = (node: MembershipView, id: NodeId): boolean =>
-  node.roster.removedIds.includes(id) && !isBelowLevel6(node);
+  node.roster.removedIds.includes(id) && !isBelowBarringLevel(node);
 
-const isBelowLevel6 = (node: MembershipView): boolean =>
+const isBelowBarringLevel = (node: MembershipView): boolean =>
   node.memberWatch.hasCaughtUp &&
-  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? SINCE.revocations) <
-    SINCE.revocations;
+  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? SINCE.barredMembers) <
+    SINCE.barredMembers;
 
 export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);

@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ClusterId, Millis, NodeId } from '../../base/units.ts';
 import type { FormationOut, FormationState } from '../../core/formation/state.ts';
 import type { SwimState } from '../../core/swim/state.ts';
@@ -17,16 +17,17 @@ interface Owned {
   initialMembers: readonly Member[];
   /** Null until there is a cluster. */
   swim: SwimState | null;
-  /** Its deadline, as of its last step. */
+  /** SWIM's deadline, as of its last step. */
   gossipAt: Millis;
   /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
   readonly roster: Roster;
   readonly memberWatch: MemberWatch;
+  /** When update.ts runs next. */
   nextMembershipUpdate: Millis;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly placement: {
     readonly nodes: Map<NodeId, Neighbour>;

@@ -21,13 +21,7 @@ export function noteLeaderContact(node: MetricsView): void {
 }
 
 /** The node is no member, or has had no leader since its start or for longer than an election takes. */
-export function isCutOff({
-  phase,
-  now,
-  leaderContactAt,
-  config,
-  roster,
-}: Pick<MetricsView, 'phase' | 'now' | 'leaderContactAt' | 'config' | 'roster'>): boolean {
+export function isCutOff({ phase, now, leaderContactAt, config, roster }: MetricsView): boolean {
   if (phase !== 'serving' || leaderContactAt === null || roster.standing !== 'member') return true;
   return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
 import type { Activity } from '../../core/protocol/resp/activity/activity.ts';
 import type { CommonView } from '../common.ts';
@@ -15,7 +14,7 @@ interface Owned {
   readonly timings: Timings;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly connections: {
     readonly micros: number;

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
 import type { CacheView } from '../cache/view.ts';
@@ -11,7 +10,7 @@ interface Owned {
   readonly throttle: Throttle;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly served: {
     pauseAskedAt: Millis | null;

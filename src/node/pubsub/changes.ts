@@ -22,8 +22,8 @@ import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
 import type { Job } from './fan-out.ts';
-import type { PubSubNode } from './state.ts';
 import type { Subscriber } from './subscribers.ts';
+import type { PubsubView } from './view.ts';
 
 const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
 
@@ -61,7 +61,7 @@ export class Changes {
   }
 
   /** EXEC cannot wait, so this skips the three rules. */
-  makeNow(node: PubSubNode, subscriber: Subscriber, change: Change, out: RespWriter): void {
+  makeNow(node: PubsubView, subscriber: Subscriber, change: Change, out: RespWriter): void {
     const { subscribers, outgoing } = node.pubsub;
     outgoing.hold(subscriber);
     this.#inExec.set(subscriber, slotsOf(node, subscriber)!.tail);
@@ -72,7 +72,7 @@ export class Changes {
   }
 
   /** Queues the changes that have passed rule 1. */
-  beforeFanOut(node: PubSubNode): void {
+  beforeFanOut(node: PubsubView): void {
     const reading = this.#reading;
     if (this.#arrived.length > 0) {
       reading.push({ barrier: new Barrier(node), subscribers: this.#arrived.splice(0) });
@@ -85,7 +85,7 @@ export class Changes {
 
   /** False: the batch must wait. */
   #tryQueue(
-    node: PubSubNode,
+    node: PubsubView,
     { barrier, subscribers }: Reading,
     routes: readonly Route[],
   ): boolean {
@@ -110,7 +110,7 @@ export class Changes {
     return true;
   }
 
-  *#make(node: PubSubNode, subscriber: Subscriber, leftOut: readonly Feed[]): Job {
+  *#make(node: PubsubView, subscriber: Subscriber, leftOut: readonly Feed[]): Job {
     const { subscribers, outgoing } = node.pubsub;
     if (subscriber.hasLeft) return;
     const change = subscriber.change!;
@@ -134,7 +134,7 @@ export class Changes {
   }
 
   /** Lets the confirmations go that have passed rule 3. */
-  afterFanOut(node: PubSubNode): void {
+  afterFanOut(node: PubsubView): void {
     const { countSender, outgoing } = node.pubsub;
     const telling = this.#telling;
     if (this.#made.length > 0) {
@@ -158,27 +158,27 @@ export class Changes {
   }
 }
 
-const slotsOf = ({ connections }: PubSubNode, { listener }: Subscriber) =>
+const slotsOf = ({ connections }: PubsubView, { listener }: Subscriber) =>
   connections.find(listener.connection)?.slots;
 
 /** Below this level, a peer may be of a release that knows no pub/sub. */
-export const hasPubSub = (node: PubSubNode): boolean =>
+export const hasPubSub = (node: PubsubView): boolean =>
   node.phase === 'serving' && knownLevel(node) >= SINCE.changeFeeds;
 
-const knowsUsers = ({ connections }: PubSubNode): boolean => connections.logins.users.isKnown;
+const knowsUsers = ({ connections }: PubsubView): boolean => connections.logins.users.isKnown;
 
 /** If such a group comes back, its feed begins with a break. */
-const isLeftOut = (node: PubSubNode, route: Route): boolean =>
+const isLeftOut = (node: PubsubView, route: Route): boolean =>
   route.id !== CATALOG_GROUP && isLeaderless(node, route);
 
 /** A paused entry has published only some of its messages. */
-const mayChange = (node: PubSubNode): boolean =>
+const mayChange = (node: PubsubView): boolean =>
   hasPubSub(node) && knowsUsers(node) && node.ring !== null && node.pausedJob === null;
 
 const hasApplied = (barrier: Barrier, route: Route): boolean =>
   isFollowed(route, KIND.MESSAGES) && barrier.isPassed(route);
 
-function isUpToDate(node: PubSubNode, route: Route): boolean {
+function isUpToDate(node: PubsubView, route: Route): boolean {
   const { replica, routing } = route;
   if (!isFollowed(route, KIND.MESSAGES)) return isLeftOut(node, route);
   if (routing.feed.isRemote) return routing.feed.currentAt !== null;
@@ -186,7 +186,7 @@ function isUpToDate(node: PubSubNode, route: Route): boolean {
 }
 
 /** A node that replays old entries must not get a subscriber. */
-function immediateFault(node: PubSubNode): string | null {
+function immediateFault(node: PubsubView): string | null {
   for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   const isCurrent = node.routes.every((route) => isUpToDate(node, route));
   if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
@@ -194,12 +194,12 @@ function immediateFault(node: PubSubNode): string | null {
 }
 
 /** Client libraries subscribe again after a lost connection, but not after an error. */
-function turnAway(node: PubSubNode, subscriber: Subscriber): void {
+function turnAway(node: PubsubView, subscriber: Subscriber): void {
   subscriber.isLastReply = true;
   refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
 }
 
-function refuse(node: PubSubNode, subscriber: Subscriber, text: string): void {
+function refuse(node: PubsubView, subscriber: Subscriber, text: string): void {
   const out = new RespWriter();
   out.error(text);
   countCall(node, subscriber.change!, text.slice(0, text.indexOf(' ')));
@@ -208,7 +208,7 @@ function refuse(node: PubSubNode, subscriber: Subscriber, text: string): void {
   subscriber.isAnswered = true;
 }
 
-function countCall({ connections }: PubSubNode, change: Change, error: string | null): void {
+function countCall({ connections }: PubsubView, change: Change, error: string | null): void {
   const { counts } = connections.out.call.activity;
   const number = counts.numberOf(commandOf(change));
   if (error === null) counts.commands[number]!.calls++;

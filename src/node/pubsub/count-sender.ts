@@ -12,8 +12,8 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Head, PUBSUB_TYPE } from './codec.ts';
 import { PeerCounts } from './peer-counts.ts';
-import type { PubSubNode } from './state.ts';
 import type { Topic, Topics } from './topics.ts';
+import type { PubsubView } from './view.ts';
 
 /** A peer that has not answered for this many election timeouts is silent. */
 const SILENT_TIMEOUTS = 2;
@@ -63,7 +63,7 @@ export class CountSender {
   }
 
   /** `intervalMs`: how often a peer is asked without a change. Null: this node has no subscriber. */
-  send(node: PubSubNode, intervalMs: number | null): void {
+  send(node: PubsubView, intervalMs: number | null): void {
     const { now, config } = node;
     if (now - this.#membersAt >= config.heartbeatMs) this.#followMembers(node);
     this.deadline = Number.POSITIVE_INFINITY;
@@ -76,7 +76,7 @@ export class CountSender {
     }
   }
 
-  #sendTo(node: PubSubNode, peer: PeerCounts, intervalMs: number | null): void {
+  #sendTo(node: PubsubView, peer: PeerCounts, intervalMs: number | null): void {
     const { now, config, nonce } = node;
     const repeatMs = peer.isSilent ? (intervalMs ?? 0) : config.heartbeatMs;
     const hasNews = peer.hasChanges || (intervalMs !== null && peer.syncedRound < this.#round);
@@ -94,7 +94,7 @@ export class CountSender {
     this.deadline = Math.min(this.deadline, now + config.heartbeatMs);
   }
 
-  #followMembers(node: PubSubNode): void {
+  #followMembers(node: PubsubView): void {
     this.#membersAt = node.now;
     const peers: PeerCounts[] = [];
     for (const { raft } of node.groups) {

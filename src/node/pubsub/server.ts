@@ -4,14 +4,14 @@ import { WORK } from '../../core/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANNEL_BYTES_MAX } from '../../core/commands/publish.ts';
 import { type PubSub, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
-import type { PubSubNode } from './state.ts';
 import type { Topics } from './topics.ts';
+import type { PubsubView } from './view.ts';
 
 /** A request is parsed in one slice. Beyond this work, further patterns are not counted. */
 const MATCHING_WORK_MAX = 4 * 1024 * 1024;
 
 /** Those of this node and of each peer that has subscribers. */
-function allTopics({ pubsub: { subscribers, remotes } }: PubSubNode): Topics[] {
+function allTopics({ pubsub: { subscribers, remotes } }: PubsubView): Topics[] {
   const all = subscribers.topics.bytes > 0 ? [subscribers.topics] : [];
   for (const { topics } of remotes.byNode.values()) if (topics.bytes > 0) all.push(topics);
   return all;
@@ -26,7 +26,7 @@ function countMatches(topics: Topics, channel: Uint8Array, tally: Tally): void {
 }
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
-export const pubSubServer = (getNode: () => PubSubNode): PubSub => ({
+export const pubSubServer = (getNode: () => PubsubView): PubSub => ({
   change(listener, change) {
     const { changes, subscribers } = getNode().pubsub;
     changes.add(subscribers.enter(listener), change);

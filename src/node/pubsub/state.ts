@@ -12,7 +12,7 @@
 import { clearList } from '../../base/lists.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import type { NodeConfig } from '../config.ts';
-import type { FeedNode, MessageReaders } from '../feeds/state.ts';
+import type { MessageReaders } from '../feeds/state.ts';
 import { Changes } from './changes.ts';
 import { CountSender } from './count-sender.ts';
 import { FanOut } from './fan-out.ts';
@@ -21,10 +21,6 @@ import { Outgoing } from './outgoing.ts';
 import { Remotes } from './remotes.ts';
 import { type CloseReason, Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
-import type { PubsubView } from './view.ts';
-
-/** What pub/sub takes of a node. Only remotes.ts needs more, to step Raft. */
-export type PubSubNode = FeedNode & Pick<PubsubView, 'pubsub' | 'connections'>;
 
 export interface PubSubState extends MessageReaders {
   readonly subscribers: Subscribers;

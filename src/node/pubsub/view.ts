@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { FeedsView } from '../feeds/view.ts';
 import type { PubSubState } from './state.ts';
 

@@ -22,11 +22,11 @@ import type { Member, WalRecord } from '../../core/types.ts';
 import type { StepObserver } from '../contract.ts';
 import type { TraceDetail, TraceEvent, TraceName } from './event.ts';
 import { newMessage, tracedMessage } from './message.ts';
-import { changeBetween, eventOf, type View, viewOf, voteOf } from './view.ts';
+import { changeBetween, eventOf, type TracedState, tracedStateOf, voteOf } from './traced-state.ts';
 
 export class RaftTracer implements StepObserver {
   readonly #sink: (event: TraceEvent) => void;
-  #view: View | null = null;
+  #state: TracedState | null = null;
   /** The log indexes that this leader sent to itself, ascending. */
   #ownAppends: number[] = [];
   /** The term of the vote that this candidate sent itself; 0: none. */
@@ -40,7 +40,7 @@ export class RaftTracer implements StepObserver {
 
   began(raft: RaftState): void {
     if (raft.config.group !== 0) return;
-    this.#view = viewOf(raft);
+    this.#state = tracedStateOf(raft);
     this.#ownAppends = [];
     this.#ownVote = 0;
     this.#snapshots.clear();
@@ -48,10 +48,10 @@ export class RaftTracer implements StepObserver {
   }
 
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void {
-    if (raft.config.group !== 0 || this.#view === null) return;
+    if (raft.config.group !== 0 || this.#state === null) return;
     this.#received(raft, event);
     if (event.kind === 'synced') this.#synced(raft);
-    this.#committed(raft, decidedBefore(raft, this.#view));
+    this.#committed(raft, decidedBefore(raft, this.#state));
     for (const record of out.records) this.#recorded(record, raft);
     this.#settled(raft);
     this.#committed(raft, raft.commitIndex);
@@ -62,17 +62,17 @@ export class RaftTracer implements StepObserver {
   }
 
   overtook(raft: RaftState, heartbeat: Message): void {
-    if (raft.config.group !== 0 || this.#view === null) return;
+    if (raft.config.group !== 0 || this.#state === null) return;
     this.#sent(heartbeat);
     this.#emit('Ready');
   }
 
   #emit(name: TraceName, detail: TraceDetail = {}): void {
-    this.#sink({ ...eventOf(name, this.#view!), ...detail });
+    this.#sink({ ...eventOf(name, this.#state!), ...detail });
   }
 
   #received(raft: RaftState, event: RaftEvent): void {
-    const view = this.#view!;
+    const state = this.#state!;
     if (event.kind === 'snapshot-installed') {
       const envelope = { from: event.from, to: raft.config.self, term: raft.currentTerm };
       const msg = newMessage('MsgSnap', envelope, { entries: event.meta.index });
@@ -83,16 +83,16 @@ export class RaftTracer implements StepObserver {
     const traced = tracedMessage(message);
     if (traced === null) return;
     this.#emit(traced.received, traced.detail);
-    const isFromLeader = message.type === 'append' && message.term === view.term;
-    if (isFromLeader && view.role === 'StateCandidate')
+    const isFromLeader = message.type === 'append' && message.term === state.term;
+    if (isFromLeader && state.role === 'StateCandidate')
       this.#become('BecomeFollower', 'StateFollower');
   }
 
   /** A sync delivers the messages that the node sent to itself. */
   #synced(raft: RaftState): void {
-    const view = this.#view!;
+    const state = this.#state!;
     const hasVote = raft.hardStateTicket <= raft.durableTicket;
-    if (this.#ownVote === view.term && view.role === 'StateCandidate' && hasVote) {
+    if (this.#ownVote === state.term && state.role === 'StateCandidate' && hasVote) {
       this.#ownVote = 0;
       this.#emit('ReceiveRequestVoteResponse', { msg: this.#toSelf(raft, 'MsgVoteResp', 0) });
     }
@@ -103,7 +103,7 @@ export class RaftTracer implements StepObserver {
   }
 
   #recorded(record: WalRecord, raft: RaftState): void {
-    const view = this.#view!;
+    const state = this.#state!;
     switch (record.kind) {
       case 'hard-state':
         this.#hardState(record.hardState.term, record.hardState.votedFor, raft);
@@ -112,7 +112,7 @@ export class RaftTracer implements StepObserver {
         this.#appended(record.bytes, raft);
         break;
       case 'truncate':
-        view.log = record.from - 1;
+        state.log = record.from - 1;
         break;
       default:
         break;
@@ -120,10 +120,10 @@ export class RaftTracer implements StepObserver {
   }
 
   #hardState(term: number, votedFor: Member | null, raft: RaftState): void {
-    const view = this.#view!;
-    const isNewTerm = term > view.term;
-    view.term = term;
-    view.vote = voteOf(votedFor);
+    const state = this.#state!;
+    const isNewTerm = term > state.term;
+    state.term = term;
+    state.vote = voteOf(votedFor);
     if (!isNewTerm) return;
     if (votedFor === null || !sameMember(votedFor, raft.config.self)) {
       this.#become('BecomeFollower', 'StateFollower');
@@ -135,35 +135,35 @@ export class RaftTracer implements StepObserver {
   }
 
   #appended(entry: Uint8Array, raft: RaftState): void {
-    const view = this.#view!;
-    if (view.role === 'StateCandidate' && raft.role === 'leader') {
+    const state = this.#state!;
+    if (state.role === 'StateCandidate' && raft.role === 'leader') {
       this.#become('BecomeLeader', 'StateLeader');
     }
-    view.log++;
-    const before = view.configuration;
+    state.log++;
+    const before = state.configuration;
     const configuration = configurationOf(entry);
-    if (configuration !== null) view.configuration = configuration;
+    if (configuration !== null) state.configuration = configuration;
     // The bootstrapping node writes entry 1 before there is a leader. Others receive it normally.
-    const isBootstrap = view.log === 1 && raft.role === 'candidate';
-    if (view.role !== 'StateLeader' && !isBootstrap) return;
+    const isBootstrap = state.log === 1 && raft.role === 'candidate';
+    if (state.role !== 'StateLeader' && !isBootstrap) return;
     if (configuration === null) this.#emit('Replicate');
     else this.#emit('ChangeConf', { prop: { cc: changeBetween(before, configuration) } });
     if (isBootstrap) return;
-    this.#ownAppends.push(view.log);
-    const msg = this.#toSelf(raft, 'MsgAppResp', view.log);
+    this.#ownAppends.push(state.log);
+    const msg = this.#toSelf(raft, 'MsgAppResp', state.log);
     this.#emit('SendAppendEntriesResponse', { msg });
   }
 
   /** Traces changes without a record: stepping down within a term, a log reset by a snapshot. */
   #settled(raft: RaftState): void {
-    const now = viewOf(raft);
-    const { commit, role } = this.#view!;
-    this.#view = { ...now, commit, role };
+    const now = tracedStateOf(raft);
+    const { commit, role } = this.#state!;
+    this.#state = { ...now, commit, role };
     if (role !== now.role) this.#become(`Become${now.role.slice(5)}` as TraceName, now.role);
   }
 
-  #become(name: TraceName, role: View['role']): void {
-    this.#view!.role = role;
+  #become(name: TraceName, role: TracedState['role']): void {
+    this.#state!.role = role;
     if (role !== 'StateLeader') {
       this.#ownAppends = [];
       this.#snapshots.clear();
@@ -173,13 +173,13 @@ export class RaftTracer implements StepObserver {
 
   /** Only a leader's commit is an event; a follower's comes with the append that brought it. */
   #committed(raft: RaftState, commit: number): void {
-    const view = this.#view!;
-    const before = view.commit;
+    const state = this.#state!;
+    const before = state.commit;
     if (commit <= before) return;
-    view.commit = commit;
-    if (view.role === 'StateLeader') this.#emit('Commit');
+    state.commit = commit;
+    if (state.role === 'StateLeader') this.#emit('Commit');
     for (const { index, configuration } of raft.configurations) {
-      if (index <= before || index > view.commit) continue;
+      if (index <= before || index > state.commit) continue;
       const newconf = configuration.voters.map(({ id }) => `${id}`);
       this.#emit('ApplyConfChange', { prop: { cc: { changes: [], newconf } } });
     }
@@ -202,7 +202,7 @@ export class RaftTracer implements StepObserver {
 
   #toSelf({ config }: RaftState, type: 'MsgVoteResp' | 'MsgAppResp', index: number) {
     const { self } = config;
-    return newMessage(type, { from: self, to: self, term: this.#view!.term }, { index });
+    return newMessage(type, { from: self, to: self, term: this.#state!.term }, { index });
   }
 }
 
@@ -212,7 +212,7 @@ export class RaftTracer implements StepObserver {
  * leader left a joint configuration, it stops at the joint entry, because the new voters decided
  * the rest.
  */
-function decidedBefore(raft: RaftState, { log, commit, term }: View): number {
+function decidedBefore(raft: RaftState, { log, commit, term }: TracedState): number {
   const { commitIndex, configurations, currentTerm } = raft;
   if (commitIndex > log || currentTerm > term) return commit;
   const at = configurations.findIndex(({ index }) => index > log);

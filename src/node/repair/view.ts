@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ClusterId, NodeId } from '../../base/units.ts';
 import type { RepairState } from '../../core/repair/state.ts';
 import type { EntriesView } from '../entries/view.ts';
@@ -12,7 +12,7 @@ interface Owned {
   readonly setBack: SetBackWatch;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly adopting: ClusterId | null;
   readonly roster: { readonly ids: readonly NodeId[] };

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { ForwardingView } from '../forwarding/view.ts';
@@ -12,7 +11,7 @@ interface Owned {
   compactsEtcd: boolean;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly placement: { readonly ring: Ring | null };
   readonly pubsub: { readonly subscribers: { admitStrangers(isAdmitted: boolean): void } };

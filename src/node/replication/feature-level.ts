@@ -86,7 +86,7 @@ const isCurrent = ({ store, raft }: Group): boolean =>
   raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
-export function knownLevel({ groups, routes }: Pick<ReplicationView, 'groups' | 'routes'>): number {
+export function knownLevel({ groups, routes }: ReplicationView): number {
   // Several groups form at this level, and a replica that is being filled shows none.
   if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? SINCE.groups;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;

@@ -22,8 +22,6 @@ const UNKNOWN_AGE = 0xffff_ffff;
 /** A deposed leader may not notice for this many election timeouts. */
 export const STEP_DOWN_TIMEOUTS = 2;
 
-type Clock = Pick<ReplicationView, 'now' | 'awakeSince' | 'config'>;
-
 export interface Freshness {
   /** Every entry committed by this time is applied. Null: no such time is known. */
   currentAt: Millis | null;
@@ -48,7 +46,7 @@ interface CommitPoint {
 }
 
 /** By `at` the leader of `term` had committed everything through `index`. */
-export function noteCommitted(node: Clock, group: Group, point: CommitPoint): void {
+export function noteCommitted(node: ReplicationView, group: Group, point: CommitPoint): void {
   const { now, awakeSince, config } = node;
   group.freshness.leaderCommitIndex = point.index;
   moveGoal(group, point.index, now);
@@ -95,7 +93,7 @@ function advanceFreshness({ store, freshness }: Group): void {
 }
 
 /** In milliseconds and at least 1, because age 0 means a read through the leader. */
-export function ageOf(node: Clock, group: Group): number {
+export function ageOf(node: ReplicationView, group: Group): number {
   if (isLeading(group)) noteOwnCommit(node, group);
   advanceFreshness(group);
   const { currentAt } = group.freshness;
@@ -103,7 +101,7 @@ export function ageOf(node: Clock, group: Group): number {
 }
 
 /** A leader uses its own commit index. */
-export function noteOwnCommit(node: Clock, group: Group): void {
+export function noteOwnCommit(node: ReplicationView, group: Group): void {
   const { commitIndex: index, currentTerm: term } = group.raft;
   noteCommitted(node, group, { index, term, at: node.now });
 }

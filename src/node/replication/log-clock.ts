@@ -11,11 +11,12 @@
  */
 import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
 import { type Millis, millis } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { controlEntriesAfter } from '../../core/raft/log.ts';
 import { clusterTime, isQuorumBefore, nextStamp, previousStamp } from '../../core/raft/time.ts';
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { entryOf } from '../requests/batch.ts';
@@ -56,7 +57,11 @@ export function followClocks(node: ReplicationView, group: Group): void {
   const { leading } = raft;
   if (leading === null) return;
   if (clock.term !== raft.currentTerm) beginTerm(group);
-  if (clock.offset === 0 && (node.now < clock.checkAt || !isAtCommandsLevel(group.store))) return;
+  if (
+    clock.offset === 0 &&
+    (node.now < clock.checkAt || !hasCapability(group.store, SINCE.clockOffset))
+  )
+    return;
   const median = clusterTime(raft, leading, node.wall, node.now);
   if (median === 0) return;
   clock.checkAt = millis(node.now + node.config.heartbeatMs);

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { LogIndex, Term, Ticket } from '../../base/units.ts';
 import type { DiskSubmission } from '../../core/disk.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
@@ -19,6 +18,7 @@ interface Owned {
   readonly walOut: WalOut;
   /** Events that came up while the WAL's outbox was being read. */
   walEvents: WalEvent[];
+  /** What the WAL has found on disk, while the boot or a repair needs it. */
   recovery: WalRecovery | null;
   /** The highest feature level that each peer knows, by its last frame. */
   readonly levels: PeerLevels;
@@ -29,10 +29,11 @@ interface Owned {
   records: WalRecord[];
   /** Bytes of the entries in `records`. They count as reserved log space. */
   reservedBytes: number;
+  /** The ticket of the newest append to the WAL. */
   lastTicket: Ticket;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly setBack: { synced: Position };
   readonly diskRouter: {

@@ -9,10 +9,7 @@ import { refuseOne } from './replies.ts';
 import type { RequestsView } from './view.ts';
 
 /** Why it is no use to wait for the group's leader, or null. */
-export const lostQuorumOf = (
-  node: Pick<RequestsView, 'now' | 'config'>,
-  route: Route,
-): string | null =>
+export const lostQuorumOf = (node: RequestsView, route: Route): string | null =>
   route.routing.lostQuorum !== null && leaderOf(node, route) === null
     ? route.routing.lostQuorum
     : null;

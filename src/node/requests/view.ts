@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { NodeId } from '../../base/units.ts';
 import type { Budget } from '../../core/budget.ts';
 import type { StoreEvent, StoreOut, StoreState } from '../../core/store/state.ts';
@@ -14,18 +13,19 @@ import type { Summary } from './summary.ts';
 
 interface Owned {
   readonly connections: Connections;
-  /** Of the request that was read last. */
+  /** The summary of the request that was read last. */
   readonly summary: Summary;
   readonly storeOut: StoreOut;
-  /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
+  /** The turn's work in all stores. */
   readonly storeBudget: Budget;
   readonly scriptCosts: ScriptCosts;
   readonly requestTimeout: RequestTimeout;
+  /** The job that has stopped at the limit of `storeBudget`, and goes on in a later turn. */
   pausedJob: PausedJob | null;
   readonly running: RunningEntry;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly heldPublishes: { refuseAll(node: RequestsView): void };
   readonly cache: { readonly guessWork: number };

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
 import type { DirectoryView } from '../directory/view.ts';
 import type { WaitersView } from '../waiters/view.ts';
@@ -8,6 +7,7 @@ import type { UserWatch } from './users.ts';
 
 interface Owned {
   readonly userWatch: UserWatch;
+  /** When timeouts.ts next looks for requests that have timed out. */
   nextSweep: Millis;
 }
 

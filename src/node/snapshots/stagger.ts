@@ -5,11 +5,13 @@
  * The leader divides the span between its own snapshots among the voters, and cues each follower
  * when its part begins. A cue only makes a snapshot early, so the limits of the log hold without it.
  */
+
+import { SINCE } from '../../core/capabilities.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import type { Member } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
@@ -31,7 +33,7 @@ export function cueFollowers(node: SnapshotsView, group: Group): void {
   cues.heartbeat = raft.heartbeatDeadline;
   cues.term = raft.currentTerm;
   cues.share = share;
-  if (share <= before || !isAtCommandsLevel(store)) return;
+  if (share <= before || !hasCapability(store, SINCE.staggeredSnapshots)) return;
   const { voters } = currentConfiguration(raft);
   const own = placeOf(voters, raft.config.self);
   for (let part = 1; part < voters.length && own >= 0; part++) {

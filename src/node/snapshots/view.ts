@@ -1,4 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Failure } from '../../base/errors.ts';
 import type { GroupId } from '../../base/units.ts';
 import type { SnapshotsOut } from '../../core/snapshots/out.ts';
@@ -24,7 +24,7 @@ interface Owned {
   readonly snapshotsOut: SnapshotsOut;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly placement: {
     readonly vacancies: ReadonlyMap<GroupId, { readonly files: SnapshotsState | null }>;

@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ResultLane } from '../../core/results.ts';
 import type { RequestsView } from '../requests/view.ts';
 import type { Crossings } from './crossings.ts';

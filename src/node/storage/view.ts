@@ -1,5 +1,4 @@
-/** The parts of the node's state that this folder may touch. */
-
+/** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
 import type { Identity, IdentityOut, IdentityState } from '../../core/identity/state.ts';
 import type { ReplicationView } from '../replication/view.ts';
@@ -13,11 +12,12 @@ interface Owned {
   readonly identityOut: IdentityOut;
   /** The identity as it is on disk. */
   storedIdentity: Identity | null;
+  /** When reclaim.ts runs its next periodic slice. */
   nextReclaim: Millis;
   readonly space: DiskSpace;
 }
 
-/** What it needs of folders that it may not import. */
+/** Fields that later folders own. */
 interface Needed {
   readonly throttle: { readonly credit: LogCredit; readonly fillBytes: number };
 }

@@ -20,8 +20,8 @@ import { Interest } from './interest.ts';
 import { OUTCOME, type Page, Pages } from './pages.ts';
 import { endCompacted, endWatcher, pushEvents } from './pushes.ts';
 import { RemoteSearch } from './remote-search.ts';
-import type { WatchNode } from './state.ts';
 import type { Trail } from './trail.ts';
+import type { WatchView } from './view.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** Each costs the leader up to an eighth of a turn. */
@@ -60,7 +60,7 @@ export class Backfills {
     this.#arrived.add(watcher);
   }
 
-  receive({ nonce }: WatchNode, body: Uint8Array): void {
+  receive({ nonce }: WatchView, body: Uint8Array): void {
     const reader = new FieldReader(body);
     if (reader.number() !== nonce) return;
     const [id, number] = [reader.number(), reader.number()];
@@ -69,7 +69,7 @@ export class Backfills {
   }
 
   /** `start` takes a watcher that needs nothing more. */
-  step(node: WatchNode, start: (watcher: Watcher) => void): void {
+  step(node: WatchView, start: (watcher: Watcher) => void): void {
     const budget = new Budget(node.config.turnWorkMax);
     for (const fetch of this.#open.values()) this.#advance(node, fetch);
     for (const watcher of this.#arrived) {
@@ -94,7 +94,7 @@ export class Backfills {
     this.hasWork = this.isBusy && (budget.isSpent || this.#arrived.size > 0);
   }
 
-  #enqueue({ nonce: seed }: WatchNode, watcher: Watcher, group: number): void {
+  #enqueue({ nonce: seed }: WatchView, watcher: Watcher, group: number): void {
     const { database } = watcher.request;
     const name = `${group} ${database}`;
     const release = (released: Watcher, trail: Trail | null) =>
@@ -108,7 +108,7 @@ export class Backfills {
     else search.add(watcher);
   }
 
-  #search(node: WatchNode, budget: Budget): void {
+  #search(node: WatchView, budget: Budget): void {
     while (this.#running?.search.step(node, this.#running.pages, budget) !== false) {
       this.#running = null;
       const [oldest] = this.#searches;
@@ -120,7 +120,7 @@ export class Backfills {
     }
   }
 
-  #advance(node: WatchNode, fetch: Fetch): void {
+  #advance(node: WatchView, fetch: Fetch): void {
     checkRights(node, fetch.watcher.outlet);
     if (!fetch.watcher.hasEnded && !advance(node, fetch)) return;
     this.#open.delete(fetch.pages.id);
@@ -129,7 +129,7 @@ export class Backfills {
 }
 
 /** True: the fetch is over. */
-function advance(node: WatchNode, { watcher, pages, trail }: Fetch): boolean {
+function advance(node: WatchView, { watcher, pages, trail }: Fetch): boolean {
   const { revisions, outlet, request } = watcher;
   const { group, through } = pages;
   // A client that does not read runs into the timeout too, because it would keep others waiting.
@@ -149,7 +149,7 @@ function advance(node: WatchNode, { watcher, pages, trail }: Fetch): boolean {
   return watcher.hasEnded;
 }
 
-function pushPage(node: WatchNode, watcher: Watcher, { group, through }: Pages, page: Page): void {
+function pushPage(node: WatchView, watcher: Watcher, { group, through }: Pages, page: Page): void {
   const { outcome, count, revision, bytes } = page;
   const isWhole = outcome !== OUTCOME.INSIDE_REVISION;
   if (count > 0 && isWhole) watcher.revisions[group] = revision;
@@ -158,7 +158,7 @@ function pushPage(node: WatchNode, watcher: Watcher, { group, through }: Pages, 
 }
 
 /** Takes a message of the FEED channel. False: it is not about a backfill. */
-export function receiveBackfill(node: WatchNode, view: PeerFrameView, from: Member): boolean {
+export function receiveBackfill(node: WatchView, view: PeerFrameView, from: Member): boolean {
   const route = node.routes[view.group];
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   if (view.type === FEED_TYPE.EVENTS) node.watch.backfills.receive(node, body);
@@ -168,7 +168,7 @@ export function receiveBackfill(node: WatchNode, view: PeerFrameView, from: Memb
 }
 
 /** The leader's side. The asking node has checked the watcher's rights. */
-function answerForEvents(node: WatchNode, route: Route, from: Member, body: Uint8Array) {
+function answerForEvents(node: WatchView, route: Route, from: Member, body: Uint8Array) {
   const { history, record } = node.watch;
   const reader = new FieldReader(body);
   const next = (): number => reader.number();

@@ -14,14 +14,14 @@ import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
 import { routesOf } from './scopes.ts';
 import type { Searched } from './search.ts';
-import type { WatchNode } from './state.ts';
 import { Trail } from './trail.ts';
+import type { WatchView } from './view.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** A state that is older than this many election timeouts gives no progress. */
 const FRESH_TIMEOUTS = 4;
 
-export function deliver(node: WatchNode, queue: Set<Watcher>, budget: Budget): void {
+export function deliver(node: WatchView, queue: Set<Watcher>, budget: Budget): void {
   for (const watcher of queue) {
     if (budget.isSpent) return;
     queue.delete(watcher);
@@ -30,7 +30,7 @@ export function deliver(node: WatchNode, queue: Set<Watcher>, budget: Budget): v
 }
 
 /** Returns the work. */
-function takeTurn(node: WatchNode, watcher: Watcher): number {
+function takeTurn(node: WatchView, watcher: Watcher): number {
   const work = WORK.KEY + checkRights(node, watcher.outlet);
   if (watcher.hasEnded) return work;
   if (watcher.outlet.hasRoom(node)) return work + serve(node, watcher);
@@ -39,7 +39,7 @@ function takeTurn(node: WatchNode, watcher: Watcher): number {
 }
 
 /** Runs the shared search, and serves the watchers that it releases. */
-export function searchHistory(node: WatchNode, budget: Budget): void {
+export function searchHistory(node: WatchView, budget: Budget): void {
   const { history, record, watchers } = node.watch;
   const searched: Searched<Watcher> = {
     start: history.start,
@@ -62,7 +62,7 @@ export function searchHistory(node: WatchNode, budget: Budget): void {
 }
 
 /** Ends the connection's watchers that it may no longer have. Returns the work. */
-export function checkRights(node: WatchNode, outlet: Outlet): number {
+export function checkRights(node: WatchView, outlet: Outlet): number {
   const { login, isResp3 } = outlet.observer;
   if (login.rights === outlet.rights && isResp3) return 0;
   outlet.rights = login.rights;
@@ -74,7 +74,7 @@ export function checkRights(node: WatchNode, outlet: Outlet): number {
   return work;
 }
 
-function serve(node: WatchNode, watcher: Watcher): number {
+function serve(node: WatchView, watcher: Watcher): number {
   const { history, watchers } = node.watch;
   const interest = watcher.interest!;
   watcher.position = interest.skip(watcher.position, history.end);
@@ -90,7 +90,7 @@ function serve(node: WatchNode, watcher: Watcher): number {
   return work + settle(node, watcher);
 }
 
-function sendBatch(node: WatchNode, watcher: Watcher): number {
+function sendBatch(node: WatchView, watcher: Watcher): number {
   const { history, record, out, shared } = node.watch;
   const { position, revisions } = watcher;
   const interest = watcher.interest!;
@@ -120,7 +120,7 @@ function sendBatch(node: WatchNode, watcher: Watcher): number {
 }
 
 /** The watcher has caught up. */
-function settle(node: WatchNode, watcher: Watcher): number {
+function settle(node: WatchView, watcher: Watcher): number {
   const { history, watchers } = node.watch;
   for (let group = 0; group < history.latest.length; group++) {
     watcher.revisions[group] = Math.max(watcher.revisions[group]!, history.latest[group]!);

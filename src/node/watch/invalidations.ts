@@ -11,13 +11,13 @@ import type { RespState } from '../../core/protocol/resp/state.ts';
 import type { Connection } from '../clients/connection.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { SEND_WORK, unsentBytesMax } from './outlets.ts';
-import type { WatchNode } from './state.ts';
 import type { Tracker } from './tracker.ts';
+import type { WatchView } from './view.ts';
 
 const CHANNEL = '__redis__:invalidate';
 const VISIT_WORK = 16 * WORK.STEP;
 
-export function serveTrackers(node: WatchNode, isBlind: boolean): void {
+export function serveTrackers(node: WatchView, isBlind: boolean): void {
   const { watch, config, connections, now } = node;
   const { trackers } = watch;
   noteOpenSlots(node);
@@ -40,7 +40,7 @@ export function serveTrackers(node: WatchNode, isBlind: boolean): void {
 }
 
 /** Notes which replies must be sent before the next invalidation. */
-function noteOpenSlots({ watch: { trackers }, connections }: WatchNode): void {
+function noteOpenSlots({ watch: { trackers }, connections }: WatchView): void {
   for (const tracker of trackers.asking) {
     tracker.slot = connections.find(tracker.observer.connection)!.slots.tail;
   }
@@ -51,7 +51,7 @@ function noteOpenSlots({ watch: { trackers }, connections }: WatchNode): void {
   }
 }
 
-function checkTrackers(node: WatchNode): void {
+function checkTrackers(node: WatchView): void {
   const { trackers } = node.watch;
   trackers.checkAt = node.now + node.config.heartbeatMs;
   const level = knownLevel(node);
@@ -73,7 +73,7 @@ function checkRights(tracker: Tracker): boolean {
 }
 
 /** Drops the cache of a tracker that has missed an invalidation. True: its target can now be told. */
-function checkMissed(node: WatchNode, tracker: Tracker): boolean {
+function checkMissed(node: WatchView, tracker: Tracker): boolean {
   const { tracking } = tracker.observer;
   if (!tracker.hasMissed || tracking === null) return false;
   const target = targetOf(node, tracker);
@@ -85,7 +85,7 @@ function checkMissed(node: WatchNode, tracker: Tracker): boolean {
 }
 
 /** The Redis connection that gets a tracker's invalidations. Null: it has closed, or has another user. */
-function targetOf({ connections }: WatchNode, { observer }: Tracker): Connection | null {
+function targetOf({ connections }: WatchView, { observer }: Tracker): Connection | null {
   const { user } = connections.find(observer.connection)!.protocol.login;
   const target = connections.find(observer.tracking?.redirect || observer.connection);
   const resp = target?.protocol.resp ?? null;
@@ -97,7 +97,7 @@ const canReceive = (target: RespState, redirect: number): boolean =>
   target.isResp3 || (redirect !== 0 && target.subscriptions !== null);
 
 /** Returns the work. */
-function send(node: WatchNode, tracker: Tracker): number {
+function send(node: WatchView, tracker: Tracker): number {
   const { connections, ports } = node;
   const own = connections.find(tracker.observer.connection)!;
   const { tracking } = tracker.observer;
@@ -124,7 +124,7 @@ function send(node: WatchNode, tracker: Tracker): number {
  * commands that were open when the connection became a target. They also wait while a command holds up
  * the input of a RESP2 target that is no subscriber yet.
  */
-function awaitsHandshake({ pubsub }: WatchNode, connection: Connection): boolean {
+function awaitsHandshake({ pubsub }: WatchView, connection: Connection): boolean {
   const target = connection.protocol.resp!;
   if (answeredSlots(connection) < (target.redirectSlot ?? 0)) return true;
   if (target.isResp3 || target.flow === 'open' || target.waiting !== null) return false;
@@ -135,7 +135,7 @@ function awaitsHandshake({ pubsub }: WatchNode, connection: Connection): boolean
 const answeredSlots = ({ slots, protocol }: Connection): number =>
   slots.pending === 1 && protocol.resp!.waiting !== null ? slots.tail : slots.head;
 
-function pushKeys(node: WatchNode, to: RespState, keys: Set<string> | null): number {
+function pushKeys(node: WatchView, to: RespState, keys: Set<string> | null): number {
   const { out } = node.watch;
   if (to.isResp3) out.raw('>2\r\n$10\r\ninvalidate\r\n');
   else {
@@ -149,7 +149,7 @@ function pushKeys(node: WatchNode, to: RespState, keys: Set<string> | null): num
   return push(node, to.connection) + 32 * WORK.STEP * (keys?.size ?? 0);
 }
 
-function push({ watch, connections }: WatchNode, id: number): number {
+function push({ watch, connections }: WatchView, id: number): number {
   const bytes = watch.out.arena.take();
   if (!connections.push(id, [bytes])) connections.kill(id, 'slow-reader');
   return SEND_WORK + WORK.STEP * bytes.length;

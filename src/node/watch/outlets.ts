@@ -6,11 +6,11 @@ import { WORK } from '../../core/budget.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { joinPieces } from '../pubsub/outgoing.ts';
-import type { WatchNode } from './state.ts';
+import type { WatchView } from './view.ts';
 import type { Watcher } from './watcher.ts';
 
 /** With this much unsent, a connection gets no further events. It is far from being closed. */
-export const unsentBytesMax = ({ config }: WatchNode): number => config.limits.unsentBytesMax / 16;
+export const unsentBytesMax = ({ config }: WatchView): number => config.limits.unsentBytesMax / 16;
 /** A system call. */
 export const SEND_WORK = 16 * WORK.KEY;
 
@@ -32,7 +32,7 @@ export class Outlet {
     this.rights = observer.login.rights;
   }
 
-  hasRoom(node: WatchNode): boolean {
+  hasRoom(node: WatchView): boolean {
     const unsent = node.ports.net.unsentBytes(this.observer.connection);
     return this.pieceBytes + unsent < unsentBytesMax(node);
   }
@@ -54,7 +54,7 @@ export class Outlets {
     return work;
   }
 
-  send({ connections, ports }: WatchNode): void {
+  send({ connections, ports }: WatchView): void {
     for (const outlet of this.#filled) {
       const { pieces, observer } = outlet;
       outlet.pieces = [];

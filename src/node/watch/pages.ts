@@ -5,7 +5,7 @@ import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { send } from '../feeds/pull.ts';
 import { FEED_TYPE } from '../feeds/report.ts';
 import { leaderOf } from '../route.ts';
-import type { WatchNode } from './state.ts';
+import type { WatchView } from './view.ts';
 
 const REPEAT_HEARTBEATS = 4;
 export const OUTCOME = { MORE: 0, INSIDE_REVISION: 1, DONE: 2, COMPACTED: 3 } as const;
@@ -33,7 +33,7 @@ export class Pages {
   #heardAt: number;
   #answer: Uint8Array | null = null;
 
-  constructor({ watch, now }: WatchNode, { id, group }: { id: number; group: number }) {
+  constructor({ watch, now }: WatchView, { id, group }: { id: number; group: number }) {
     this.id = id;
     this.group = group;
     this.through = watch.history.floors[group]!;
@@ -41,7 +41,7 @@ export class Pages {
   }
 
   /** Sends the open question, if it is due. Returns false if this node has become the leader. */
-  ask(node: WatchNode, keys: Omit<WatchRequest, 'id' | 'after'>, after: number): boolean {
+  ask(node: WatchView, keys: Omit<WatchRequest, 'id' | 'after'>, after: number): boolean {
     const { now, config } = node;
     const { group } = this;
     const leader = leaderOf(node, node.routes[group]!);
@@ -61,7 +61,7 @@ export class Pages {
   }
 
   /** Returns the next page, or why there will be none. Null: it has not come yet. */
-  take({ now, config }: WatchNode): Page | 'COMPACTED' | 'UNAVAILABLE' | null {
+  take({ now, config }: WatchView): Page | 'COMPACTED' | 'UNAVAILABLE' | null {
     if (this.#answer === null) {
       return now - this.#heardAt >= config.requestTimeoutMs ? 'UNAVAILABLE' : null;
     }

@@ -6,14 +6,15 @@ import { errorRow } from '../../base/errors.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import { cursorText } from '../../core/protocol/resp/watching.ts';
 import type { Batch } from './interest.ts';
-import type { EndCode, WatchNode } from './state.ts';
+import type { EndCode } from './state.ts';
+import type { WatchView } from './view.ts';
 import type { Watcher } from './watcher.ts';
 
-export const cursorOf = ({ cluster }: WatchNode, revisions: readonly number[]): string =>
+export const cursorOf = ({ cluster }: WatchView, revisions: readonly number[]): string =>
   cursorText(cluster!, revisions);
 
 /** `more`: how many elements follow the name. */
-function begin({ watch: { out } }: WatchNode, { request }: Watcher, name: string, more: number) {
+function begin({ watch: { out } }: WatchView, { request }: Watcher, name: string, more: number) {
   out.push(3 + more);
   out.string('watch');
   out.string(request.id);
@@ -21,16 +22,16 @@ function begin({ watch: { out } }: WatchNode, { request }: Watcher, name: string
   return out;
 }
 
-const finish = ({ watch }: WatchNode, { outlet }: Watcher, out: RespWriter): number =>
+const finish = ({ watch }: WatchView, { outlet }: Watcher, out: RespWriter): number =>
   watch.watchers.outlets.add(outlet, out.arena.take());
 
-export function pushCursor(node: WatchNode, watcher: Watcher, name: 'start' | 'synced'): number {
+export function pushCursor(node: WatchView, watcher: Watcher, name: 'start' | 'synced'): number {
   const out = begin(node, watcher, name, 1);
   out.string(cursorOf(node, watcher.revisions));
   return finish(node, watcher, out);
 }
 
-export function pushProgress(node: WatchNode, watcher: Watcher, ageMs: number): number {
+export function pushProgress(node: WatchView, watcher: Watcher, ageMs: number): number {
   const out = begin(node, watcher, 'progress', 2);
   out.string(cursorOf(node, watcher.revisions));
   out.integer(ageMs);
@@ -40,7 +41,7 @@ export function pushProgress(node: WatchNode, watcher: Watcher, ageMs: number): 
 type Events = Pick<Batch, 'group' | 'isWhole' | 'count' | 'bytes' | 'frame'>;
 
 /** Watchers that share a batch and a cursor need no bytes of their own. */
-export function pushEvents(node: WatchNode, watcher: Watcher, batch: Events): number {
+export function pushEvents(node: WatchView, watcher: Watcher, batch: Events): number {
   const { outlet, revisions } = watcher;
   const { outlets } = node.watch.watchers;
   watcher.eventsHead ??= begin(node, watcher, 'events', 3).arena.take().slice();
@@ -56,7 +57,7 @@ function areEqual(left: readonly number[], right: readonly number[]): boolean {
   return true;
 }
 
-function frameOf(node: WatchNode, batch: Events, revisions: readonly number[]): Uint8Array {
+function frameOf(node: WatchView, batch: Events, revisions: readonly number[]): Uint8Array {
   const { out } = node.watch;
   out.integer(batch.group);
   if (batch.isWhole) out.string(cursorOf(node, revisions));
@@ -67,7 +68,7 @@ function frameOf(node: WatchNode, batch: Events, revisions: readonly number[]): 
 }
 
 /** Removes the watcher too. */
-export function endWatcher(node: WatchNode, watcher: Watcher, code: EndCode, detail = ''): number {
+export function endWatcher(node: WatchView, watcher: Watcher, code: EndCode, detail = ''): number {
   const { watchers, ended } = node.watch;
   watchers.remove(watcher);
   ended[code]++;
@@ -79,7 +80,7 @@ export function endWatcher(node: WatchNode, watcher: Watcher, code: EndCode, det
   return finish(node, watcher, out);
 }
 
-export function endCompacted(node: WatchNode, watcher: Watcher): number {
+export function endCompacted(node: WatchView, watcher: Watcher): number {
   const oldest = cursorOf(node, node.watch.history.floors);
   const detail = `the history of node ${node.config.id} begins after ${oldest}`;
   return endWatcher(node, watcher, 'COMPACTED', detail);

@@ -11,8 +11,8 @@ import { RespReader, type RespReply, textOf } from '../../core/protocol/resp/cli
 import { PREFIX_BYTES_MAX } from '../../core/protocol/resp/watching.ts';
 import { type Named, NameIndex } from './name-index.ts';
 import { OUTCOME, type Pages } from './pages.ts';
-import type { WatchNode } from './state.ts';
 import { placesMaxOf, Trail } from './trail.ts';
+import type { WatchView } from './view.ts';
 import type { Watcher } from './watcher.ts';
 
 interface Query extends Named {
@@ -59,7 +59,7 @@ export class RemoteSearch {
   }
 
   /** Returns true once it has released all its watchers. */
-  step(node: WatchNode, pages: Pages, budget: Budget): boolean {
+  step(node: WatchView, pages: Pages, budget: Budget): boolean {
     const isAlive = this.#events.length > 0 || this.#takePage(node, pages);
     const placesMax = placesMaxOf(node.watch.watchers.all.size);
     while (this.#events.length > 0) {
@@ -75,7 +75,7 @@ export class RemoteSearch {
   }
 
   /** Returns false if the pass has failed. */
-  #takePage(node: WatchNode, pages: Pages): boolean {
+  #takePage(node: WatchView, pages: Pages): boolean {
     const page = pages.take(node);
     if (page === null || typeof page === 'string') return page === null;
     this.#events = new RespReader().receive(page.bytes).reverse();

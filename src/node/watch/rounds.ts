@@ -16,7 +16,8 @@ import { lostQuorumOf } from '../requests/park.ts';
 import type { Route } from '../route.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import { faultOfRoute, routesOf } from './scopes.ts';
-import type { EndCode, WatchNode } from './state.ts';
+import type { EndCode } from './state.ts';
+import type { WatchView } from './view.ts';
 import { ALL_GROUPS, covers, ownRevisions, type Watcher } from './watcher.ts';
 
 /** Finding the chunk of a cursor. */
@@ -50,7 +51,7 @@ export class Rounds {
   }
 
   /** `isCurrent`: the node may serve watchers, and has woken them for its whole history. */
-  step(node: WatchNode, isCurrent: boolean, budget: Budget): void {
+  step(node: WatchView, isCurrent: boolean, budget: Budget): void {
     if (this.hasArrivals) this.#newRounds(node);
     for (const [group, waiting] of this.#waiting) {
       advance(node, { routes: routesOf(node, group), waiting }, isCurrent, budget);
@@ -59,7 +60,7 @@ export class Rounds {
     this.isUnfinished = budget.isSpent;
   }
 
-  #newRounds(node: WatchNode): void {
+  #newRounds(node: WatchView): void {
     const arrived = this.#arrived;
     this.#arrived = new Map();
     for (const watcher of [...arrived.keys()].reverse()) {
@@ -85,7 +86,7 @@ const hasStarted = ({ interest, isBackfilled }: Watcher): boolean =>
   interest !== null || isBackfilled;
 
 function advance(
-  node: WatchNode,
+  node: WatchView,
   { routes, waiting }: { readonly routes: readonly Route[]; readonly waiting: Round[] },
   isCurrent: boolean,
   budget: Budget,
@@ -114,13 +115,13 @@ function advance(
   }
 }
 
-function hasRoom({ watch, config: { watcherBytesMax } }: WatchNode, { outlet }: Watcher): boolean {
+function hasRoom({ watch, config: { watcherBytesMax } }: WatchView, { outlet }: Watcher): boolean {
   const ownMax = watcherBytesMax / CONNECTIONS_AT_LIMIT;
   return watch.watchers.bytes <= watcherBytesMax && outlet.bytes <= ownMax;
 }
 
 /** Null: the round may wait on. */
-function refusalOf(node: WatchNode, barrier: Barrier, routes: readonly Route[]): EndCode | null {
+function refusalOf(node: WatchView, barrier: Barrier, routes: readonly Route[]): EndCode | null {
   const refusal = barrier.refusal(node);
   if (refusal !== 'UNAVAILABLE') return refusal;
   return isCutOff(node) || routes.some((route) => isLeaderless(node, route))
@@ -128,14 +129,14 @@ function refusalOf(node: WatchNode, barrier: Barrier, routes: readonly Route[]):
     : 'UNAVAILABLE';
 }
 
-function admit(node: WatchNode, watcher: Watcher, syncs: number): number {
+function admit(node: WatchView, watcher: Watcher, syncs: number): number {
   watcher.syncs += syncs;
   if (!hasStarted(watcher)) return START_WORK + accept(node, watcher);
   node.watch.watchers.rouse(watcher);
   return WORK.KEY;
 }
 
-function accept(node: WatchNode, watcher: Watcher): number {
+function accept(node: WatchView, watcher: Watcher): number {
   const { history, backfills } = node.watch;
   const { request, outlet } = watcher;
   const { after } = request;
@@ -163,21 +164,21 @@ function revisionsOf({ request, group: scope }: Watcher, latest: readonly number
 }
 
 /** The lower of this node's floor and the leader's. The only group gets no backfill. */
-function lowestFloor({ watch, routes }: WatchNode, group: number): number {
+function lowestFloor({ watch, routes }: WatchView, group: number): number {
   const { round, floor } = routes[group]!.routing.feed.asker.answer;
   const own = watch.history.floors[group]!;
   return round === 0 || group === CATALOG_GROUP ? own : Math.min(own, floor);
 }
 
 /** The history has every change after the watcher's revisions. */
-export function start({ watch: { history, watchers } }: WatchNode, watcher: Watcher): void {
+export function start({ watch: { history, watchers } }: WatchView, watcher: Watcher): void {
   const isNew = watcher.request.after === null;
   watcher.position = isNew ? history.end : history.seek(ownRevisions(watcher));
   watcher.startedAt = history.end;
   watchers.start(watcher);
 }
 
-function faultOfCursor(node: WatchNode, watcher: Watcher, { cluster }: Cursor): string | null {
+function faultOfCursor(node: WatchView, watcher: Watcher, { cluster }: Cursor): string | null {
   const { latest } = node.watch.history;
   const { revisions, group: scope } = watcher;
   if (!node.cluster!.startsWith(cluster ?? '')) return 'the cursor is from another cluster';

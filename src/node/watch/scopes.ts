@@ -5,27 +5,28 @@ import { isClosing } from '../common.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import type { EndCode, WatchNode } from './state.ts';
+import type { EndCode } from './state.ts';
+import type { WatchView } from './view.ts';
 import { ALL_GROUPS, covers } from './watcher.ts';
 
-export function groupOf({ ring }: WatchNode, { name, isPrefix }: Scope): number {
+export function groupOf({ ring }: WatchView, { name, isPrefix }: Scope): number {
   const bytes = latin1Bytes(name);
   const isOne = ring !== null && (!isPrefix || ring.hasTag(bytes));
   return isOne ? ring.ownerOf(bytes, 0, bytes.length) : ALL_GROUPS;
 }
 
-export const routesOf = ({ routes }: WatchNode, scope: number): Route[] =>
+export const routesOf = ({ routes }: WatchView, scope: number): Route[] =>
   routes.filter(({ id }) => covers(scope, id, routes.length));
 
 /** Why this node cannot follow the group's changes now, or null. */
-export function faultOfRoute(node: WatchNode, route: Route): EndCode | null {
+export function faultOfRoute(node: WatchView, route: Route): EndCode | null {
   const fault = faultOf(node, route);
   if (fault === 'no-leader') return 'NO_LEADER';
   return fault === null && isFollowed(route, KIND.CHANGES) ? null : 'UNAVAILABLE';
 }
 
 /** The same for the node as a whole. Its catalog says who may see what. */
-export function faultOfNode(node: WatchNode): EndCode | null {
+export function faultOfNode(node: WatchView): EndCode | null {
   if (node.watch.isRestoring) return 'UNAVAILABLE';
   const [catalog] = node.routes;
   const fault = catalog === undefined ? 'NO_LEADER' : faultOfRoute(node, catalog);

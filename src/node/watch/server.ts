@@ -3,10 +3,10 @@
 import type { Watching } from '../../core/protocol/resp/watching.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { groupOf } from './scopes.ts';
-import type { WatchNode } from './state.ts';
+import type { WatchView } from './view.ts';
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
-export const watchingServer = (getNode: () => WatchNode): Watching => ({
+export const watchingServer = (getNode: () => WatchView): Watching => ({
   get isEnabled() {
     return getNode().config.historyBytesMax > 0;
   },

@@ -13,21 +13,12 @@
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type History, HistoryReader } from '../../core/store/history.ts';
 import type { NodeConfig } from '../config.ts';
-import type { FeedNode } from '../feeds/state.ts';
 import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';
 import { Rounds } from './rounds.ts';
 import { Trackers } from './tracker-table.ts';
-import type { WatchView } from './view.ts';
 import type { Watcher } from './watcher.ts';
 import { Watchers } from './watcher-table.ts';
-
-/** What watches take of a node. */
-export type WatchNode = FeedNode &
-  Pick<
-    WatchView,
-    'watch' | 'pubsub' | 'connections' | 'ports' | 'cluster' | 'stopping' | 'givenConfig'
-  >;
 
 const END_CODES = [
   'COMPACTED',

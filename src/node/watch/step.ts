@@ -19,23 +19,24 @@ import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import { start } from './rounds.ts';
 import { faultOfNode, faultOfRoute } from './scopes.ts';
-import type { EndCode, WatchNode } from './state.ts';
+import type { EndCode } from './state.ts';
+import type { WatchView } from './view.ts';
 import { ALL_GROUPS } from './watcher.ts';
 
 /** Progress is due after this many default election timeouts. Clients leave a node that is silent. */
 const PROGRESS_TIMEOUTS = 2;
 
-const hasWatchers = ({ watch: { watchers, rounds } }: WatchNode): boolean =>
+const hasWatchers = ({ watch: { watchers, rounds } }: WatchView): boolean =>
   watchers.all.size > 0 || !rounds.isEmpty;
 
-const isIdle = (node: WatchNode): boolean =>
+const isIdle = (node: WatchView): boolean =>
   (node.watch.watchers.all.size + node.watch.trackers.byConnection.size === 0 &&
     node.watch.rounds.isEmpty) ||
   node.phase === 'failed' ||
   node.phase === 'stopped';
 
 /** It runs after the replies. */
-export function serveWatchers(node: WatchNode): void {
+export function serveWatchers(node: WatchView): void {
   const { watch, connections } = node;
   if (isIdle(node)) return;
   askForCommits(node);
@@ -57,7 +58,7 @@ export function serveWatchers(node: WatchNode): void {
   connections.flush(node.now);
 }
 
-function followReplicas(node: WatchNode): void {
+function followReplicas(node: WatchView): void {
   node.watch.isRestoring = false;
   for (const { route } of node.groups) {
     const replica = reportingReplica(route);
@@ -68,7 +69,7 @@ function followReplicas(node: WatchNode): void {
 }
 
 /** Notes if the watchers of one of several groups must end. Returns whether it has a fault. */
-function checkGroup(node: WatchNode, route: Route): boolean {
+function checkGroup(node: WatchView, route: Route): boolean {
   const { watchers, history, restartsOf, broken } = node.watch;
   const { id } = route;
   const fault = faultOfRoute(node, route);
@@ -79,7 +80,7 @@ function checkGroup(node: WatchNode, route: Route): boolean {
   return fault !== null;
 }
 
-function stepWatchers(node: WatchNode, fault: EndCode | null): void {
+function stepWatchers(node: WatchView, fault: EndCode | null): void {
   const { watch, config } = node;
   const { watchers, history, rounds, shared } = watch;
   const newBudget = (): Budget => new Budget(config.turnWorkMax);
@@ -111,10 +112,10 @@ function stepWatchers(node: WatchNode, fault: EndCode | null): void {
   watch.hasWork ||= mayServe && !isFollowed;
 }
 
-const isEnding = ({ watch }: WatchNode): boolean => watch.ending !== null || watch.broken.size > 0;
+const isEnding = ({ watch }: WatchView): boolean => watch.ending !== null || watch.broken.size > 0;
 
 /** Those that still wait for their start have missed nothing. */
-function endBroken(node: WatchNode, budget: Budget): void {
+function endBroken(node: WatchView, budget: Budget): void {
   const { watch } = node;
   const [any] = watch.broken.values();
   for (const watcher of watch.watchers.all) {
@@ -132,7 +133,7 @@ function endBroken(node: WatchNode, budget: Budget): void {
 }
 
 /** Asks each watcher for progress, and ends those that have lost their rights. */
-function tick(node: WatchNode, budget: Budget): void {
+function tick(node: WatchView, budget: Budget): void {
   const { watch, now, givenConfig } = node;
   if (watch.unticked === null && now >= watch.progressAt) {
     watch.progressAt = now + PROGRESS_TIMEOUTS * givenConfig.electionTimeoutMs;
@@ -149,7 +150,7 @@ function tick(node: WatchNode, budget: Budget): void {
   }
 }
 
-function resumeStalled(node: WatchNode): void {
+function resumeStalled(node: WatchView): void {
   const { watchers } = node.watch;
   for (const outlet of watchers.outlets.full) {
     if (!outlet.hasRoom(node)) continue;
@@ -159,7 +160,7 @@ function resumeStalled(node: WatchNode): void {
   }
 }
 
-export function watchDeadline(node: WatchNode): number {
+export function watchDeadline(node: WatchView): number {
   if (isIdle(node)) return Number.POSITIVE_INFINITY;
   const { watch, now, config } = node;
   return watch.hasWork || watch.rounds.hasArrivals ? now : now + config.heartbeatMs;

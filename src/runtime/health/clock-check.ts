@@ -3,9 +3,10 @@
  * that from its leader's appends. A leader gets none, so its own readings are compared here.
  */
 import { NOBODY } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import type { RaftState } from '../../core/raft/state.ts';
 import { clusterTime, previousStamp } from '../../core/raft/time.ts';
-import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import type { NodeState } from '../../node/state.ts';
 
 export interface ClockFinding {
@@ -27,7 +28,7 @@ export function clockJump({ groups, wall, now }: NodeState): string | null {
   let aheadMs = 0;
   for (const { raft, store } of groups) {
     // From this level on the leader corrects it at once.
-    if (isAtCommandsLevel(store)) continue;
+    if (hasCapability(store, SINCE.clockOffset)) continue;
     const median = raft.leading === null ? 0 : clusterTime(raft, raft.leading, wall, now);
     // A follower's own clock stands for the median if it has found the two to agree.
     if (median === 0 && (raft.leader === NOBODY || raft.isClockSkewed)) continue;

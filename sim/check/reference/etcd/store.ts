@@ -240,7 +240,7 @@ export class ReferenceEtcd {
     this.#expire();
     const { quotaBytes, featureLevel, groupCount, named } = this.#host.settings;
     const hasMaxMemory =
-      featureLevel >= SINCE.etcdLimits && groupCount === 1 && named.maxmemory > 0;
+      featureLevel >= SINCE.etcdHistoryRoom && groupCount === 1 && named.maxmemory > 0;
     const limit = hasMaxMemory ? Math.min(quotaBytes, named.maxmemory) : quotaBytes;
     const old = this.#oldBytes;
     const kept = Math.max(limit / 64, Math.min(quotaBytes / 64, 2 ** 20));
@@ -255,7 +255,7 @@ export class ReferenceEtcd {
       points -= 1 + Math.floor((before - this.history.bytes) / 4096);
     }
     while (
-      featureLevel >= SINCE.etcdLimits &&
+      featureLevel >= SINCE.etcdHistoryRoom &&
       Math.min(this.#oldBytes, -this.#room) > quotaBytes / 64
     ) {
       if (this.#isSweeping) this.#sweepOne();
@@ -269,7 +269,7 @@ export class ReferenceEtcd {
   /** The size of the whole group up to which other keys may grow, if their limit is `limit`. */
   ceilingOfOthers(limit: number): number {
     const { featureLevel, quotaBytes } = this.#host.settings;
-    if (featureLevel < SINCE.etcdLimits) return limit;
+    if (featureLevel < SINCE.etcdHistoryRoom) return limit;
     const old = this.#oldBytes;
     return old + Math.min(limit, quotaBytes - Math.max(0, this.#reserve - (this.#bytes - old)));
   }
@@ -346,7 +346,7 @@ export class ReferenceEtcd {
     const operations = operationsOf(decided);
     const firstError = () => operations.map((it) => this.#errorOf(it)).find((it) => it !== null);
     const isMeasured =
-      this.#host.settings.featureLevel >= SINCE.etcdLimits && firstError() === undefined;
+      this.#host.settings.featureLevel >= SINCE.measuredEtcdReplies && firstError() === undefined;
     if (isMeasured && isTooLarge(history, decided)) return ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
     let growth = 0;
     for (const { requestPut: put } of operations) {

@@ -1,8 +1,9 @@
 /**
  * The commands about a node that workloads call from scripts, written from docs/develop/scripts.md.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { fail, type Reply } from '../words/row.ts';
 
 const REPLIES: Readonly<Record<string, Reply>> = {
@@ -19,6 +20,6 @@ export const NODE_CALLS = Object.keys(REPLIES).map((line) => line.split(' '));
 export function aboutNodes(draft: Draft, words: readonly string[]): Reply {
   const line = words.join(' ');
   if (!Object.hasOwn(REPLIES, line)) return null;
-  if (draft.level < LEVEL.FIVE) fail('This Redis command is not allowed from script');
+  if (draft.level < SINCE.moreInScripts) fail('This Redis command is not allowed from script');
   return REPLIES[line]!;
 }

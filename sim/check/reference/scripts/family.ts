@@ -2,8 +2,9 @@
  * The scripts that workloads send, each with its meaning as a function. So the reference store needs
  * no Lua, and shares no bug with the engine.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { STATUS } from '../../../../src/core/types.ts';
-import { LEVEL } from '../operands.ts';
 import { ErrorReply, type Reply } from '../words/row.ts';
 
 /** What a script sees. `call` throws the ErrorReply of a command that fails. */
@@ -56,7 +57,7 @@ const command = ({ call, argv }: Scope): Reply => call(...argv);
 const SPIN = "for n = 1, 4 do redis.call('time') for m = 1, 55000 do end end";
 
 function spin({ level }: Scope): void {
-  if (level < LEVEL.FIVE) throw new Stopped(STATUS.SCRIPT_WORK_LIMIT);
+  if (level < SINCE.longScripts) throw new Stopped(STATUS.SCRIPT_WORK_LIMIT);
 }
 
 export const FAMILY = {

@@ -2,9 +2,10 @@
  * FUNCTION and FCALL for the libraries of known-libraries.ts, following
  * docs/internals/protocol/commands.md.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { fail, OK, type Reply, type Rows, type Run, upper } from '../words/row.ts';
 import { DUMPS, dumpOf, type KnownLibrary, LIBRARIES } from './known-libraries.ts';
@@ -156,15 +157,20 @@ const call =
   };
 
 export const functionRows = (find: Find): Rows => ({
-  FCALL: [-3, 'write', call(find, false), LEVEL.FIVE],
-  FCALL_RO: [-3, 'read', call(find, true), LEVEL.FIVE],
-  'FUNCTION LOAD': [-3, 'write', load, LEVEL.FIVE],
-  'FUNCTION DELETE': [3, 'free', remove, LEVEL.FIVE],
-  'FUNCTION FLUSH': [-2, 'free', flush, LEVEL.FIVE],
-  'FUNCTION RESTORE': [-3, 'write', restore, LEVEL.FIVE],
-  'FUNCTION LIST': [-2, 'read', list, LEVEL.FIVE],
-  'FUNCTION STATS': [2, 'read', stats, LEVEL.FIVE],
-  'FUNCTION DUMP': [2, 'read', (draft) => dumpOf(loaded(draft).map((it) => it.source)), LEVEL.FIVE],
-  'FUNCTION OFFER': [2, 'read', offer, LEVEL.FIVE],
-  'FUNCTION ADOPT': [-3, 'free', adopt, LEVEL.FIVE],
+  FCALL: [-3, 'write', call(find, false), SINCE.functions],
+  FCALL_RO: [-3, 'read', call(find, true), SINCE.functions],
+  'FUNCTION LOAD': [-3, 'write', load, SINCE.functions],
+  'FUNCTION DELETE': [3, 'free', remove, SINCE.functions],
+  'FUNCTION FLUSH': [-2, 'free', flush, SINCE.functions],
+  'FUNCTION RESTORE': [-3, 'write', restore, SINCE.functions],
+  'FUNCTION LIST': [-2, 'read', list, SINCE.functions],
+  'FUNCTION STATS': [2, 'read', stats, SINCE.functions],
+  'FUNCTION DUMP': [
+    2,
+    'read',
+    (draft) => dumpOf(loaded(draft).map((it) => it.source)),
+    SINCE.functions,
+  ],
+  'FUNCTION OFFER': [2, 'read', offer, SINCE.functions],
+  'FUNCTION ADOPT': [-3, 'free', adopt, SINCE.functions],
 });

@@ -1,8 +1,8 @@
 /** EVAL and its relatives for the scripts of family.ts, written from docs/develop/scripts.md. */
 import { sha1Hex } from '../../../../src/base/sha1.ts';
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import {
   databaseIn,
   ErrorReply,
@@ -40,12 +40,12 @@ function keysIn(words: readonly string[], level: number): string[] {
   if (words[0]!.endsWith('PUBLISH')) return [];
   if (words[0]!.startsWith('SORT') && words.some((word) => word.includes('*'))) {
     // Level 4 finds no destination behind a pattern.
-    return level >= LEVEL.FIVE && words.at(-2) === 'STORE'
+    return level >= SINCE.moreKeyCommands && words.at(-2) === 'STORE'
       ? [words[1]!, words.at(-1)!]
       : [words[1]!];
   }
   // Below level 6, CLAIM is no option, so no keys are found behind it.
-  if (level < LEVEL.SIX && words[0]!.startsWith('XREAD') && words.includes('CLAIM')) return [];
+  if (level < SINCE.redis8 && words[0]!.startsWith('XREAD') && words.includes('CLAIM')) return [];
   const at = COUNT_AT[words[0]!];
   if (at === undefined) return words.filter((word) => /^\{[a-z]\}/.test(word));
   const end = at + 1 + Number(words[at]);
@@ -54,7 +54,7 @@ function keysIn(words: readonly string[], level: number): string[] {
 
 function compiled(draft: Draft, source: string): Known {
   const quoted = /^#!lua flags=(".*")/.exec(source)?.[1];
-  if (quoted !== undefined && draft.level < LEVEL.FIVE) {
+  if (quoted !== undefined && draft.level < SINCE.moreInScripts) {
     fail(`Unexpected flag in script shebang: ${quoted}`);
   }
   const known = BY_SOURCE.get(source);

@@ -1,7 +1,8 @@
 /** The commands of the audit trail. ../trail.ts writes its records. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { KEPT, KINDS } from '../trail.ts';
 import { fail, OK, type Rows, type Run } from './row.ts';
 
@@ -38,7 +39,7 @@ const deleting: Run = (draft, pattern) => {
 };
 
 export const AUDIT_ROWS: Rows = {
-  'AUDIT READ': [-4, 'read', read, LEVEL.FIVE],
-  'AUDIT NOTE': [-4, 'free', note, LEVEL.FIVE],
-  'AUDIT DELETING': [3, 'free', deleting, LEVEL.FIVE],
+  'AUDIT READ': [-4, 'read', read, SINCE.auditTrail],
+  'AUDIT NOTE': [-4, 'free', note, SINCE.auditTrail],
+  'AUDIT DELETING': [3, 'free', deleting, SINCE.auditTrail],
 };

@@ -2,11 +2,12 @@
  * The start and the end of a restore, as docs/internals/protocol/commands.md describes them. The
  * simulator names the right group and valid revisions, keys and leases, and restores no users.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { fail, OK, type Rows, upper } from './row.ts';
 
 const RECORD = 'restore';
@@ -88,7 +89,7 @@ export const BACKUP_ROWS: Rows = {
   'BACKUP BEGIN': [5, 'free', begin],
   'BACKUP FILL': [4, 'free', () => OK],
   'BACKUP END': [4, 'free', end],
-  'BACKUP ETCDBEGIN': [5, 'free', beginEtcd, LEVEL.FIVE],
-  'BACKUP ETCDFILL': [-9, 'write', fillEtcd, LEVEL.FIVE],
-  'BACKUP ETCDLEASE': [-6, 'write', addEtcdLease, LEVEL.SIX],
+  'BACKUP ETCDBEGIN': [5, 'free', beginEtcd, SINCE.etcdKeys],
+  'BACKUP ETCDFILL': [-9, 'write', fillEtcd, SINCE.etcdKeys],
+  'BACKUP ETCDLEASE': [-6, 'write', addEtcdLease, SINCE.etcdMove],
 };

@@ -1,8 +1,8 @@
 /** The commands on bits. A value is spelled out as a string of 0s and 1s. */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { fail, integer, type Reply, type Rows, type Run, SYNTAX, upper, valueAt } from './row.ts';
 
@@ -91,7 +91,7 @@ const LATER_OPERATIONS: Readonly<
 
 const bitop: Run = (draft, name, target, ...keys) => {
   const isSet = LATER_OPERATIONS[upper(name)] ?? fail(SYNTAX);
-  if (draft.level < LEVEL.SIX && !(upper(name) in OPERATIONS)) fail(SYNTAX);
+  if (draft.level < SINCE.redis8 && !(upper(name) in OPERATIONS)) fail(SYNTAX);
   if (/DIFF|ANDOR/.test(upper(name)) && keys.length === 1) {
     fail(`BITOP ${upper(name)} must be called with at least two source keys.`);
   }

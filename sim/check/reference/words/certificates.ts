@@ -1,7 +1,8 @@
 /** The CERTIFICATE commands, following docs/internals/formats/revocations.md. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { fail, type Rows, type Run, SYNTAX, upper } from './row.ts';
 
 const linesIn = (draft: Draft): string[] => draft.text('revoked', CATALOG)?.match(/.+\n/g) ?? [];
@@ -35,7 +36,7 @@ const unrevoke: Run = (draft, digest) => {
 const list: Run = (draft) => linesIn(draft).map((line) => line.trim().split(' '));
 
 export const CERTIFICATE_ROWS: Rows = {
-  'CERTIFICATE REVOKE': [-4, 'free', revoke, LEVEL.SIX],
-  'CERTIFICATE UNREVOKE': [3, 'free', unrevoke, LEVEL.SIX],
-  'CERTIFICATE REVOKED': [2, 'read', list, LEVEL.SIX],
+  'CERTIFICATE REVOKE': [-4, 'free', revoke, SINCE.revocations],
+  'CERTIFICATE UNREVOKE': [3, 'free', unrevoke, SINCE.revocations],
+  'CERTIFICATE REVOKED': [2, 'read', list, SINCE.revocations],
 };

@@ -3,13 +3,13 @@
  * servers. What is checked here is the way between a payload's parts and a key.
  */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import type { Part, ValueType } from '../../../../src/core/rdb/parts.ts';
 import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { partsOf, payloadOf } from '../payloads.ts';
 import { OpenHash } from './hash-value.ts';
 import { LIST_ROWS } from './lists.ts';
@@ -191,7 +191,7 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
   const now = draft.time === 0 ? -1 : draft.clockMs;
   if (time < 0n) fail('Invalid TTL value, must be >= 0');
   const read =
-    partsOf(bytesOf(payload), draft.level < LEVEL.SIX) ??
+    partsOf(bytesOf(payload), draft.level < SINCE.redis8) ??
     fail('DUMP payload version or checksum are wrong');
   if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
   if (read.parts.some((it) => 'id' in it && it.id === 0n)) fail(BAD_FORMAT);
@@ -209,7 +209,7 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
 };
 
 export const DUMP_ROWS: Rows = {
-  DUMP: [2, 'read', dump, LEVEL.FIVE],
-  RESTORE: [-4, 'write', restore, LEVEL.FIVE],
-  'RESTORE-ASKING': [-4, 'write', restore, LEVEL.FIVE],
+  DUMP: [2, 'read', dump, SINCE.dumps],
+  RESTORE: [-4, 'write', restore, SINCE.dumps],
+  'RESTORE-ASKING': [-4, 'write', restore, SINCE.dumps],
 };

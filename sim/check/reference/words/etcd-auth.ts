@@ -2,8 +2,9 @@
  * ETCDAUTH, following docs/internals/formats/etcd-auth.md. It edits each user's rules as words. The
  * simulator sends only valid names and patterns, and stays below the limits, which have tests of their own.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { CATALOG } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { fail, OK, type Rows } from './row.ts';
 import { readUsers, writeUsers } from './users.ts';
 
@@ -82,7 +83,7 @@ const row = (arity: number, change: (users: Users, ...words: string[]) => void):
     );
     return OK;
   },
-  LEVEL.SIX,
+  SINCE.etcdUsers,
 ];
 
 export const ETCD_AUTH_ROWS: Rows = {

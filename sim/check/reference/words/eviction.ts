@@ -1,5 +1,6 @@
 /** EVICTION, which CONFIG sends. The texts of named settings are the real store's. */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import {
   changeNamed,
   NAMED_SETTINGS,
@@ -8,7 +9,6 @@ import {
   readNamed,
 } from '../../../../src/core/named-settings.ts';
 import { plainText } from '../../../../src/core/setting-kinds.ts';
-import { LEVEL } from '../operands.ts';
 import { fail, OK, type Rows, type Run, SYNTAX } from './row.ts';
 
 const NAMES = ['maxmemory', 'maxmemory-policy', 'maxmemory-prefixes', 'maxmemory-databases'];
@@ -38,6 +38,6 @@ const set: Run = (draft, ...words) => {
 const get: Run = ({ settings }, name) => plainText(settings.named[keyOf(name!)]);
 
 export const EVICTION_ROWS: Rows = {
-  'EVICTION SET': [-4, 'free', set, LEVEL.FIVE],
-  'EVICTION GET': [3, 'read', get, LEVEL.FIVE],
+  'EVICTION SET': [-4, 'free', set, SINCE.eviction],
+  'EVICTION GET': [3, 'read', get, SINCE.eviction],
 };

@@ -1,7 +1,8 @@
 /** The commands that set or read the deadlines of a hash's fields. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { deadlineIn, optionsIn, UNITS } from './expiry.ts';
 import { OpenHash } from './hash-value.ts';
 import { WRONG_NUMFIELDS } from './hashes.ts';
@@ -116,15 +117,15 @@ const hsetex: Run = (draft, key, ...rest) => {
 };
 
 export const FIELD_EXPIRY_ROWS: Rows = {
-  HEXPIRE: [-6, 'write', expire('hexpire', 'EX'), LEVEL.FIVE],
-  HPEXPIRE: [-6, 'write', expire('hpexpire', 'PX'), LEVEL.FIVE],
-  HEXPIREAT: [-6, 'write', expire('hexpireat', 'EXAT'), LEVEL.FIVE],
-  HPEXPIREAT: [-6, 'write', expire('hpexpireat', 'PXAT'), LEVEL.FIVE],
-  HPERSIST: [-5, 'free', hpersist, LEVEL.FIVE],
-  HTTL: [-5, 'read', time('EX'), LEVEL.FIVE],
-  HPTTL: [-5, 'read', time('PX'), LEVEL.FIVE],
-  HEXPIRETIME: [-5, 'read', time('EXAT'), LEVEL.FIVE],
-  HPEXPIRETIME: [-5, 'read', time('PXAT'), LEVEL.FIVE],
-  HGETEX: [-5, 'write', hgetex, LEVEL.FIVE],
-  HSETEX: [-6, 'write', hsetex, LEVEL.FIVE],
+  HEXPIRE: [-6, 'write', expire('hexpire', 'EX'), SINCE.expiringFields],
+  HPEXPIRE: [-6, 'write', expire('hpexpire', 'PX'), SINCE.expiringFields],
+  HEXPIREAT: [-6, 'write', expire('hexpireat', 'EXAT'), SINCE.expiringFields],
+  HPEXPIREAT: [-6, 'write', expire('hpexpireat', 'PXAT'), SINCE.expiringFields],
+  HPERSIST: [-5, 'free', hpersist, SINCE.expiringFields],
+  HTTL: [-5, 'read', time('EX'), SINCE.expiringFields],
+  HPTTL: [-5, 'read', time('PX'), SINCE.expiringFields],
+  HEXPIRETIME: [-5, 'read', time('EXAT'), SINCE.expiringFields],
+  HPEXPIRETIME: [-5, 'read', time('PXAT'), SINCE.expiringFields],
+  HGETEX: [-5, 'write', hgetex, SINCE.expiringFields],
+  HSETEX: [-6, 'write', hsetex, SINCE.expiringFields],
 };

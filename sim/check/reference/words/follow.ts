@@ -2,13 +2,14 @@
  * A group that follows another server, as docs/internals/protocol/commands.md describes it. The
  * simulator names the right group, and valid attempts, numbers and changes.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import type { Copied, Mirrored } from '../etcd/store.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
 import type { Lease } from '../lease.ts';
-import { LEVEL } from '../operands.ts';
 import { listAt, store } from './lists.ts';
 import { fail, modelAt, OK, type Rows, type Run, upper } from './row.ts';
 import { set as setSettings } from './settings.ts';
@@ -114,7 +115,7 @@ function end(draft: Draft, _group: string, attempt: string, floor?: string) {
   draft.revision = Math.max(draft.revision, Number(floor ?? 0) + 1);
   const users = draft.text(USERS, CATALOG);
   if (users !== undefined)
-    mergeUsers(draft, users, floor !== undefined && draft.level > LEVEL.FIVE);
+    mergeUsers(draft, users, floor !== undefined && draft.level >= SINCE.standby);
   draft.remove(USERS, CATALOG);
   return put(draft, headOf('ended', old.api), attempt, old.count, old.position);
 }
@@ -231,22 +232,22 @@ function copyToEtcd(draft: Draft, ...[revision, ...words]: string[]) {
 }
 
 export const FOLLOW_ROWS: Rows = {
-  'FOLLOW BEGIN': [4, 'free', begin, LEVEL.FIVE],
-  'FOLLOW TAKEOVER': [6, 'free', takeOver, LEVEL.SIX],
-  'FOLLOW MOVEIN': [7, 'free', takeOver, LEVEL.SEVEN],
-  'FOLLOW APPLY': [-7, 'free', apply, LEVEL.FIVE],
-  'FOLLOW END': [4, 'free', end, LEVEL.FIVE],
-  'FOLLOW PROMOTE': [5, 'free', end, LEVEL.FIVE],
-  'FOLLOW SEAL': [4, 'free', seal, LEVEL.FIVE],
-  'FOLLOW CLAIM': [4, 'free', claim, LEVEL.FIVE],
-  'FOLLOW UNSEAL': [-4, 'free', unseal, LEVEL.FIVE],
-  'FOLLOW REPORT': [6, 'free', report, LEVEL.SIX],
-  'FOLLOW REJOIN': [5, 'free', rejoin, LEVEL.SIX],
-  'FOLLOW DELUSER': [5, 'free', fenced(deleteUser), LEVEL.SIX],
-  'FOLLOW SETTING': [6, 'free', fenced(setSettings), LEVEL.SIX],
-  'FOLLOW ETCDAPPLY': [-5, 'write', applyToEtcd, LEVEL.FIVE],
-  'FOLLOW ETCDCOPY': [-5, 'write', fenced(copyToEtcd), LEVEL.SIX],
-  'FOLLOW USERS': [3, 'free', edit(setUsers), LEVEL.FIVE],
-  'FOLLOW TOKEN': [4, 'free', edit(setToken), LEVEL.FIVE],
-  'FOLLOW SPLICE': [-5, 'write', edit(splice), LEVEL.FIVE],
+  'FOLLOW BEGIN': [4, 'free', begin, SINCE.following],
+  'FOLLOW TAKEOVER': [6, 'free', takeOver, SINCE.standby],
+  'FOLLOW MOVEIN': [7, 'free', takeOver, SINCE.movesByApi],
+  'FOLLOW APPLY': [-7, 'free', apply, SINCE.following],
+  'FOLLOW END': [4, 'free', end, SINCE.following],
+  'FOLLOW PROMOTE': [5, 'free', end, SINCE.following],
+  'FOLLOW SEAL': [4, 'free', seal, SINCE.following],
+  'FOLLOW CLAIM': [4, 'free', claim, SINCE.following],
+  'FOLLOW UNSEAL': [-4, 'free', unseal, SINCE.following],
+  'FOLLOW REPORT': [6, 'free', report, SINCE.standby],
+  'FOLLOW REJOIN': [5, 'free', rejoin, SINCE.standby],
+  'FOLLOW DELUSER': [5, 'free', fenced(deleteUser), SINCE.standby],
+  'FOLLOW SETTING': [6, 'free', fenced(setSettings), SINCE.standby],
+  'FOLLOW ETCDAPPLY': [-5, 'write', applyToEtcd, SINCE.following],
+  'FOLLOW ETCDCOPY': [-5, 'write', fenced(copyToEtcd), SINCE.etcdMove],
+  'FOLLOW USERS': [3, 'free', edit(setUsers), SINCE.following],
+  'FOLLOW TOKEN': [4, 'free', edit(setToken), SINCE.following],
+  'FOLLOW SPLICE': [-5, 'write', edit(splice), SINCE.following],
 };

@@ -14,9 +14,9 @@ import {
   sine,
   squareRoot,
 } from '../../../../src/base/trigonometry.ts';
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import {
   fail,
@@ -313,17 +313,15 @@ const radius =
 const geosearch: Run = (draft, ...words) => search(draft, 'GEOSEARCH', words);
 const geosearchstore: Run = (draft, into, ...words) => search(draft, 'GEOSEARCHSTORE', words, into);
 
-const { FIVE } = LEVEL;
-
 export const GEO_ROWS: Rows = {
-  GEOADD: [-5, 'write', geoadd, FIVE],
-  GEOPOS: [-2, 'read', eachMember(pointReply, NULL_ARRAY), FIVE],
-  GEOHASH: [-2, 'read', eachMember(geohash, null), FIVE],
-  GEODIST: [-4, 'read', geodist, FIVE],
-  GEOSEARCH: [-7, 'read', geosearch, FIVE],
-  GEOSEARCHSTORE: [-8, 'write', geosearchstore, FIVE],
-  GEORADIUS: [-6, 'write', radius('GEORADIUS'), FIVE],
-  GEORADIUS_RO: [-6, 'read', radius('GEORADIUS_RO'), FIVE],
-  GEORADIUSBYMEMBER: [-5, 'write', radius('GEORADIUSBYMEMBER'), FIVE],
-  GEORADIUSBYMEMBER_RO: [-5, 'read', radius('GEORADIUSBYMEMBER_RO'), FIVE],
+  GEOADD: [-5, 'write', geoadd, SINCE.geo],
+  GEOPOS: [-2, 'read', eachMember(pointReply, NULL_ARRAY), SINCE.geo],
+  GEOHASH: [-2, 'read', eachMember(geohash, null), SINCE.geo],
+  GEODIST: [-4, 'read', geodist, SINCE.geo],
+  GEOSEARCH: [-7, 'read', geosearch, SINCE.geo],
+  GEOSEARCHSTORE: [-8, 'write', geosearchstore, SINCE.geo],
+  GEORADIUS: [-6, 'write', radius('GEORADIUS'), SINCE.geo],
+  GEORADIUS_RO: [-6, 'read', radius('GEORADIUS_RO'), SINCE.geo],
+  GEORADIUSBYMEMBER: [-5, 'write', radius('GEORADIUSBYMEMBER'), SINCE.geo],
+  GEORADIUSBYMEMBER_RO: [-5, 'read', radius('GEORADIUSBYMEMBER_RO'), SINCE.geo],
 };

@@ -1,7 +1,8 @@
 /** A hash with the deadlines of its fields, written from docs/internals/formats/collections.md. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { type Model, NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { CELL_OVERHEAD, type Entry, Hashed, SMALL_HASH } from './hashed.ts';
 import { modelAt } from './row.ts';
 
@@ -45,7 +46,7 @@ export class HashValue implements Model {
   /** The level may rise while the hash stays as it is. */
   get encoding(): string {
     const { size, hasShortParts } = this.stored;
-    const fieldsMax = this.#draft.level >= LEVEL.FIVE ? 512 : 128;
+    const fieldsMax = this.#draft.level >= SINCE.largerSmallHashes ? 512 : 128;
     return size <= fieldsMax && hasShortParts && this.deadlines.size === 0
       ? 'listpack'
       : 'hashtable';
@@ -62,7 +63,7 @@ export class HashValue implements Model {
   }
 
   with(name: string, value: string, deadline: number): HashValue {
-    const small = this.#draft.level >= LEVEL.FIVE ? SMALL_HASH : undefined;
+    const small = this.#draft.level >= SINCE.largerSmallHashes ? SMALL_HASH : undefined;
     return this.#next(this.stored.with(this.#draft, name, value, small), name, deadline);
   }
 

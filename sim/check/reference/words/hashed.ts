@@ -2,10 +2,11 @@
  * Keys with values in the order of a hash or a set, written from
  * docs/internals/formats/collections.md. And the commands that hashes, sets and sorted sets share.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { matchesGlob } from '../glob.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { checkPattern, cursorIn } from './keys.ts';
 import { fail, integer, type Reply, SYNTAX, upper } from './row.ts';
@@ -116,7 +117,7 @@ export function scanOf(
   const options = new Map<string, string>();
   while (entries.length > 0 && rest.length > 0) {
     const name = upper(rest.shift());
-    const isFlag = name === onlyKeys && draft.level >= LEVEL.FIVE;
+    const isFlag = name === onlyKeys && draft.level >= SINCE.moreKeyCommands;
     const operand = isFlag ? '' : (rest.shift() ?? fail(SYNTAX));
     if (name === 'COUNT' ? integer(operand) < 1n : name !== 'MATCH' && !isFlag) fail(SYNTAX);
     options.set(name, operand);

@@ -1,7 +1,8 @@
 /** The commands of hashes. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { STATUS } from '../../../../src/core/types.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { floatSum, integerOf, integerSum } from '../values.ts';
 import { OpenHash } from './hash-value.ts';
 import { scanOf, signedIn } from './hashed.ts';
@@ -97,7 +98,7 @@ export const HASH_ROWS: Rows = {
   HMSET: [-4, 'write', hmset],
   HSETNX: [4, 'write', hsetnx],
   HDEL: [-3, 'free', hdel],
-  HGETDEL: [-5, 'free', hgetdel, LEVEL.FIVE],
+  HGETDEL: [-5, 'free', hgetdel, SINCE.expiringFields],
   HINCRBY: [4, 'write', hincrby],
   HINCRBYFLOAT: [4, 'write', hincrbyfloat],
   HGET: [3, 'read', onHash((hash, name) => hash.get(name))],

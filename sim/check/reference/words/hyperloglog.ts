@@ -2,8 +2,9 @@
  * PFADD, PFCOUNT and PFMERGE, from docs/internals/formats/hyperloglog.md. A sparse value is a list
  * of runs here.
  */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { ErrorReply, OK, type Rows, type Run, valueAt } from './row.ts';
 
 const REGISTERS = 16_384;
@@ -165,7 +166,7 @@ const pfmerge: Run = (draft, ...keys) => {
 };
 
 export const HYPERLOGLOG_ROWS: Rows = {
-  PFADD: [-2, 'write', pfadd, LEVEL.FIVE],
-  PFCOUNT: [-2, 'read', pfcount, LEVEL.FIVE],
-  PFMERGE: [-2, 'write', pfmerge, LEVEL.FIVE],
+  PFADD: [-2, 'write', pfadd, SINCE.hyperLogLog],
+  PFCOUNT: [-2, 'read', pfcount, SINCE.hyperLogLog],
+  PFMERGE: [-2, 'write', pfmerge, SINCE.hyperLogLog],
 };

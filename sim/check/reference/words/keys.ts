@@ -1,8 +1,8 @@
 /** The commands that find, list, delete, move and describe keys. */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { DATABASES, type Place, quotaOf, typeOf } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { noteFlush } from '../trail.ts';
 import { integerOf } from '../values.ts';
 import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
@@ -159,13 +159,13 @@ export const KEY_ROWS: Rows = {
   RENAMENX: [3, 'write', renamenx],
   COPY: [-3, 'write', copy],
   MOVE: [3, 'write', move],
-  SWAPDB: [3, 'write', swapdb, LEVEL.FIVE],
+  SWAPDB: [3, 'write', swapdb, SINCE.moreKeyCommands],
   FLUSHDB: [-1, 'free', flush('database')],
   FLUSHALL: [-1, 'free', flush('all')],
   'OBJECT ENCODING': [3, 'read', encoding],
-  'OBJECT REFCOUNT': [3, 'read', (draft, key) => draft.find(key!) && 1, LEVEL.FIVE],
-  'OBJECT FREQ': [3, 'read', use(NO_FREQUENCY), LEVEL.FIVE],
-  'OBJECT IDLETIME': [3, 'read', use(NO_IDLE_TIME), LEVEL.FIVE],
+  'OBJECT REFCOUNT': [3, 'read', (draft, key) => draft.find(key!) && 1, SINCE.moreKeyCommands],
+  'OBJECT FREQ': [3, 'read', use(NO_FREQUENCY), SINCE.eviction],
+  'OBJECT IDLETIME': [3, 'read', use(NO_IDLE_TIME), SINCE.eviction],
   'MEMORY USAGE': [-3, 'read', usage],
   DBSIZE: [1, 'read', (draft) => draft.count()],
   KEYS: [2, 'read', keys],

@@ -1,7 +1,8 @@
 /** SORT and SORT_RO. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { typeOf } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { RIGHTS } from '../scripts/family.ts';
 import { follows } from './follow.ts';
 import { HASH_ROWS } from './hashes.ts';
@@ -19,7 +20,7 @@ const onList = (name: string): Run => LIST_ROWS[name]![2];
 function checkPattern(draft: Draft, option: string, pattern: string): void {
   const refuse = (why: string): never => fail(`${option} option of SORT ${why}`);
   const namesKeys = pattern.includes('*');
-  if (draft.level < LEVEL.FIVE && (option === 'BY' ? namesKeys : pattern !== '#')) {
+  if (draft.level < SINCE.moreKeyCommands && (option === 'BY' ? namesKeys : pattern !== '#')) {
     refuse('is not supported with a pattern. Read the other keys in a script.');
   }
   if (namesKeys && draft.isSplit) refuse('denied with several groups.');

@@ -1,5 +1,6 @@
 /** XINFO and XPENDING. */
-import { LEVEL } from '../operands.ts';
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import {
   fail,
   integer,
@@ -184,6 +185,6 @@ export const STREAM_INFO_ROWS: Rows = {
   'XINFO STREAM': [-3, 'read', whole],
   'XINFO GROUPS': [3, 'read', groups],
   'XINFO CONSUMERS': [4, 'read', consumers],
-  'XINFO IDLE': [4, 'read', idle, LEVEL.SIX],
+  'XINFO IDLE': [4, 'read', idle, SINCE.redis8],
   XPENDING: [-3, 'read', xpending],
 };

@@ -1,8 +1,9 @@
 /** Idempotent XADD. It shares XXH3 with the real store, whose own test compares it with the C library. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { xxh128 } from '../../../../src/core/commands/strings/xxh3.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { bigEndian } from '../values.ts';
 import { follows } from './follow.ts';
 import { fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
@@ -137,7 +138,7 @@ const xidmprestore: Run = (draft, key, seconds, size, added, duplicates, ...word
 };
 
 export const STREAM_PRODUCER_ROWS: Rows = {
-  XCFGSET: [-2, 'free', xcfgset, LEVEL.SIX],
-  XIDMPRECORD: [5, 'write', xidmprecord, LEVEL.SIX],
-  XIDMPRESTORE: [-6, 'write', xidmprestore, LEVEL.SIX],
+  XCFGSET: [-2, 'free', xcfgset, SINCE.redis8],
+  XIDMPRECORD: [5, 'write', xidmprecord, SINCE.redis8],
+  XIDMPRESTORE: [-6, 'write', xidmprestore, SINCE.redis8],
 };

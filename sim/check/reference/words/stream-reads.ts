@@ -1,6 +1,7 @@
 /** XREAD and XREADGROUP, which never wait in the store. No workload's reply comes near 15 MiB. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import {
   fail,
@@ -37,7 +38,7 @@ function checkTimeout(draft: Draft, word: string, name: string): void {
 function requestIn(draft: Draft, words: string[], name: 'XREAD' | 'XREADGROUP') {
   const request = { count: 0, idle: -1, reader: [] as string[], needsAck: true };
   for (let option = upper(words.shift()); option !== 'STREAMS'; option = upper(words.shift())) {
-    if (option === 'CLAIM' && draft.level < LEVEL.SIX) fail(SYNTAX);
+    if (option === 'CLAIM' && draft.level < SINCE.redis8) fail(SYNTAX);
     if (
       words.length < ({ CLAIM: 1, NOACK: 0, COUNT: 1, BLOCK: 1, GROUP: 2 }[option] ?? fail(SYNTAX))
     )
@@ -80,7 +81,7 @@ const xread: Run = (draft, ...words) => {
         'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
       );
     }
-    if (word === '+' && draft.level >= LEVEL.SIX)
+    if (word === '+' && draft.level >= SINCE.redis8)
       return [key, entries.slice(-1).map(entryReply)] as const;
     const after = word === '$' ? ID_MAX : idIn(word);
     return [
@@ -193,7 +194,7 @@ const xreadgroup: Run = (draft, ...words) => {
   if (name === undefined) fail('Missing GROUP option for XREADGROUP');
   const starts = sources.map(([key, word]) => {
     groupAt(draft, key, name, ' in XREADGROUP with GROUP option');
-    if (word !== '$' && (word !== '+' || draft.level < LEVEL.SIX))
+    if (word !== '$' && (word !== '+' || draft.level < SINCE.redis8))
       return word === '>' ? ID_MAX : idIn(word);
     return fail(
       `The ${word} ID is meaningless in the context of XREADGROUP: you want to read the history of this ` +
@@ -203,7 +204,7 @@ const xreadgroup: Run = (draft, ...words) => {
   });
   const reader = { ...options, draft, consumer: consumer!, time: draft.clockMs };
   const spareBytes = draft.spareBytes - sources.length * (84 + 2 * consumer!.length);
-  const isLimited = draft.level >= LEVEL.FIVE && options.needsAck;
+  const isLimited = draft.level >= SINCE.shorterReplies && options.needsAck;
   let room = isLimited ? Math.max(1, Math.floor(spareBytes / 118)) : Number.POSITIVE_INFINITY;
   const found = sources.map(([key], at) => {
     const [stream, group] = groupAt(draft, key, name);

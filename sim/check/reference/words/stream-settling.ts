@@ -1,6 +1,7 @@
 /** XDELEX, XACKDEL and XNACK. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { fail, integer, type Rows, type Run, SYNTAX, upper } from './row.ts';
 import { idIn, releasedOf, type Stream, streamAt } from './stream.ts';
@@ -89,7 +90,12 @@ const xnack: Run = (draft, key, name, modeWord, ...words) => {
 };
 
 export const STREAM_SETTLING_ROWS: Rows = {
-  XDELEX: [-5, 'free', (draft, key, ...words) => remove(draft, key, null, words), LEVEL.SIX],
-  XACKDEL: [-6, 'free', (draft, key, name, ...words) => remove(draft, key, name, words), LEVEL.SIX],
-  XNACK: [-7, 'free', xnack, LEVEL.SIX],
+  XDELEX: [-5, 'free', (draft, key, ...words) => remove(draft, key, null, words), SINCE.redis8],
+  XACKDEL: [
+    -6,
+    'free',
+    (draft, key, name, ...words) => remove(draft, key, name, words),
+    SINCE.redis8,
+  ],
+  XNACK: [-7, 'free', xnack, SINCE.redis8],
 };

@@ -1,8 +1,8 @@
 /** The model of a stream, and its ids. An id is milliseconds · 2^64 + a sequence number. */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import type { Model } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { CELL_OVERHEAD } from './hashed.ts';
 import { ErrorReply, fail, modelAt, type Reply } from './row.ts';
 
@@ -59,7 +59,7 @@ export const releasedOf = ({ pending }: Group): Pending[] =>
     .sort((left, right) => left.release! - right.release!);
 
 export const oneMore = (draft: Draft, count: bigint): bigint =>
-  draft.level >= LEVEL.SIX && count === 2n ** 63n - 1n ? count : BigInt.asIntN(64, count + 1n);
+  draft.level >= SINCE.redis8 && count === 2n ** 63n - 1n ? count : BigInt.asIntN(64, count + 1n);
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 const lengthBytes = (length: number): number => Math.ceil(length.toString(2).length / 7);

@@ -1,5 +1,6 @@
 /** The commands of streams. */
-import { LEVEL } from '../operands.ts';
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { follows } from './follow.ts';
 import { fail, integer, NULL_ARRAY, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 import {
@@ -43,7 +44,7 @@ class Trimming {
   /** Takes the options from the start of `words`. */
   constructor(words: string[], isAdding: boolean, level: number) {
     for (;;) {
-      if (level >= LEVEL.SIX && this.#readLater(words, isAdding)) continue;
+      if (level >= SINCE.redis8 && this.#readLater(words, isAdding)) continue;
       const option = upper(words[0]);
       if (isAdding && option === 'NOMKSTREAM') this.mayCreate = false;
       else if (words.length < 2 || !['MAXLEN', 'MINID', 'LIMIT'].includes(option)) return;

@@ -1,10 +1,11 @@
 /** The commands that read and write values. */
+
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import { xxh3 } from '../../../../src/core/commands/strings/xxh3.ts';
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import {
   type Calculated,
   floatSum,
@@ -30,7 +31,7 @@ import {
 const CONDITIONS = ['NX', 'XX', 'IFEQ', 'IFNE'];
 const WITH_OPERAND = [...UNITS, 'IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'];
 
-const byDigest = ({ level }: Draft): string[] => (level < LEVEL.SIX ? [] : ['IFDEQ', 'IFDNE']);
+const byDigest = ({ level }: Draft): string[] => (level < SINCE.redis8 ? [] : ['IFDEQ', 'IFDNE']);
 
 /** It shares XXH3 with the real store, whose own test compares it with the C library. */
 function digest(draft: Draft, key: string): string | null {
@@ -266,7 +267,7 @@ export const STRING_ROWS: Rows = {
   GETDEL: [2, 'free', getdel],
   MSET: [-3, 'write', mset],
   MSETNX: [-3, 'write', msetnx],
-  MSETEX: [-4, 'write', msetex, LEVEL.FIVE],
+  MSETEX: [-4, 'write', msetex, SINCE.moreKeyCommands],
   SETRANGE: [4, 'write', setrange],
   APPEND: [3, 'write', append],
   INCR: [2, 'write', (draft, key) => incrby(draft, key, '1')],
@@ -275,7 +276,7 @@ export const STRING_ROWS: Rows = {
   DECRBY: [3, 'write', decrby],
   INCRBYFLOAT: [3, 'write', incrbyfloat],
   DELIFEQ: [3, 'free', (draft, key, value) => delex(draft, key, 'IFEQ', value)],
-  DIGEST: [2, 'read', digest, LEVEL.SIX],
-  INCREX: [-2, 'write', increx, LEVEL.SIX],
+  DIGEST: [2, 'read', digest, SINCE.redis8],
+  INCREX: [-2, 'write', increx, SINCE.redis8],
   DELEX: [-2, 'free', delex],
 };

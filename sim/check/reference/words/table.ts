@@ -6,8 +6,8 @@
  * in sim/workloads/draws/calls.
  */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
-import { LEVEL } from '../operands.ts';
 import { functionRows } from '../scripts/functions.ts';
 import { type Find, scriptRows } from '../scripts/rows.ts';
 import { AUDITED } from '../trail.ts';
@@ -95,7 +95,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...NOTIFICATION_ROWS,
     ...EVICTION_ROWS,
     ...SETTING_COMMAND_ROWS,
-  }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
+  }).map(([name, [arity, access, run, level = SINCE.commandWords]]) => [
     name,
     { arity, access, run, level, nameWords: name.split(' ').length },
   ]),

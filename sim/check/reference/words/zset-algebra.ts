@@ -1,8 +1,8 @@
 /** Unions, intersections and differences of sorted sets. */
 
+import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';
 import { typeOf } from '../key-space.ts';
-import { LEVEL } from '../operands.ts';
 import { atLeast } from './hashed.ts';
 import { fail, integer, type Rows, type Run, SYNTAX, upper } from './row.ts';
 import { byScore, membersReply, type Scored, scoreIn } from './scores.ts';
@@ -41,7 +41,7 @@ function requestIn(draft: Draft, name: string, [numkeys, ...rest]: string[]) {
         input.weight = scoreIn(rest.shift()!, 'weight value is not a float');
     } else if (option === 'AGGREGATE' && isWeighted) {
       const way = upper(rest.shift());
-      request.counts = way === 'COUNT' && draft.level >= LEVEL.SIX;
+      request.counts = way === 'COUNT' && draft.level >= SINCE.redis8;
       request.aggregate = request.counts ? sum : (AGGREGATES[way] ?? fail(SYNTAX));
     } else if (option === 'LIMIT' && name === 'zintercard' && rest.length > 0) {
       request.limit = atLeast(rest.shift()!, 0, "LIMIT can't be negative");

@@ -265,7 +265,7 @@ const TRAITS = {
 export const SORT_COMMANDS = commands('generic', SINCE.collections, [
   [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS | COMMAND.USES_RIGHTS, withTarget(true), sort(true),
     'Returns or stores the elements of a list, set or sorted set in order',
-    { ...TRAITS, events: emitsStored('l', 'sortstore'), keysAtLevel4: withTarget(false), effect: 'stores-last' }],
+    { ...TRAITS, events: emitsStored('l', 'sortstore'), keysBeforePatterns: withTarget(false), effect: 'stores-last' }],
   [`SORT_RO ${OPTIONS}`, -2, READS | COMMAND.USES_RIGHTS, ONE_KEY, sort(false),
     'The same as SORT without STORE, as a read', TRAITS],
 ]);

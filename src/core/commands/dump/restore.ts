@@ -95,7 +95,7 @@ function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection
 
 function* read(payload: Payload, meter: Meter, sink: Sink, level: number): Job {
   const input = inputOf(payload, meter, CONTAINER_BYTES_MAX);
-  input.isBelowLevel6 = level < SINCE.redis8;
+  input.isBeforeRedis8 = level < SINCE.redis8;
   const reader = readerOf(yield* input.byte(), payload.version)!;
   if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
   yield* reader.read(input, sink);

@@ -361,8 +361,8 @@ const STREAMS = 'STREAMS key [key ...] id [id ...]';
 // biome-ignore format: a table
 export const READING_COMMANDS = commands('stream', SINCE.collections, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
-    'Returns the entries after an id, from several streams', { portion: portionOf(false), belowLevel6: withoutClaim(1) }],
+    'Returns the entries after an id, from several streams', { portion: portionOf(false), beforeRedis8: withoutClaim(1) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [CLAIM min-idle-time] [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
     'Delivers new entries to a consumer, or its pending ones again',
-    { events: NO_EVENTS, portion: costly(portionOf(true)), visitsPendingWith: ['CLAIM'], belowLevel6: withoutClaim(4) }],
+    { events: NO_EVENTS, portion: costly(portionOf(true)), visitsPendingWith: ['CLAIM'], beforeRedis8: withoutClaim(4) }],
 ]);

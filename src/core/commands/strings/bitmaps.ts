@@ -125,8 +125,8 @@ const bitpos: Run = (args, keys, out) => {
 const OPERATORS = ['AND', 'OR', 'XOR', 'NOT'] as const;
 /** These compare the first source with the union of the others. */
 const COMPARING = ['DIFF', 'DIFF1', 'ANDOR'] as const;
-const LEVEL_6_OPERATORS = [...OPERATORS, ...COMPARING, 'ONE'] as const;
-type Operator = (typeof LEVEL_6_OPERATORS)[number];
+const REDIS_8_OPERATORS = [...OPERATORS, ...COMPARING, 'ONE'] as const;
+type Operator = (typeof REDIS_8_OPERATORS)[number];
 
 /** `result` starts as zeros. */
 function operate(operator: Operator, result: Uint8Array, sources: readonly Uint8Array[]): void {
@@ -143,7 +143,7 @@ function operate(operator: Operator, result: Uint8Array, sources: readonly Uint8
 }
 
 const bitop: Run = (args, keys, out) => {
-  const operation = args.oneOf(1, keys.level < SINCE.redis8 ? OPERATORS : LEVEL_6_OPERATORS);
+  const operation = args.oneOf(1, keys.level < SINCE.redis8 ? OPERATORS : REDIS_8_OPERATORS);
   if (operation === null) return out.error(SYNTAX_ERROR_TEXT);
   if (operation === 'NOT' && args.count !== 4) {
     return out.error('ERR BITOP NOT must be called with a single source key.');

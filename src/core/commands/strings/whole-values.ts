@@ -32,11 +32,11 @@ import { BAD_DIGEST, DIGEST_OPTIONS, digestCondition } from './digests.ts';
 
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
-const LEVEL_6_SET_OPTIONS = [...SET_OPTIONS, ...DIGEST_OPTIONS] as const;
+const REDIS_8_SET_OPTIONS = [...SET_OPTIONS, ...DIGEST_OPTIONS] as const;
 const READING_OPTIONS = ['GET', 'IFEQ', 'IFNE'];
 const GETEX_OPTIONS = [...TIMES, 'PERSIST'] as const;
 const MSETEX_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX'] as const;
-type Option = (typeof LEVEL_6_SET_OPTIONS | typeof GETEX_OPTIONS)[number];
+type Option = (typeof REDIS_8_SET_OPTIONS | typeof GETEX_OPTIONS)[number];
 
 export const CONDITIONS = {
   NX: CONDITION.ABSENT,
@@ -103,7 +103,7 @@ const set: Translate = (call) => {
   const options = readOptions(
     args,
     3,
-    (call.level ?? 0) < SINCE.redis8 ? SET_OPTIONS : LEVEL_6_SET_OPTIONS,
+    (call.level ?? 0) < SINCE.redis8 ? SET_OPTIONS : REDIS_8_SET_OPTIONS,
   );
   if (options === null) return SYNTAX_ERROR;
   const unit = unitOf(options);
@@ -209,7 +209,7 @@ const msetex: Translate = ({ args, payload }) => {
 export const SET_COMMANDS = translated('string', SINCE.transactions, [
   ['SET key value [NX | XX | IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
     'Sets a value, with an optional condition and expiry',
-    { readingOptions: [...READING_OPTIONS, ...DIGEST_OPTIONS], belowLevel6: { readingOptions: READING_OPTIONS }, replaces: 'values' }],
+    { readingOptions: [...READING_OPTIONS, ...DIGEST_OPTIONS], beforeRedis8: { readingOptions: READING_OPTIONS }, replaces: 'values' }],
   ['SETNX key value', 3, GROWS, ONE_KEY, setnx, 'Sets a value if the key is missing', { replaces: 'values' }],
   ['SETEX key seconds value', 4, GROWS | BLIND, ONE_KEY, setex(UNITS.EX),
     'Sets a value with a time to live in seconds', { replaces: 'timed-value' }],

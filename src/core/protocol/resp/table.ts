@@ -9,7 +9,7 @@ import { error, type Reply, refusal, wrongArity } from '../../commands/replies.t
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { ABSENT_COMMANDS } from './absent.ts';
-import { ACL_COMMANDS, aclCommandsOfLevel5, EARLIER_ACL_COMMANDS } from './commands/acl.ts';
+import { ACL_COMMANDS, aclQueryCommands, EARLIER_ACL_COMMANDS } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { CLUSTER_COMMANDS } from './commands/cluster.ts';
@@ -51,7 +51,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...CROSSSLOT_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
-  ...aclCommandsOfLevel5(() => indexAt(FEATURE_LEVEL_MAX)),
+  ...aclQueryCommands(() => indexAt(FEATURE_LEVEL_MAX)),
   ...LOCAL_MEMBER_COMMANDS,
   ...describingCommands((level) => indexAt(level)),
 ];

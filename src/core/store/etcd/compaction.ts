@@ -47,7 +47,9 @@ function isShortOfRoom(space: EtcdSpace): boolean {
   const { state, historyBytes } = space;
   const { quotaBytes, featureLevel } = state.settings!;
   const limitBytes =
-    featureLevel < SINCE.etcdLimits ? quotaBytes : (state.eviction?.shareBytes ?? state.limitBytes);
+    featureLevel < SINCE.etcdHistoryRoom
+      ? quotaBytes
+      : (state.eviction?.shareBytes ?? state.limitBytes);
   if (historyBytes <= limitBytes / WORTH_SHARE) return false;
   if (historyBytes <= Math.min(quotaBytes / WORTH_SHARE, KEPT_BYTES_MIN)) return false;
   return space.roomUnder(limitBytes) < Math.min(limitBytes / SHORT_SHARE, historyBytes);
@@ -58,7 +60,7 @@ function isOverdrawn(space: EtcdSpace): boolean {
   const { quotaBytes, featureLevel } = space.state.settings!;
   const slackBytes = quotaBytes / WORTH_SHARE;
   return (
-    featureLevel >= SINCE.etcdLimits &&
+    featureLevel >= SINCE.etcdHistoryRoom &&
     space.historyBytes > slackBytes &&
     space.roomBytes < -slackBytes
   );

@@ -13,7 +13,7 @@ import type { StoreState } from '../state.ts';
 
 /** The history that rule 1 leaves out. */
 export const uncountedHistoryBytes = ({ etcd, settings }: StoreState): number =>
-  etcd !== null && settings!.featureLevel >= SINCE.etcdLimits ? etcd.historyBytes : 0;
+  etcd !== null && settings!.featureLevel >= SINCE.etcdHistoryRoom ? etcd.historyBytes : 0;
 
 /** The quota without the part of the reserve that etcd's present keys and leases do not use. */
 export function unreservedQuotaBytes({ etcd, settings, etcdReserveBytes }: StoreState): number {

@@ -61,7 +61,7 @@ const isChange = ({ kind }: Operation): boolean => kind !== KIND.RANGE;
 
 /** Operations that only read can still be refused after they have run. */
 const needsMeasuring = ({ state }: EtcdSpace, chosen: readonly Operation[]): boolean =>
-  state.settings!.featureLevel >= SINCE.etcdLimits &&
+  state.settings!.featureLevel >= SINCE.measuredEtcdReplies &&
   chosen.some(returnsKeys) &&
   chosen.some(isChange);
 

@@ -56,7 +56,7 @@ export function continueEtcdWrite({ etcd, scratch }: StoreState): void {
 }
 
 function* applyRequest(space: EtcdSpace, request: Request, lane: ResultLane): Job {
-  const isMeasured = space.state.settings!.featureLevel >= SINCE.etcdLimits;
+  const isMeasured = space.state.settings!.featureLevel >= SINCE.measuredEtcdReplies;
   const reply = new Reply(space, isMeasured ? MEASURED_REPLY_BYTES_MAX : WRITE_REPLY_BYTES_MAX);
   const present = space.revision;
   const run: Run = { space, reply, pauseBytes: Number.MAX_SAFE_INTEGER, present, oldest: present };

@@ -66,9 +66,10 @@ const isCallable = (command: Command): boolean =>
 function releasedRows(rows: readonly Callable[]): Callable[] {
   const level = Math.max(...rows.map((row) => row.level));
   return rows.flatMap((row) => {
-    const { keysAtLevel4, belowLevel6 } = row;
-    if (level === SINCE.scripts && keysAtLevel4 !== null) return [{ ...row, keys: keysAtLevel4 }];
-    return level < SINCE.redis8 && belowLevel6 !== null ? [{ ...row, ...belowLevel6 }] : [];
+    const { keysBeforePatterns, beforeRedis8 } = row;
+    if (level === SINCE.scripts && keysBeforePatterns !== null)
+      return [{ ...row, keys: keysBeforePatterns }];
+    return level < SINCE.redis8 && beforeRedis8 !== null ? [{ ...row, ...beforeRedis8 }] : [];
   });
 }
 
@@ -91,7 +92,7 @@ const OUTSIDE = (
   'HELLO INFO MODULE MONITOR MULTI PSUBSCRIBE PUBSUB PUNSUBSCRIBE QUIT RESET SCRIPT SLOWLOG ' +
   'SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE UNSUBSCRIBE UNWATCH WAIT WATCH'
 ).split(' ');
-const OUTSIDE_FROM_LEVEL_5 = [...OUTSIDE, 'FCALL', 'FCALL_RO', 'LATENCY', 'ROLE', 'WAITAOF'];
+const MORE_OUTSIDE = [...OUTSIDE, 'FCALL', 'FCALL_RO', 'LATENCY', 'ROLE', 'WAITAOF'];
 
 /** The command at that feature level, or the text of an error. */
 export function findCallable(args: Arguments, level: number): Callable | string {
@@ -99,7 +100,7 @@ export function findCallable(args: Arguments, level: number): Callable | string 
   const command = index.find(args);
   if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
   const isParent = index.entry(args, 0) !== null;
-  const outside = level < SINCE.moreInScripts ? OUTSIDE : OUTSIDE_FROM_LEVEL_5;
+  const outside = level < SINCE.moreInScripts ? OUTSIDE : MORE_OUTSIDE;
   if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
   return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
 }

@@ -10,9 +10,11 @@
  *    are gone, or have the replies.
  * 3. At twice the budget, the least recently used sessions lose them anyway.
  */
+
+import { SINCE } from '../../capabilities.ts';
 import { SESSION_RESULT_BYTES_MAX } from '../../types.ts';
 import { dropSessionValues } from '../changes.ts';
-import { isAtCommandsLevel } from '../databases.ts';
+import { hasCapability } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import type { Session } from './sessions.ts';
 
@@ -24,7 +26,7 @@ const isOver = ({ sessions, settings }: StoreState, budgets: number): boolean =>
   sessions.resultBytes > budgets * settings!.sessionResultBytesMax;
 
 export function mayKeep(state: StoreState, bytes: number): boolean {
-  if (isAtCommandsLevel(state)) return true;
+  if (hasCapability(state, SINCE.wholeResults)) return true;
   const { sessions, settings } = state;
   const fits = sessions.resultBytes + bytes <= settings!.sessionResultBytesMax;
   return bytes <= SESSION_RESULT_BYTES_MAX && fits;
@@ -32,13 +34,14 @@ export function mayKeep(state: StoreState, bytes: number): boolean {
 
 /** Rule 1. */
 export function mustAcknowledge(state: StoreState, session: Session, sequence: number): boolean {
-  if (!isOver(state, 1) || sequence <= session.floor || !isAtCommandsLevel(state)) return false;
+  if (!isOver(state, 1) || sequence <= session.floor || !hasCapability(state, SINCE.wholeResults))
+    return false;
   return session.resultBytes * SMALL_SHARE > state.settings!.sessionResultBytesMax;
 }
 
 /** Rule 2. */
 export function dropSilentValues(state: StoreState): void {
-  if (!isAtCommandsLevel(state)) return;
+  if (!hasCapability(state, SINCE.wholeResults)) return;
   const { sessions } = state;
   for (let session = sessions.oldest(); session !== null; session = session.newer) {
     if (!isOver(state, 1) || sessions.time - session.lastUsedTime <= SILENT_MS) return;
@@ -48,7 +51,7 @@ export function dropSilentValues(state: StoreState): void {
 
 /** Rule 3. `newest` has just kept a result. */
 export function dropExcessValues(state: StoreState, newest: Session): void {
-  if (!isOver(state, 2) || !isAtCommandsLevel(state)) return;
+  if (!isOver(state, 2) || !hasCapability(state, SINCE.wholeResults)) return;
   let session = state.sessions.oldest()!;
   for (; session !== newest && isOver(state, 1); session = session.newer!) {
     dropSessionValues(state, session);

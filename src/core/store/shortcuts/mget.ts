@@ -6,13 +6,14 @@
  */
 import { putU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import { mayBeMget } from '../../commands/frequent.ts';
 import { LIST_HEAD_BYTES } from '../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import type { ResultLane } from '../../results.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { isAtCommandsLevel } from '../databases.ts';
+import { hasCapability } from '../databases.ts';
 import { isRestoring } from '../restore.ts';
 import type { StoreState } from '../state.ts';
 import { LOOK_AHEAD_KEYS } from '../table/look-ahead.ts';
@@ -27,7 +28,8 @@ export function mgetWords(state: StoreState, bytes: Uint8Array, view: CommandVie
   const { operation, flags, keyBytes, valueAt, valueBytes } = view;
   if (operation !== OPERATION.READ_COMMANDS || flags !== 0 || keyBytes !== 0) return null;
   if (valueBytes < NAME_AT + 4 || !mayBeMget(bytes, valueAt + NAME_AT)) return null;
-  if (isLarge(valueBytes) || !isAtCommandsLevel(state) || isRestoring(state)) return null;
+  if (isLarge(valueBytes) || !hasCapability(state, SINCE.commandWords) || isRestoring(state))
+    return null;
   const { list } = state.scratch.transaction;
   const isMget = list.readLone(bytes, valueAt, valueAt + valueBytes)?.name === 'mget';
   return isMget && list.database === 0 && list.args.count <= LOOK_AHEAD_KEYS + 1 ? list.args : null;

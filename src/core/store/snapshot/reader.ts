@@ -180,7 +180,7 @@ export class SnapshotReader {
   #isExpected(kind: number): boolean {
     const isFirst = this.#blocks === 1;
     if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
-    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= SINCE.commandWords;
+    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= SINCE.wholeResults;
     return kind > 0 && kind <= BLOCK_KIND.END;
   }
 

@@ -8,7 +8,7 @@
  * 3. Key objects are reused, so that a small transaction allocates none. A large one packs its small
  *    arrays (packed-bytes.ts).
  * 4. The pages of collections are the exception. They change in place, and `end` restores them
- *    unless they were committed (collections/pages.ts).
+ *    unless they were committed (collections/page-table.ts).
  */
 
 import { assert } from '../../../base/assert.ts';

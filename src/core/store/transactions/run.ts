@@ -8,6 +8,7 @@
 
 import { equalBytes, putU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { ResultLane } from '../../results.ts';
@@ -21,7 +22,7 @@ import {
 } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { isAtCommandsLevel } from '../databases.ts';
+import { hasCapability } from '../databases.ts';
 import { noteRefusal } from '../quota-refusals.ts';
 import type { StoreState } from '../state.ts';
 import { noteFlush } from '../trail.ts';
@@ -58,7 +59,7 @@ export function runTransaction(
   }
   command.begin(bytes, valueAt, end);
   draft.begin(state);
-  context.hasDatabases = isAtCommandsLevel(state);
+  context.hasDatabases = hasCapability(state, SINCE.databases);
   context.isLogged = operation === OPERATION.TRANSACTION;
   context.call.targetDatabase = draft.database;
   context.call.wantedType = null;

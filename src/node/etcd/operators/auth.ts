@@ -51,7 +51,7 @@ const BAD_PASSWORD = ours(
   GRPC.INVALID_ARGUMENT,
   `send the password itself, with at most ${PASSWORD_BYTES_MAX} bytes, and not its hash`,
 );
-const NEEDS_LEVEL_6 = ours(
+const USERS_NEED_UPGRADE = ours(
   GRPC.FAILED_PRECONDITION,
   'changing users and roles needs feature level 6; upgrade all nodes, then run kv config set feature-level 6',
 );
@@ -171,7 +171,7 @@ function revokePermission(request: Message<'RoleRevokePermissionRequest'>): Chan
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
   if (!mayChangeUsers(caller.user)) return deny(node, caller);
   if (node.connections.logins.accessControl.isSeeding) return NOT_READY;
-  return storeOf(node).settings!.featureLevel < SINCE.etcdUsers ? NEEDS_LEVEL_6 : null;
+  return storeOf(node).settings!.featureLevel < SINCE.etcdUsers ? USERS_NEED_UPGRADE : null;
 }
 
 const changing = <Name extends MessageName>(

@@ -164,7 +164,7 @@ export const ACL_COMMANDS = [
 
 /** `index` is asked only when a command runs, because it holds these rows too. */
 // biome-ignore format: a table
-export const aclCommandsOfLevel5 = (index: IndexOf): readonly AnyCommand[] =>
+export const aclQueryCommands = (index: IndexOf): readonly AnyCommand[] =>
   translated<Answer>('server', SINCE.commandRights, [
     ['ACL|CAT [category]', -2, LOCAL | SLOW, NO_KEY, categories(index),
       'Lists the ACL categories, or the commands in one category'],

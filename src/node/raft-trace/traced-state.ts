@@ -4,7 +4,7 @@ import { currentConfiguration, type RaftState, type Role } from '../../core/raft
 import type { Configuration, Member } from '../../core/types.ts';
 import type { TraceConfChange, TraceEvent, TraceName, TraceRole } from './event.ts';
 
-export interface View {
+export interface TracedState {
   readonly nid: string;
   term: number;
   vote: string;
@@ -14,7 +14,7 @@ export interface View {
   configuration: Configuration;
 }
 
-export function viewOf(raft: RaftState): View {
+export function tracedStateOf(raft: RaftState): TracedState {
   return {
     nid: `${raft.config.self.id}`,
     term: raft.currentTerm,
@@ -26,8 +26,8 @@ export function viewOf(raft: RaftState): View {
   };
 }
 
-export function eventOf(name: TraceName, view: View): TraceEvent {
-  const { nid, term, vote, commit, role, log, configuration } = view;
+export function eventOf(name: TraceName, traced: TracedState): TraceEvent {
+  const { nid, term, vote, commit, role, log, configuration } = traced;
   const conf = [idsOf(configuration.voters), idsOf(configuration.outgoing)] as const;
   return { name, nid, state: { term, vote, commit }, role, log, conf };
 }

@@ -9,7 +9,10 @@ import { NODE_ORDER } from '../.dependency-cruiser.mjs';
 const ROOT = join(import.meta.dirname, '..');
 const FILES_MAX = 30;
 /** The map names every folder directly in these. */
-const LISTED = ['src/', 'src/core/', 'src/node/', 'src/runtime/', 'sim/', 'sim/workloads/'];
+const LISTED = [
+  ...['src/', 'src/core/', 'src/node/', 'src/runtime/', 'src/backup/', 'src/transfer/'],
+  ...['sim/', 'sim/workloads/', 'sim/scenarios/', 'sim/check/'],
+];
 
 /** An indented name is inside the last name that is not. */
 function mappedFolders(): string[] {

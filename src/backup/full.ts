@@ -53,7 +53,7 @@ export interface GroupSnapshot {
 export interface Written {
   readonly manifest: FullManifest;
   readonly bytes: number;
-  /** How current the copy of a standby is. Null: the cluster is none. */
+  /** Which writes of another site the file may lack. Null: the cluster takes writes itself. */
   readonly standby: string | null;
 }
 
@@ -176,7 +176,11 @@ export async function patiently<Result>(
   const snapshotOf = async (group: number): Promise<GroupSnapshot> => {
     const mark = await source.position(group, signal, earlier?.[group]);
     // This spares the node a snapshot that would be refused.
-    if (isOnlyRedis !== true) demandComplete(source.incomplete[group]!, allowsIncomplete);
+    if (isOnlyRedis !== true && source.incomplete[group] !== null) {
+      // The refusal names an API that is complete, and its keys may be in any group.
+      for (let other = 0; other < groups; other++) await source.position(other, signal);
+      demandComplete(source.incomplete[group]!, allowsIncomplete, source.sparedApi);
+    }
     const of = groups > 1 ? ` of group ${group}` : '';
     const bytes = await source.snapshot(
       mark,

@@ -9,12 +9,15 @@ import * as recover from '../cli/recover.ts';
 import * as restore from '../cli/restore.ts';
 import { runToExit } from '../cli/testing/captured.ts';
 import { FOLLOW_RECORD } from '../core/commands/follow/phases.ts';
+import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import { writeFull } from './full.ts';
+import { Folder } from './places/folder.ts';
 import { replicaAt } from './replica.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
+import { KEYS, S3Mock, refusal as s3Refusal } from './testing/s3-mock.ts';
 import { start } from './testing/standby-stage.ts';
 import { planLatest } from './timeline.ts';
 
@@ -159,4 +162,59 @@ test('an archive and a standby keep the last complete state of a source that is 
   for (const node of [target, spare]) {
     expect([await node.run('EXISTS old'), await node.run('EXISTS new')]).toEqual([0, 1]);
   }
+});
+
+test('--force keeps a backup of lost writes, also after the cluster has written more than those', async () => {
+  const node = await LoneNode.boot();
+  const file = join(node.directory, 'latest.apexkv');
+  await node.run('SET a 1');
+  const putBack = await node.copy();
+  await node.run('SET lost 1', 'SET lost 2', 'SET lost 3');
+  await create(node, file);
+  await putBack();
+  const recovery = ['recover', node.path, '--to', file, '--force'];
+  expect(await kv(...recovery)).toEqual(refusal(/has later entries than these directories/));
+  await node.start();
+  await node.run(...Array.from({ length: 20 }, (_, key) => `SET ${key} 1`));
+  expect(await create(node, file, '--force')).toEqual(refusal(/was set back/));
+});
+
+test('a key that may only list and put stores a backup, and is told what --force cannot check', async () => {
+  const node = await LoneNode.boot();
+  const s3 = await S3Mock.open(node.directory);
+  Object.assign(process.env, KEYS);
+  s3.intercept = (request) =>
+    /^(GET \w|DELETE)/.test(request) ? s3Refusal(403, 'AccessDenied', 'No.') : null;
+  const run = () => create(node, 's3://backups/latest.apexkv', '--force');
+  expect(await run()).toEqual(saying(0, /^s3:\S+ 0 keys/));
+  expect(await run()).toEqual(saying(0, /warning: the file is replaced without a check/));
+});
+
+test('a backup of a site that a cut-over has left says so', async () => {
+  const node = await LoneNode.boot();
+  await node.run('SET a 1', 'FOLLOW SEAL 0 seal', 'FOLLOW CLAIM 0 seal');
+  expect(await create(node, join(node.directory, 'old.apexkv'))).toEqual(
+    saying(0, /the writes of its successor are missing/),
+  );
+});
+
+test("an archive protects the Redis keys while a move fills etcd's", async () => {
+  const node = await LoneNode.boot({ groupCount: groupCountFor(3) });
+  const [spare, path] = [await LoneNode.boot(), join(node.directory, 'archive')];
+  await node.run('SET live:1 1');
+  await node.client.callAll([['FOLLOW', 'MOVEIN', 0, 'one', 'none', '', 'ETCD']]);
+  expect(await create(node, path)).toEqual(refusal(/the Redis keys are complete/));
+  const archiver = await node.follow(new Folder(path));
+  await archiver.progress.untilSaid(/the Redis keys are complete.*The archive goes on/);
+  await node.run('SET live:2 1');
+  await archiver.untilStored();
+  const restore = (...flags: string[]) => kv('restore', path, ...at(spare), ...flags);
+  expect(await restore('--dry-run')).toEqual(refusal(/--allow-incomplete/));
+  expect(await restore('--dry-run', FLAG)).toEqual(saying(0, /2 keys/));
+  expect(await restore('--dry-run', '--db=0', '--prefix=live:')).toEqual(saying(0, /2 keys/));
+
+  await node.run('FOLLOW END 0 one');
+  await until(() => archiver.follower.writer.base!.manifest.incomplete === undefined);
+  await archiver.stop();
+  expect(await restore()).toEqual(saying(0, /restored 2 keys/));
 });

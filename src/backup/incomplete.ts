@@ -2,6 +2,7 @@
 
 import {
   FOLLOW_RECORD,
+  isOfOtherApi,
   type MovedApi,
   REPORT_RECORD,
   readFollowRecord,
@@ -13,6 +14,7 @@ import {
   type Incompleteness,
   incompletenessIn,
   incompletenessOf,
+  type KeysByApi,
 } from '../core/store/completeness.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -26,18 +28,34 @@ import { clockOf, type FullManifest, keysIn, shortId } from './manifest.ts';
 import type { Plan } from './timeline.ts';
 
 /** `isAllowed` is undefined for a command without the flag. */
-export function demandComplete(state: Incompleteness | null, isAllowed?: boolean): void {
+export function demandComplete(
+  state: Incompleteness | null,
+  isAllowed?: boolean,
+  spared: keyof KeysByApi | null = null,
+): void {
   const refusal = whyNotCopy(state, isAllowed);
-  if (refusal !== null) throw new BackupError('SOURCE_INCOMPLETE', refusal);
+  if (refusal === null) return;
+  const rest = spared === null ? '' : `: ${sparedText(spared)}`;
+  throw new BackupError('SOURCE_INCOMPLETE', refusal + rest);
 }
+
+export const sparedText = (api: keyof KeysByApi): string =>
+  api === 'redis'
+    ? "the Redis keys are complete, while a move is filling etcd's"
+    : "etcd's keys are complete, while a move is filling the Redis keys";
 
 /** What a manifest says of a backup of this state. */
 export const causeText = (state: Incompleteness): string => `the cluster was ${stateText(state)}`;
 
-/** How current a standby's copy is, from the catalog of group 0. Null: the cluster has no such copy. */
-export function standbyTextOf(catalog: Catalog): string | null {
-  const { phase } = readFollowRecord(catalog.read(FOLLOW_RECORD));
-  if (phase !== 'following' || incompletenessIn(catalog) !== null) return null;
+/** Which writes of another site a complete copy may lack, from the catalog of group 0. Null: none. */
+export function standbyTextOf(catalog: Catalog, api: MovedApi = 'all'): string | null {
+  const record = readFollowRecord(catalog.read(FOLLOW_RECORD));
+  // A cut-over claims the seal before it opens the other site.
+  if (record.phase === 'sealed' && record.count > 0) {
+    return 'the cluster was sealed by a cut-over, so the writes of its successor are missing';
+  }
+  if (record.phase !== 'following' || isOfOtherApi(record, api)) return null;
+  if (incompletenessIn(catalog) !== null) return null;
   const currentAt = readFollowReport(catalog.read(REPORT_RECORD))?.currentAt ?? 0;
   const writes = currentAt > 0 ? `writes after ${timeText(currentAt)}` : 'latest writes';
   return `the cluster was following a source, whose ${writes} may be missing`;
@@ -59,9 +77,13 @@ function admit(cause: string, { progress, allowsIncomplete }: Restore): void {
 
 /** Checks what the manifests say, before a restore reads any data. */
 export function admitFiles(restore: Restore): void {
-  // Groups may come from different files. A log may lead on from its snapshot to a complete state.
-  const withoutLog = restore.plan.groups.filter(({ logs }) => logs.length === 0);
-  for (const full of new Set(withoutLog.map(({ bases }) => bases[0]!))) admitFile(full, restore);
+  // Groups may come from different files. An idle group has no log, while that of another group may
+  // lead on from the same file to a complete state. `admitState` judges such a file.
+  const { groups } = restore.plan;
+  const continued = groups.filter(({ logs }) => logs.length > 0).flatMap(({ bases }) => bases);
+  for (const full of new Set(groups.map(({ bases }) => bases[0]!))) {
+    if (!continued.includes(full)) admitFile(full, restore);
+  }
 }
 
 function admitFile({ path, manifest }: Full, restore: Restore): void {
@@ -83,8 +105,12 @@ export function admitState(state: StoreState, restore: Restore, api: MovedApi = 
     const cause = `at that time the cluster itself was ${stateText(found)}`;
     throw new BackupError('BACKUP_NOT_FOUND', cause);
   }
-  if (found !== null) admit(`group ${group} lacks keys, because ${causeText(found)}`, restore);
-  const standby = group === CATALOG_GROUP ? standbyTextOf(catalogIn(state)) : null;
+  if (found !== null) {
+    const spared = (['redis', 'etcd'] as const).find((it) => incompletenessOf(state, it) === null);
+    const rest = spared === undefined ? '' : ` (${sparedText(spared)})`;
+    admit(`group ${group} lacks keys, because ${causeText(found)}${rest}`, restore);
+  }
+  const standby = group === CATALOG_GROUP ? standbyTextOf(catalogIn(state), api) : null;
   if (standby !== null) restore.progress.say(`note: ${standby}`);
 }
 
@@ -100,10 +126,20 @@ export function demandSuccessor(path: string, old: FullManifest, next: FullManif
   if (before > 0 && now === 0) cause = `the cluster is empty, and ${counts}`;
   else if (!isSame && 2 * now < before) {
     cause = `${counts} of cluster ${shortId(old.cluster)}, and this other cluster has only ${now}`;
-  } else if (isSame && old.groups.some((it) => it.revision > next.groups[it.group]!.revision)) {
-    cause = `the cluster was set back, because ${path} has later writes than it`;
+  } else if (isSame && old.groups.some(({ group, index }) => index > next.groups[group]!.index)) {
+    cause =
+      next.origin === 'recover'
+        ? `${path} has later entries than these directories`
+        : setBackText(path);
   }
-  if (cause === null) return;
+  if (cause !== null) throw keeping(cause);
+}
+
+export const setBackText = (path: string): string =>
+  `the cluster was set back, because ${path} has writes that it has lost`;
+
+/** The refusal to replace a file. */
+export function keeping(cause: string): BackupError {
   const advice = `The file stays as it is. Name another one, or replace it with ${ALLOW_FLAG}`;
-  throw new BackupError('SOURCE_INCOMPLETE', `${cause}. ${advice}`);
+  return new BackupError('SOURCE_INCOMPLETE', `${cause}. ${advice}`);
 }

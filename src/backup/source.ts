@@ -24,7 +24,7 @@ import { faultIn } from '../client/http-caller.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
 import { boundsOf, type Evidence, verdictOn } from '../core/lineage.ts';
-import type { Incompleteness } from '../core/store/completeness.ts';
+import type { Incompleteness, KeysByApi } from '../core/store/completeness.ts';
 import type { Testimony } from '../core/switch-over/history.ts';
 import {
   BACKUP_PATH,
@@ -60,6 +60,7 @@ export class Source {
   groups = 0;
   /** By group: what its latest position has said. */
   readonly incomplete: (Incompleteness | null)[] = [];
+  readonly #apis: (KeysByApi | undefined)[] = [];
   readonly #addresses: readonly Address[];
   readonly #access: Access;
   readonly #reader: BackupReader;
@@ -92,6 +93,21 @@ export class Source {
     source.cluster = cluster;
     source.groups = leads.length;
     return source;
+  }
+
+  /** Whether every group has given a position, and so has said whether it is complete. */
+  get hasHeardAll(): boolean {
+    return Object.keys(this.incomplete).length === this.groups;
+  }
+
+  /** The API that has keys, and all of them, while a move fills the other one (ADR 0109). */
+  get sparedApi(): keyof KeysByApi | null {
+    if (!this.incomplete.some(Boolean)) return null;
+    const isSpared = (api: keyof KeysByApi): boolean => {
+      const states = this.#apis.map((it) => it?.[api] ?? 'incomplete');
+      return states.includes('complete') && !states.includes('incomplete');
+    };
+    return (['redis', 'etcd'] as const).find(isSpared) ?? null;
   }
 
   /**
@@ -128,15 +144,16 @@ export class Source {
     group: number,
     entry?: number,
     signal?: AbortSignal,
-  ): Promise<Omit<PositionAnswer, 'incomplete'>> {
+  ): Promise<Omit<PositionAnswer, 'incomplete' | 'apis'>> {
     const isLast = (node: Address): number => Number(addressText(node) === this.#last);
     const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
     const path = this.#pathOf('position', group) + (entry === undefined ? '' : `&entry=${entry}`);
     const call = { path, method: 'GET', signal } as const;
     return await firstOf(nodes, async (node) => {
       const response = await this.#request(node, call);
-      const { incomplete = null, ...position } = await jsonOf<PositionAnswer>(response);
+      const { incomplete = null, apis, ...position } = await jsonOf<PositionAnswer>(response);
       this.incomplete[group] = incomplete;
+      this.#apis[group] = apis;
       this.#last = addressText(node);
       // The stream of a log may outlast every member that was known when it began.
       if (group === 0) await this.#describeSoon(node);

@@ -17,9 +17,8 @@ import {
 } from './directory.ts';
 import { AFTER_STOP, refusal } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
-import { type Written, writeFull } from './full.ts';
+import { type FullJob, type Written, writeFull } from './full.ts';
 import { causeText, demandComplete } from './incomplete.ts';
-import type { Place } from './places/place.ts';
 import type { Replica } from './replica.ts';
 
 const WHILE_RUNNING =
@@ -38,10 +37,7 @@ export interface Recovery {
   readonly destination: (cluster: string, time: number) => Promise<Destination | null>;
 }
 
-export interface Destination {
-  readonly place: Place;
-  readonly name: string;
-}
+export type Destination = Pick<FullJob, 'place' | 'name' | 'check'>;
 
 interface Sources {
   readonly directories: readonly Directory[];

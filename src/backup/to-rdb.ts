@@ -21,7 +21,7 @@ import { Pauses } from '../transfer/rdb/pauses.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import type { Item, KeyFilter } from './contents.ts';
 import { patiently, type Taking } from './full.ts';
-import { demandComplete } from './incomplete.ts';
+import { demandComplete, standbyTextOf } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
@@ -75,6 +75,8 @@ export class RdbExport {
         const found = incompletenessIn(catalog, 'redis');
         demandComplete(found, this.#taking.allowsIncomplete);
         this.incomplete ??= found;
+        const standby = group === CATALOG_GROUP ? standbyTextOf(catalog, 'redis') : null;
+        if (standby !== null) progress.say(`note: ${standby}`);
         return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
       });
       while (this.#pauses.advance(job).done !== true) {

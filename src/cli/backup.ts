@@ -4,17 +4,16 @@ import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
 import { Archiver } from '../backup/archiving/archiver.ts';
 import { serveMetrics } from '../backup/archiving/metrics.ts';
-import { openFullFile } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
 import { demandRecipients } from '../backup/encryption/plain-guard.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
-import { demandSuccessor } from '../backup/incomplete.ts';
+import { demandSuccessor, keeping, setBackText } from '../backup/incomplete.ts';
 import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { type FullManifest, fullName, headName, shortId } from '../backup/manifest.ts';
-import { type Location, locate, type PlaceFlags } from '../backup/places/place.ts';
+import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
@@ -35,6 +34,7 @@ import {
   PLACE,
   plainOption,
   removeOutline,
+  replacedIn,
   spanOption,
   stopSignal,
   withPlaceFlags,
@@ -136,35 +136,37 @@ const sourceOf = async (command: Command, flags: Flags, patienceMs: number): Pro
 const archivesOf = async ({ args }: Command, flags: Flags, progress: Progress) =>
   await findArchives(await locate(args[0]!, flags), flags.cluster, progress);
 
-/** The backup that a new one would replace. Null: there is none that this command can read. */
-async function replacedIn({ place, file }: Location): Promise<FullManifest | null> {
-  const old = file === null ? undefined : (await place.list(file)).find((it) => it.name === file);
-  if (old === undefined) return null;
-  return await openFullFile(place, old).then(
-    ({ manifest }) => manifest,
-    (error) => (error instanceof BackupError ? null : Promise.reject(error)),
-  );
-}
-
 const create: Action = async (command, flags, progress) => {
   const location = await locate(command.args[0]!, flags);
   const source = await sourceOf(command, flags, flags.timeout);
   const usual = fullName(source.cluster, 'create', Date.now());
   const { place } = location;
-  if (!flags.allowPlain) await demandRecipients(location, progress);
+  if (!flags.allowPlain) await demandRecipients(location);
   const name = await freeName(location, usual, flags.force === true);
   const allowsIncomplete = flags.allowIncomplete === true;
-  const old = flags.force && !allowsIncomplete ? await replacedIn(location) : null;
+  const old = flags.force && !allowsIncomplete ? await replacedIn(location, progress) : null;
   const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
+  // The cluster's history must have the file's last entries. Those from `recover` may be uncommitted.
+  const earlier = old?.cluster === source.cluster && old.origin !== 'recover' ? old.groups : [];
   const signal = stopSignal();
   try {
-    const taking = { source, progress, patienceMs: flags.timeout, signal, allowsIncomplete };
+    const taking = {
+      earlier,
+      source,
+      progress,
+      patienceMs: flags.timeout,
+      signal,
+      allowsIncomplete,
+    };
     const written = await takeFull({ place, name, origin: 'create', check }, taking);
     if (flags.allowPlain) await removeOutline(location);
     progress.print(escapeControls(writtenText(place.pathOf(name), written)));
     // A job of cron would mail every line on stderr.
     if (process.stderr.isTTY) progress.say(`the backup carries: ${BACKED_UP_PARTS.join(', ')}`);
   } catch (error) {
+    if (error instanceof BackupError && error.code === 'BACKUP_DIVERGED') {
+      throw keeping(setBackText(place.pathOf(name)));
+    }
     if (!signal.aborted) throw error;
     progress.say('interrupted; nothing was kept');
     process.exitCode = signal.reason;
@@ -177,7 +179,7 @@ const follow: Action = async (command, flags, progress) => {
   const source = await sourceOf(command, flags, TIMEOUT_MS);
   // An archive that exists decides by its own head whether it may go on without keys (start.ts).
   const isNew = (await place.list(headName(source.cluster))).length === 0;
-  if (isNew && !flags.allowPlain) await demandRecipients({ place, file }, progress);
+  if (isNew && !flags.allowPlain) await demandRecipients({ place, file });
   const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
   const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
   let follower = await Archiver.open(place, source, options, progress);

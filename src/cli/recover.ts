@@ -6,7 +6,8 @@ import { directoriesIn } from '../backup/directory.ts';
 import { demandRecipients } from '../backup/encryption/plain-guard.ts';
 import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
-import { fullName } from '../backup/manifest.ts';
+import { demandSuccessor } from '../backup/incomplete.ts';
+import { type FullManifest, fullName } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { recover } from '../backup/survivors.ts';
 import { attempt } from '../base/attempt.ts';
@@ -23,6 +24,7 @@ import {
   PLACE,
   plainOption,
   removeOutline,
+  replacedIn,
   withPlaceFlags,
   writtenText,
 } from './backup/flags.ts';
@@ -68,15 +70,20 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
   if (inside !== undefined && !flags.to!.startsWith('s3://')) {
     throw new BackupError('BAD_PLACE', `--to is inside ${inside}, which must stay as it is`);
   }
-  if (location !== null && !flags.allowPlain) await demandRecipients(location, progress);
-  const destination = async (cluster: string, time: number) => {
-    if (location === null) return null;
-    const usual = fullName(cluster, 'recover', time);
-    return { place: location.place, name: await freeName(location, usual, flags.force === true) };
-  };
+  if (location !== null && !flags.allowPlain) await demandRecipients(location);
   const time = flags.at === undefined ? null : msOf('--at', flags.at, progress);
   const omissions = omissionsOf(flags, progress);
   const allowsIncomplete = flags.allowIncomplete === true;
+  // An operator who leaves entries out means to get an older state.
+  const isChecked = flags.force && !allowsIncomplete && time === null && omissions === null;
+  const old = location !== null && isChecked ? await replacedIn(location, progress) : null;
+  const destination = async (cluster: string, ms: number) => {
+    if (location === null) return null;
+    const { place } = location;
+    const name = await freeName(location, fullName(cluster, 'recover', ms), flags.force === true);
+    const check = (next: FullManifest) => old && demandSuccessor(place.pathOf(name), old, next);
+    return { place, name, check };
+  };
   const recovery = { paths, progress, destination, allowsIncomplete };
   const result = await recover(recovery, { omissions, time });
   if (location !== null && flags.allowPlain) await removeOutline(location);

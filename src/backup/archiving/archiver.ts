@@ -11,13 +11,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../client/access.ts';
 import { type Verdict, verdictOn } from '../../core/lineage.ts';
-import type { Incompleteness } from '../../core/store/completeness.ts';
 import { CHUNK_HEAD_BYTES } from '../../runtime/backup/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
-import { stateText } from '../../transfer/safety/complete-source.ts';
+import { ALLOW_FLAG, stateText } from '../../transfer/safety/complete-source.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { takeFull } from '../full.ts';
+import { sparedText } from '../incomplete.ts';
 import { boundsOfMark, clockOf, fullName, type ReadEntry } from '../manifest.ts';
 import type { Place } from '../places/place.ts';
 import { entriesIn, plain, useHelper } from '../replica.ts';
@@ -35,6 +35,7 @@ const LAST_POSITION_WITHIN_MS = 3000;
 const SNAPSHOT_PATIENCE_MS = 10_000;
 /** A group without a leader delays the start of the others by this time. */
 const FIRST_CHECK_WITHIN_MS = 3000;
+const COMPLETE = 'the cluster is complete now';
 
 export interface FollowOptions extends UpkeepOptions {
   readonly bufferBytes: number;
@@ -54,7 +55,7 @@ export class Archiver {
   /** By `performance.now()`: the archive can restore everything from before then. */
   #safeAt: number;
   /** What the archiver has last said of the cluster. */
-  #incomplete: Incompleteness | null = null;
+  #said = COMPLETE;
   #hasCheckedBase = false;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
@@ -80,8 +81,7 @@ export class Archiver {
   /** How much a restore from the archive would lose now. */
   get ageMs(): number {
     const { base, storedAt } = this.writer;
-    // A restore refuses the moments at which the cluster is incomplete.
-    if (base !== null && storedAt !== null && this.#isComplete) this.#safeAt = storedAt;
+    if (base !== null && storedAt !== null && this.#isWorthRestoring) this.#safeAt = storedAt;
     return performance.now() - this.#safeAt;
   }
 
@@ -189,6 +189,11 @@ export class Archiver {
     return !this.#source.incomplete.some(Boolean);
   }
 
+  /** The clients of one API rely on the archive while a move fills the other. */
+  get #isWorthRestoring(): boolean {
+    return this.#isComplete || this.#source.sparedApi !== null;
+  }
+
   get #isFull(): boolean {
     return this.writer.bufferedBytes >= this.#options.bufferBytes;
   }
@@ -249,15 +254,10 @@ export class Archiver {
   }
 
   #noteCompleteness(): void {
-    const state = this.#source.incomplete.find(Boolean) ?? null;
-    if (state === this.#incomplete) return;
-    this.#incomplete = state;
-    const effect = 'The archive gets no snapshot, and no moment to restore, until that has ended';
-    this.#progress.say(
-      state === null
-        ? 'the cluster is complete now'
-        : `SOURCE_INCOMPLETE the cluster is ${stateText(state)}. ${effect}`,
-    );
+    if (!this.#source.hasHeardAll) return;
+    const text = completenessText(this.#source);
+    if (text !== this.#said) this.#progress.say(text);
+    this.#said = text;
   }
 
   async #store(): Promise<void> {
@@ -279,7 +279,8 @@ export class Archiver {
     const { signal } = this.#stopping;
     const isDue = (): boolean => {
       const { base, time } = writer;
-      if (!this.#isComplete) return false;
+      if (!this.#source.hasHeardAll || !this.#isWorthRestoring) return false;
+      if (this.#isComplete && base?.manifest.incomplete !== undefined) return true;
       return base === null || time - stateIn(base, 0).time >= this.#options.snapshotEveryMs;
     };
     await this.#disownOtherHistories();
@@ -290,7 +291,9 @@ export class Archiver {
     const name = fullName(source.cluster, 'follow', Date.now());
     const earlier = this.#tails.map(({ received }) => received);
     const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal, earlier };
-    const written = await takeFull({ place, name, origin: 'follow' }, taking);
+    const allowsIncomplete = source.sparedApi !== null || undefined;
+    const job = { place, name, origin: 'follow' } as const;
+    const written = await takeFull(job, { ...taking, allowsIncomplete });
     await writer.addBase(name);
     progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
   }
@@ -306,6 +309,17 @@ export class Archiver {
     }
     this.#hasCheckedBase = true;
   }
+}
+
+function completenessText({ incomplete, sparedApi }: Source): string {
+  const state = incomplete.find(Boolean) ?? null;
+  if (state === null) return COMPLETE;
+  if (sparedApi !== null) {
+    const effect = `The archive goes on. A restore of all keys to these moments needs ${ALLOW_FLAG}`;
+    return `note: ${sparedText(sparedApi)}. ${effect}`;
+  }
+  const effect = 'The archive gets no snapshot, and no moment to restore, until that has ended';
+  return `SOURCE_INCOMPLETE the cluster is ${stateText(state)}. ${effect}`;
 }
 
 function verdictsOn(entries: readonly ReadEntry[], source: Source, signal?: AbortSignal) {

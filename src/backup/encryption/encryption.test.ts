@@ -141,9 +141,7 @@ test('after a return to an earlier key, later moments need only that key', async
 
 test('a plain backup is not added to a place with encrypted ones, of whatever cluster', async () => {
   const { place, follow, run } = await open();
-  const progress = new Transcript();
-  const demand = (file: string | null, where = place) =>
-    demandRecipients({ place: where, file }, progress);
+  const demand = (file: string | null, where = place) => demandRecipients({ place: where, file });
   await demand(null);
   await run(await follow(one.key), 18);
   for (const file of [null, 'today.apexkv'])
@@ -153,11 +151,12 @@ test('a plain backup is not added to a place with encrypted ones, of whatever cl
   await (await LoneNode.boot()).backUp(single);
   await demand(null, single);
   const withoutKeys = await seenWith(single, {});
-  for (const file of [null, 'full.apexkv'])
-    await expect(demand(file, withoutKeys)).rejects.toThrow(/full.apexkv is encrypted/);
-  expect(progress.lines).toEqual([]);
-  await demand('beside.apexkv', withoutKeys);
-  expect(progress.lines).toEqual([expect.stringMatching(/^warning: full.apexkv is encrypted/)]);
+  for (const hasOutline of [true, false]) {
+    expect(single.files.has('full.apexkv.outline')).toBe(hasOutline);
+    for (const file of [null, 'full.apexkv', 'beside.apexkv'])
+      await expect(demand(file, withoutKeys)).rejects.toThrow(/full.apexkv is encrypted/);
+    single.files.delete('full.apexkv.outline');
+  }
 });
 
 test('a folder shows an encrypted backup of any name, and no file of another program', async () => {

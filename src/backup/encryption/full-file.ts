@@ -15,7 +15,7 @@ import type { Place, PlaceFile } from '../places/place.ts';
 import { keyFaultOf } from './keys.ts';
 import { decrypted, plaintextReader } from './plaintext.ts';
 
-const AGE_MAGIC = Buffer.from('age-encryption.org/');
+export const AGE_MAGIC = Buffer.from('age-encryption.org/');
 /** An age file ends with an authentication tag, which differs between any two files. */
 const TAG_BYTES = 16;
 

@@ -2,14 +2,16 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Archive, endOf } from '../../backup/archive.ts';
+import { openFullFile } from '../../backup/encryption/full-file.ts';
 import { PLAIN_FLAG } from '../../backup/encryption/plain-guard.ts';
 import { BackupError } from '../../backup/failure.ts';
 import type { Written } from '../../backup/full.ts';
-import { keysIn, outlineName, timeOfFull } from '../../backup/manifest.ts';
+import { type FullManifest, keysIn, outlineName, timeOfFull } from '../../backup/manifest.ts';
 import { CREDENTIAL_SOURCES } from '../../backup/places/credential-source.ts';
 import type { Location } from '../../backup/places/place.ts';
 import { parseDuration } from '../../base/quantities.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 import { type Moment, parseMoment, timeText } from '../../terminal/time.ts';
 import { ALLOW_FLAG } from '../../transfer/safety/complete-source.ts';
 import { parserOf } from '../options/arguments.ts';
@@ -112,6 +114,24 @@ export async function freeName({ place, file }: Location, usual: string, isForce
   const taken = await place.list(file ?? usual);
   if (file === null || isForced || !taken.some(({ name }) => name === file)) return file ?? usual;
   throw new BackupError('BAD_PLACE', `${place.pathOf(file)} exists; --force replaces it`);
+}
+
+/** The backup that a new one would replace. Null: there is none that this command can read. */
+export async function replacedIn(
+  { place, file }: Location,
+  progress: Progress,
+): Promise<FullManifest | null> {
+  const old = file === null ? undefined : (await place.list(file)).find((it) => it.name === file);
+  if (old === undefined) return null;
+  try {
+    return (await openFullFile(place, old)).manifest;
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    if (error.code === 'BACKUP_DAMAGED') return null;
+    const effect = 'the file is replaced without a check that the new one has lost no keys';
+    progress.say(escapeControls(`warning: ${effect}: ${error.detail}`));
+    return null;
+  }
 }
 
 /** A plain backup may have replaced an encrypted one, whose outline would make it look encrypted. */

@@ -68,5 +68,10 @@ async function snapshotIn(handle: FileHandle, { flags, progress }: FileJob): Pro
     const bytes = Buffer.allocUnsafe(length);
     return bytes.subarray(0, readSync(handle.fd, bytes, 0, length, at));
   };
+  if (flags.skipHashCheck) {
+    progress.say(
+      "note: without the hash, a changed value is not noticed. If etcd has crashed, its file also lacks the last writes, which are only in etcd's log",
+    );
+  }
   return readEtcdSnapshot({ size, read }, { checksHash: !flags.skipHashCheck, progress });
 }

@@ -52,6 +52,9 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
       return await untilCutOver(follow(feed, fence, progress), fence, progress);
     }
     await cutOverFromEtcd(client, fence, isForced, progress);
+    progress.say(
+      'note: stop etcd now. A client that only watches or renews a lease would otherwise stay there',
+    );
     return reportOpened(client.name, fence, isForced, progress);
   } finally {
     client.close();

@@ -15,7 +15,7 @@ import {
   readFollowRecord,
 } from '../commands/follow/phases.ts';
 import { readCatalog } from './catalog.ts';
-import type { StoreState } from './state.ts';
+import { clientKeys, type StoreState } from './state.ts';
 
 /** Each text continues "the cluster is" or "the cluster was". */
 export const INCOMPLETE = {
@@ -63,3 +63,12 @@ export function incompletenessOfMove(record: FollowRecord, api: MovedApi): Incom
 
 export const incompletenessOf = (state: StoreState, api: MovedApi = 'all'): Incompleteness | null =>
   incompletenessIn(catalogIn(state), api);
+
+/** A group's keys, for each API. */
+export type KeysByApi = Readonly<Record<'redis' | 'etcd', 'none' | 'complete' | 'incomplete'>>;
+
+export function keysByApiOf(state: StoreState): KeysByApi {
+  const judge = (api: MovedApi, keys: number) =>
+    incompletenessOf(state, api) !== null ? 'incomplete' : keys > 0 ? 'complete' : 'none';
+  return { redis: judge('redis', clientKeys(state)), etcd: judge('etcd', state.etcd?.keys ?? 0) };
+}

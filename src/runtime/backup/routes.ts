@@ -14,7 +14,7 @@ import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, isSaving } from '../../core/snapshots/state.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
+import { incompletenessOf, keysByApiOf } from '../../core/store/completeness.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
@@ -212,6 +212,7 @@ export class BackupRoutes {
           time: Math.max(time, store.logTime),
           ...(asked !== null && { entry: evidenceIn(group, asked) }),
           incomplete: incompletenessOf(store) ?? undefined,
+          apis: keysByApiOf(store),
         } satisfies PositionAnswer);
       }
       await sleep(LOOK_EVERY_MS);

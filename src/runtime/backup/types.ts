@@ -1,7 +1,7 @@
 /** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
 import type { Evidence } from '../../core/lineage.ts';
-import type { Incompleteness } from '../../core/store/completeness.ts';
+import type { Incompleteness, KeysByApi } from '../../core/store/completeness.ts';
 
 export const BACKUP_PATH = '/api/v1/backup';
 
@@ -38,6 +38,8 @@ export interface LogPosition {
 export interface PositionAnswer extends LogPosition {
   /** Why a copy of the group at this position would lack keys. Missing: it would not, or the node is older. */
   readonly incomplete?: Incompleteness | undefined;
+  /** Missing: the node is older. */
+  readonly apis?: KeysByApi;
   /** What the leader knows of the `entry` that was asked for. Null: its log ends before it. Missing: the node is older. */
   readonly entry?: Evidence | null;
 }

@@ -137,7 +137,9 @@ export class FileExport {
     if (scopes.size === 0)
       throw new AccessError('FORBIDDEN', 'the user may read none of these keys');
     if (all.some(([, scope]) => !scope.isWhole)) {
-      this.#progress.say('note: only the keys that this user may read are exported');
+      this.#progress.say(
+        'note: only the keys that this user may read are exported, and their count is not checked',
+      );
     } else if (Buffer.from(pattern).toString() === '*') {
       for (const each of wanted) {
         connection.database = each;

@@ -36,7 +36,7 @@ import { currentConfiguration } from '../core/raft/state.ts';
 import { GROUPS_MAX } from '../core/settings.ts';
 import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
-import { runAdminRequest } from './admin.ts';
+import { runAdminRequest } from './admin/requests.ts';
 import { receiveReads } from './cache/shared-reads.ts';
 import { findGroup } from './common.ts';
 import type { NodeEvent } from './contract.ts';

@@ -1,22 +1,22 @@
 /** Carries out an operator's requests. */
 
-import { unreachable } from '../base/assert.ts';
-import { ZERO_INDEX } from '../base/units.ts';
-import { ENTRY_KIND } from '../core/entry.ts';
-import { currentConfiguration } from '../core/raft/state.ts';
-import { findGroup, wake } from './common.ts';
-import type { AdminRequest } from './contract.ts';
-import { readForArchive } from './entries/reads.ts';
-import { type Group, isLeading } from './group.ts';
-import { transferLeadership } from './leadership/transfer.ts';
-import { beginStopping } from './lifecycle/stopping.ts';
-import { checkLevel, levelSetBy } from './replication/feature-level.ts';
-import { stepRaft } from './replication/step-raft.ts';
-import { entryOf } from './requests/batch.ts';
-import { pinSnapshot } from './snapshots/snapshots.ts';
-import type { NodeState } from './state.ts';
+import { unreachable } from '../../base/assert.ts';
+import { ZERO_INDEX } from '../../base/units.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { findGroup, wake } from '../common.ts';
+import type { AdminRequest } from '../contract.ts';
+import { readForArchive } from '../entries/reads.ts';
+import { type Group, isLeading } from '../group.ts';
+import { transferLeadership } from '../leadership/transfer.ts';
+import { beginStopping } from '../lifecycle/stopping.ts';
+import { checkLevel, levelSetBy } from '../replication/feature-level.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { entryOf } from '../requests/batch.ts';
+import { pinSnapshot } from '../snapshots/snapshots.ts';
+import type { AdminView } from './view.ts';
 
-export function runAdminRequest(node: NodeState, request: AdminRequest): void {
+export function runAdminRequest(node: AdminView, request: AdminRequest): void {
   if (request.kind === 'stop') {
     beginStopping(node);
     return;
@@ -61,7 +61,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
 }
 
 /** Proposes an entry that has no requester. */
-function propose(node: NodeState, group: Group, command: Uint8Array): void {
+function propose(node: AdminView, group: Group, command: Uint8Array): void {
   const bytes = entryOf(command);
   if (checkLevel(node, group, levelSetBy(bytes)) !== null) return;
   const entryKind = ENTRY_KIND.COMMANDS;

@@ -1,14 +1,14 @@
 /** What Redis' INFO and its relatives report about this node. */
 
-import type { ServerStatus } from '../core/protocol/resp/server.ts';
-import { currentConfiguration } from '../core/raft/state.ts';
-import { dataGroupCount } from '../core/router/ring.ts';
-import { incompletenessOf } from '../core/store/completeness.ts';
-import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
-import { figuresOf, peakBytesOf } from './metrics/data-figures.ts';
-import { isCutOff } from './metrics/leader-contact.ts';
-import type { Route } from './route.ts';
-import type { NodeState } from './state.ts';
+import type { ServerStatus } from '../../core/protocol/resp/server.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
+import { incompletenessOf } from '../../core/store/completeness.ts';
+import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
+import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
+import { isCutOff } from '../metrics/leader-contact.ts';
+import type { Route } from '../route.ts';
+import type { AdminView } from './view.ts';
 
 /** The smallest quorum of any group, without its leader. */
 function syncedReplicas(routes: readonly Route[]): number {
@@ -20,13 +20,13 @@ function syncedReplicas(routes: readonly Route[]): number {
   return counts.length === 0 ? 0 : Math.min(...counts);
 }
 
-function incompletenessAt({ groups, routes }: NodeState): string | null {
+function incompletenessAt({ groups, routes }: AdminView): string | null {
   const stores = groups.map(({ store }) => store).filter(({ settings }) => settings !== null);
   const found = stores.map((it) => incompletenessOf(it, 'redis')).find((state) => state !== null);
   return found ?? (stores.length > 0 && stores.length === routes.length ? 'no' : null);
 }
 
-export function serverStatus(node: NodeState): ServerStatus {
+export function serverStatus(node: AdminView): ServerStatus {
   const { config, connections, groups, routes } = node;
   const figures = routes.map(figuresOf);
   const sum = (at: number): number => figures.reduce((all, it) => all + (it.databases[at] ?? 0), 0);

@@ -42,7 +42,7 @@ const SLOW = [
   'src/**/{before,catching-up,encryption,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/{audit,completion,copies,serve,user,client/value-files}.test.ts',
   'src/cli/{descriptor-limit,http-users,serve-environment}.test.ts',
-  'src/backup/{archiving/archiver,cold,entries/omissions,long-keys,set-back,standby/lost-source,standby/set-back}.test.ts',
+  'src/backup/{archiving/archiver,cold,entries/omissions,long-keys,restart-check,set-back,standby/lost-source,standby/set-back}.test.ts',
   'src/backup/restore/{etcd,match,quota,tags}.test.ts',
   'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',

@@ -63,8 +63,8 @@ export interface FullJob extends Pick<FullManifest, 'cluster' | 'origin' | 'inco
   readonly groups: number;
   /** Undefined: the command has no such flag. */
   readonly allowsIncomplete?: boolean | undefined;
-  /** It runs before the file appears, and may throw. */
-  readonly check?: (manifest: FullManifest) => void;
+  /** It runs before the file appears, and may throw. A promise that it returns is awaited. */
+  readonly check?: (manifest: FullManifest) => unknown;
 }
 
 /** Throws SOURCE_INCOMPLETE before the file appears, if a snapshot has such a state. */
@@ -95,7 +95,7 @@ export async function writeFull(
       if (found !== null) manifest.incomplete ??= causeText(found);
       if (group === CATALOG_GROUP) standby = standbyTextOf(catalog);
     }
-    job.check?.(manifest);
+    await job.check?.(manifest);
     yield writer.end(manifest);
   }
   if (place.recipients !== undefined) {

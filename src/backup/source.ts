@@ -140,6 +140,16 @@ export class Source {
     return { evidence, clockOffset };
   }
 
+  /** Returns the id and the process of each node that serves a replica now, and whose version tells both. */
+  async processes(): Promise<[number, string][]> {
+    const answers = await Promise.all((await this.#nodes()).map((it) => this.#describeSoon(it)));
+    return answers.flatMap((it): [number, string][] =>
+      it?.cluster === this.cluster && it.process !== undefined && it.holds.includes(true)
+        ? [[it.node, it.process]]
+        : [],
+    );
+  }
+
   async #position(
     group: number,
     entry?: number,
@@ -314,7 +324,7 @@ const NO_EVIDENCE: Evidence = {
   isCertain: false,
 };
 
-const divergedText = ({ group, index }: ReadEntry): string =>
+export const divergedText = ({ group, index }: ReadEntry): string =>
   `entry ${index} of group ${group} is not the one that was read earlier`;
 
 /** A node that has not applied that entry yet begins with an empty chunk. */

@@ -21,6 +21,7 @@ import { sparedText } from '../incomplete.ts';
 import { boundsOfMark, clockOf, fullName, type ReadEntry } from '../manifest.ts';
 import type { Place } from '../places/place.ts';
 import { entriesIn, plain, useHelper } from '../replica.ts';
+import { RestartCheck } from '../restart-check.ts';
 import type { Source } from '../source.ts';
 import { stateIn } from '../timeline.ts';
 import { ArchiveWriter } from './archive-writer.ts';
@@ -33,8 +34,6 @@ const RETRY_MS = { least: 100, most: 5000 };
 /** After a request to stop. */
 const LAST_POSITION_WITHIN_MS = 3000;
 const SNAPSHOT_PATIENCE_MS = 10_000;
-/** A group without a leader delays the start of the others by this time. */
-const FIRST_CHECK_WITHIN_MS = 3000;
 const COMPLETE = 'the cluster is complete now';
 
 export interface FollowOptions extends UpkeepOptions {
@@ -50,6 +49,7 @@ export class Archiver {
   readonly #options: FollowOptions;
   readonly #progress: Progress;
   readonly #upkeep: Upkeep;
+  readonly #restarts: RestartCheck;
   readonly #tails: GroupTail[] = [];
   readonly #stopping = new AbortController();
   /** By `performance.now()`: the archive can restore everything from before then. */
@@ -67,6 +67,9 @@ export class Archiver {
     this.#source = source;
     this.#options = options;
     this.#progress = progress;
+    const { signal } = this.#stopping;
+    const lastEntries = () => this.#tails.map(({ received }) => received);
+    this.#restarts = new RestartCheck({ source, progress, signal, lastEntries });
     for (const { first: _, gaps: __, ...mark } of start.groups) {
       const emit = this.writer.add.bind(this.writer);
       this.#tails.push(new GroupTail(mark, start.filedUntil[mark.group]!, emit));
@@ -90,7 +93,7 @@ export class Archiver {
     const { place } = this.writer.archive;
     if (this.hasDiverged && !(await this.#hasSameHistory())) throw divergence(place);
     this.hasDiverged = false;
-    const archiving = this.#checkAllGroups().then(() => this.#archive(stop));
+    const archiving = this.#archive(stop);
     if (!(await archiving.catch(expecting('BACKUP_DIVERGED')))) return await this.writer.finish();
     this.hasDiverged = true;
     // The entries that wait here may be the only copy of what the cluster has lost.
@@ -120,15 +123,6 @@ export class Archiver {
   async #hasSameHistory(signal?: AbortSignal): Promise<boolean> {
     const received = this.#tails.map((tail) => tail.received);
     return (await verdictsOn(received, this.#source, signal)).every((it) => it === 'same');
-  }
-
-  /** A group that was idle during the lost writes would otherwise add the cluster's later ones to the archive. */
-  async #checkAllGroups(): Promise<void> {
-    if (this.#tails.length === 1) return;
-    const late = AbortSignal.timeout(FIRST_CHECK_WITHIN_MS);
-    await throwDivergence(
-      this.#tails.map(({ received }) => this.#source.position(received.group, late, received)),
-    );
   }
 
   async #archive(stop: AbortSignal): Promise<void> {
@@ -205,7 +199,7 @@ export class Archiver {
     if (this.#isFull) return;
     const stream = await this.#source.log(tail.received, signal).catch(expecting('BACKUP_GAP'));
     if (stream instanceof BackupError) return await this.#skip(tail);
-    for await (const chunk of chunksOf(stream)) {
+    for await (const chunk of chunksOf(this.#restarts.confirmed(stream))) {
       for (const entry of entriesIn(plain(chunk))) {
         if (entry !== null && tail.add(entry)) continue;
         throw new BackupError(
@@ -223,6 +217,7 @@ export class Archiver {
   async #skip(tail: GroupTail): Promise<void> {
     const before = tail.received;
     const mark = await this.#source.position(before.group, this.#stopping.signal, before);
+    await this.#restarts.confirm();
     tail.skipTo(mark);
     this.counts.gaps++;
     const entries = `entries ${before.index + 1} to ${mark.index} of group ${mark.group}`;
@@ -292,7 +287,7 @@ export class Archiver {
     const earlier = this.#tails.map(({ received }) => received);
     const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal, earlier };
     const allowsIncomplete = source.sparedApi !== null || undefined;
-    const job = { place, name, origin: 'follow' } as const;
+    const job = { place, name, origin: 'follow', check: () => this.#restarts.confirm() } as const;
     const written = await takeFull(job, { ...taking, allowsIncomplete });
     await writer.addBase(name);
     progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);

@@ -39,6 +39,7 @@ import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { demandComplete } from '../incomplete.ts';
 import { Replica, useHelper } from '../replica.ts';
+import { RestartCheck } from '../restart-check.ts';
 import { absentFrom } from '../restore/users.ts';
 import { emptyEtcd } from './etcd.ts';
 import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
@@ -137,8 +138,14 @@ export class ClusterImporter {
     if (isFirst && !mayResume) await this.#origin.tips();
     const tails: Tail[] = [];
     this.#tails = tails;
-    while (tails.length < source.groups)
-      tails.push(await this.#load(tails.length, mayResume, signal));
+    const lastEntries = () => tails.map(({ log }) => log.end);
+    const restarts = new RestartCheck({ source, progress: this.#progress, signal, lastEntries });
+    while (tails.length < source.groups) {
+      const replica = await this.#load(tails.length, mayResume, signal);
+      tails.push({ replica, log: new LogQueue(source, replica.lastEntry, restarts, signal) });
+    }
+    // The source may have gone back between two snapshots.
+    if (tails.length > 1) await this.#origin.tips(isFirst ? undefined : 0, lastEntries());
     if (isFirst) {
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
@@ -212,7 +219,7 @@ export class ClusterImporter {
   }
 
   /** Loads a snapshot of a source group. With `mayBeOld`, the snapshot that a node already has will do. */
-  async #load(group: number, mayBeOld: boolean, signal: AbortSignal): Promise<Tail> {
+  async #load(group: number, mayBeOld: boolean, signal: AbortSignal): Promise<Replica> {
     const { source } = this.#origin;
     const from = mayBeOld ? { group, index: 1 } : await source.position(group, signal);
     if (!mayBeOld) demandComplete(source.incomplete[group]!);
@@ -221,7 +228,7 @@ export class ClusterImporter {
     const bytes = await source.snapshot(from, show, signal);
     const replica = await Replica.load(contentOf(bytes, from, show), group, 'the source');
     if (!mayBeOld) demandComplete(incompletenessOf(replica.state));
-    return { replica, log: new LogQueue(source, replica.lastEntry, signal) };
+    return replica;
   }
 
   /** Prints notes on what the standby will lack. Call it before the target is closed. */

@@ -5,6 +5,7 @@ import { chunksOf } from '../archiving/archiver.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { ReadEntry } from '../manifest.ts';
 import { entriesIn, plain } from '../replica.ts';
+import type { RestartCheck } from '../restart-check.ts';
 import type { Source } from '../source.ts';
 
 const RETRY_MS = 250;
@@ -16,6 +17,7 @@ const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
 
 export class LogQueue {
   readonly #source: Source;
+  readonly #restarts: RestartCheck;
   readonly #signal: AbortSignal;
   #end: ReadEntry;
   /** The next entry is the last of `#older`, or else the first of `#newer`. */
@@ -26,7 +28,8 @@ export class LogQueue {
   #wake = (): void => {};
 
   /** The queue reads until `signal` fires, and outlasts outages. */
-  constructor(source: Source, after: ReadEntry, signal: AbortSignal) {
+  constructor(source: Source, after: ReadEntry, restarts: RestartCheck, signal: AbortSignal) {
+    this.#restarts = restarts;
     this.#source = source;
     this.#signal = signal;
     this.#end = after;
@@ -34,6 +37,11 @@ export class LogQueue {
       this.#failure = error;
       this.#wake();
     });
+  }
+
+  /** The last entry that has arrived. */
+  get end(): ReadEntry {
+    return this.#end;
   }
 
   /** Removes and returns the next entry, or returns null if none has arrived yet. */
@@ -59,7 +67,8 @@ export class LogQueue {
   }
 
   async #read(): Promise<void> {
-    for await (const chunk of chunksOf(await this.#source.log(this.#end, this.#signal))) {
+    const stream = await this.#source.log(this.#end, this.#signal);
+    for await (const chunk of chunksOf(this.#restarts.confirmed(stream))) {
       for (const entry of entriesIn(plain(chunk))) {
         const header = entry && readEntryHeader(entry, 0, entry.length);
         if (header?.index !== this.#end.index + 1) {

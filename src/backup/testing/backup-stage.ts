@@ -1,5 +1,5 @@
 /** What the tests of backups share: a place in memory, and lone nodes with a client. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, lstatSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
@@ -118,11 +118,21 @@ export class LoneNode extends Stage {
   async copy(): Promise<() => Promise<void>> {
     const copy = mkdtempSync(join(this.directory, 'copy-'));
     await this.#restartAround(() => cpSync(this.path, copy, { recursive: true }));
-    return () =>
-      this.#restartAround(() => {
-        rmSync(this.path, { recursive: true });
-        cpSync(copy, this.path, { recursive: true });
-      });
+    return () => this.#putBack(copy);
+  }
+
+  /** Like `copy`, but no election follows. So an idle group loses nothing when the node is put back. */
+  copyWhileRunning(): () => Promise<void> {
+    const copy = mkdtempSync(join(this.directory, 'copy-'));
+    cpSync(this.path, copy, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+    return () => this.#putBack(copy);
+  }
+
+  #putBack(copy: string): Promise<void> {
+    return this.#restartAround(() => {
+      rmSync(this.path, { recursive: true });
+      cpSync(copy, this.path, { recursive: true });
+    });
   }
 
   /** Restarts it on the same ports, so that tools find it again. */

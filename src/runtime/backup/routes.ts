@@ -4,6 +4,7 @@
  * A node never keeps its log for a reader. It keeps only the snapshot file that it is sending.
  */
 
+import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -85,6 +86,7 @@ function evidenceIn({ raft, store }: Group, index: number): Evidence | null {
 export class BackupRoutes {
   readonly #sources: BackupSources;
   readonly #readers = new Map<GroupId, number>();
+  readonly #process = randomUUID();
 
   readonly #members: Members;
   readonly #notes: BackupNotes;
@@ -133,6 +135,7 @@ export class BackupRoutes {
     return json(200, {
       cluster: settings.clusterId,
       node: node.config.id,
+      process: this.#process,
       leads: replicas.map((group) => group !== null && isLeading(group)),
       holds: replicas.map((group) => group !== null),
       members,

@@ -17,6 +17,8 @@ export const CHUNK_HEAD_BYTES = 4;
 export interface BackupSource {
   readonly cluster: string;
   readonly node: number;
+  /** A random id that changes with each start of the node. Earlier versions send none. */
+  readonly process?: string;
   /** By group: whether this node leads it, and whether it can send its snapshot and log. */
   readonly leads: readonly boolean[];
   readonly holds: readonly boolean[];

@@ -5,10 +5,12 @@
  * the cause that the refusal must name, and the tool must have removed no key from its target.
  */
 import { type ExpectStatic, test, vi } from 'vitest';
+import { followRecordOf } from '../core/store/fence.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
+import { type Api, openEtcd, openRedis, type Server } from './testing/copy-servers.ts';
 import { PATIENCE_MS, Site, STATES, type State } from './testing/copy-site.ts';
 import * as tools from './testing/copy-tools.ts';
-import { Refusal, type Trial } from './testing/copy-tools.ts';
+import { type Move, Refusal, type Trial } from './testing/copy-tools.ts';
 
 // The tools load hundreds of tiny replicas. Regions of the usual size force a collection for each.
 vi.spyOn(NODE_DEFAULTS, 'regionBytes', 'get').mockReturnValue(1024 * 1024);
@@ -26,7 +28,9 @@ const OTHER = /has the data of another source/;
 const ALIVE = /still answers, so/;
 const CLOSED = /does not take writes/;
 const NO_COPY = /has no whole copy/;
-const BEHIND = /entries behind/;
+const BEHIND = / behind/;
+const FOLLOWS = /follows (a source|Redis or another cluster)/;
+const LOADING = /LOADING|is loading/;
 
 type Cell = RegExp | typeof OK;
 type Side = 'source' | 'target';
@@ -78,6 +82,7 @@ const TABLE: Record<Side, readonly Row[]> = {
   ],
   target: [
     writes('restore --prefix', 'alone', tools.restorePrefix,      OK,       NO_QUORUM, AWAITING, READ_ONLY,    READ_ONLY, READ_ONLY, OK,       FULL),
+    writes('restore --etcd', 'alone', tools.restoreEtcd,          OK,       NO_QUORUM, AWAITING, READ_ONLY,    READ_ONLY, READ_ONLY, OK,       FULL),
     writes('import', 'alone', tools.importLines,                  OK,       NO_QUORUM, AWAITING, READ_ONLY,    READ_ONLY, READ_ONLY, OK,       FULL),
     writes('restore', 'alone', tools.restoreAll,                  OK,       NO_QUORUM, OK,       READ_ONLY,    READ_ONLY, READ_ONLY, OK,       FULL),
     writes('new standby', 'alone', tools.follow,                  OK,       NO_QUORUM, AWAITING, OK,           SEALED,    OK,        OK,       FULL),
@@ -88,9 +93,35 @@ const TABLE: Record<Side, readonly Row[]> = {
   ],
 };
 
+/** A tool whose source is Redis, etcd or a file of theirs. */
+interface Import {
+  readonly tool: string;
+  readonly api: Api;
+  readonly run: (move: Move) => Promise<void>;
+  /** For the target, in the order of STATES. */
+  readonly cells: readonly Cell[];
+}
+
+const from = (api: Api, tool: string, run: Import['run'], ...cells: Cell[]): Import => {
+  return { tool: `${tool} from ${api}`, api, run, cells };
+};
+
+// biome-ignore format: a table
+const IMPORTS: readonly Import[] = [
+  //                                                   starting  no quorum  awaiting  being filled  sealed     emptied    set back  full
+  from('redis', 'copy', tools.copyServer,              OK,       NO_QUORUM, AWAITING, READ_ONLY,    READ_ONLY, READ_ONLY, OK,       FULL),
+  from('redis', 'append-only file', tools.importAof,   OK,       NO_QUORUM, AWAITING, FOLLOWS,      SEALED,    FOLLOWS,   OK,       FULL),
+  from('etcd', 'copy', tools.copyServer,               OK,       NO_QUORUM, AWAITING, FOLLOWS,      SEALED,    FOLLOWS,   OK,       FULL),
+  from('etcd', 'snapshot file', tools.importEtcdFile,  OK,       NO_QUORUM, AWAITING, FOLLOWS,      SEALED,    FOLLOWS,   OK,       FULL),
+  from('redis', 'follow', tools.followServer,          OK,       NO_QUORUM, AWAITING, OK,           SEALED,    OK,        OK,       FULL),
+  from('etcd', 'follow', tools.followServer,           OK,       NO_QUORUM, AWAITING, FOLLOWS,      SEALED,    OK,        OK,       FULL),
+  from('redis', 'cut-over', tools.cutOver,             OK,       NO_QUORUM, AWAITING, OK,           SEALED,    OK,        OK,       BEHIND),
+  from('etcd', 'cut-over', tools.cutOver,              OK,       NO_QUORUM, AWAITING, FOLLOWS,      SEALED,    OK,        OK,       BEHIND),
+];
+
 /** A tool gives these refusals only after its timeout, so it gets a short one. */
 const timeoutOf = (cell: Cell): number =>
-  cell === NO_QUORUM || cell === BEHIND ? 500 : PATIENCE_MS;
+  cell === NO_QUORUM || cell === BEHIND || cell === LOADING ? 500 : PATIENCE_MS;
 
 interface Column {
   readonly groups: number;
@@ -145,21 +176,39 @@ async function sceneOf(setting: Setting, column: Column, sites: Site[]): Promise
   return scene;
 }
 
+const cellOf = ({ cells }: Row | Import, state: State) =>
+  cells[Object.keys(STATES).indexOf(state)] as Cell;
+
+interface Attempt {
+  readonly tool: string;
+  readonly cell: Cell;
+  readonly target: Site;
+  /** This site restarts just before the tool runs. */
+  readonly starting: Site | null;
+  run(heldByTarget: readonly string[]): Promise<void>;
+}
+
 /** Returns whether the tool has succeeded. */
-async function check(row: Row, column: Column, scene: Scene, expect: ExpectStatic) {
-  const cell = row.cells[Object.keys(STATES).indexOf(column.state)] as Cell;
-  const [trial, held] = [trialOf(scene, timeoutOf(cell)), scene.target.keys];
-  const isStarting = column.state === 'starting';
-  if (isStarting) await scene[column.side].start();
-  const refusal = await row.run(trial, held).then(
+async function check({ tool, cell, target, starting, run }: Attempt, expect: ExpectStatic) {
+  const held = target.keys;
+  await starting?.start();
+  const refusal = await run(held).then(
     () => null,
     (error) => (error instanceof Refusal ? error.message : Promise.reject(error)),
   );
-  expect.soft(refusal, row.tool).toEqual(cell === OK ? null : expect.stringMatching(cell));
+  expect.soft(refusal, tool).toEqual(cell === OK ? null : expect.stringMatching(cell));
   if (refusal === null) return true;
-  if (isStarting) await scene[column.side].untilServing();
-  expect.soft(scene.target.keys, row.tool).toEqual(expect.arrayContaining(held));
+  await starting?.untilServing();
+  expect.soft(target.keys, tool).toEqual(expect.arrayContaining(held));
   return false;
+}
+
+function checkRow(row: Row, { side, state }: Column, scene: Scene, expect: ExpectStatic) {
+  const cell = cellOf(row, state);
+  const trial = trialOf(scene, timeoutOf(cell));
+  const starting = state === 'starting' ? scene[side] : null;
+  const run = (held: readonly string[]) => row.run(trial, held);
+  return check({ tool: row.tool, cell, target: scene.target, starting, run }, expect);
 }
 
 const columns = [1, 3].flatMap((groups) =>
@@ -180,8 +229,84 @@ test.concurrent.for(columns)(
         await closeAll();
         scene = await sceneOf(row.setting, column, sites);
       }
-      const hasSucceeded = await check(row, column, scene!, expect);
+      const hasSucceeded = await checkRow(row, column, scene!, expect);
       if ((hasSucceeded && row.changesSites) || scene!.source.members.length === 0) scene = null;
+    }
+  },
+);
+
+function moveOf(source: Server, target: Site, cell: Cell = OK): Move {
+  return { source, target, keys: source.keys(), timeoutMs: timeoutOf(cell) };
+}
+
+/** A cut-over needs a target that has followed the source, which has taken further writes since. */
+async function prepareImport({ run }: Import, source: Server, target: Site, state: State) {
+  const follow = () => tools.followServer(moveOf(source, target));
+  const write = () => source.write(`batch${source.keys().length}`);
+  const hasFollowed = run === tools.cutOver;
+  if (hasFollowed) await follow();
+  if (state === 'set back') target.copyVolume();
+  await write();
+  if (state === 'set back') await (hasFollowed ? follow() : target.write('lost'));
+  await STATES[state](target);
+}
+
+const recordsOf = ({ stores }: Site): string => JSON.stringify(stores.map(followRecordOf));
+
+test.concurrent.for(columns.filter(({ side }) => side === 'target'))(
+  'each import from Redis or etcd is right or refuses if its target is $state ($groups groups)',
+  async ({ groups, state }, { expect, onTestFinished }) => {
+    const servers = { redis: await openRedis(), etcd: await openEtcd() };
+    let target: Site | null = null;
+    onTestFinished(async () => {
+      await Promise.all([servers.redis.close(), servers.etcd.close(), target?.close()]);
+    });
+    for (const server of Object.values(servers)) await server.write('early');
+    let isUnchanged = false;
+    for (const row of IMPORTS) {
+      const [source, cell] = [servers[row.api], cellOf(row, state)];
+      if (target === null || !isUnchanged || row.run === tools.cutOver) {
+        await target?.close();
+        target = await Site.open(groups, state === 'without a quorum' ? 2 : 1);
+        await prepareImport(row, source, target, state);
+      }
+      const [move, records] = [moveOf(source, target, cell), recordsOf(target)];
+      const starting = state === 'starting' ? target : null;
+      const attempt = { tool: row.tool, cell, target, starting, run: () => row.run(move) };
+      isUnchanged = !(await check(attempt, expect)) && recordsOf(target) === records;
+    }
+  },
+);
+
+const OUTAGES = [
+  { state: 'a Redis that is loading', open: openRedis, cell: LOADING },
+  { state: 'an etcd without a quorum', open: () => openEtcd(2), cell: NO_QUORUM },
+];
+
+test.concurrent.for([1, 3].flatMap((groups) => OUTAGES.map((it) => ({ ...it, groups }))))(
+  'each live import refuses if its source is $state ($groups groups)',
+  async ({ groups, open, cell }, { expect, onTestFinished }) => {
+    const [source, empty, follower] = [
+      await open(),
+      await Site.open(groups),
+      await Site.open(groups),
+    ];
+    onTestFinished(async () => {
+      await Promise.all([source.close(), empty.close(), follower.close()]);
+    });
+    await source.write('early');
+    await tools.followServer(moveOf(source, follower));
+    await source.write('late');
+    await source.stopServing();
+    const attempts = [
+      ['copy', tools.copyServer, empty],
+      ['new follower', tools.followServer, empty],
+      ['follow', tools.followServer, follower],
+      ['cut-over', tools.cutOver, follower],
+    ] as const;
+    for (const [tool, use, target] of attempts) {
+      const run = () => use(moveOf(source, target, cell));
+      await check({ tool, cell, target, starting: null, run }, expect);
     }
   },
 );

@@ -24,7 +24,7 @@ export const PATIENCE_MS = 60_000;
 /** With this many keys, each of several groups gets some. */
 const BATCH_KEYS = 6;
 
-const takenPorts = new Set<number>();
+export const takenPorts = new Set<number>();
 
 export const keysOfBatch = (name: string): string[] =>
   Array.from({ length: BATCH_KEYS }, (_, at) => `${name}:${at}`);

@@ -1,5 +1,6 @@
 /** The tools that copy data, as copies.test.ts runs them. Each checks its result if it reports success. */
 import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'vitest';
 import { Archiver } from '../../backup/archiving/archiver.ts';
 import { findArchives } from '../../backup/finding.ts';
@@ -11,28 +12,33 @@ import { planLatest } from '../../backup/timeline.ts';
 import { ANONYMOUS, CommandError } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
+import type { MovedApi } from '../../core/commands/follow/phases.ts';
 import { followRecordOf } from '../../core/store/fence.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { marksIn } from '../../core/switch-over/marks.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { readBytes } from '../../transfer/etcd-file/testing/files.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
+import { parseRedisUrl } from '../../transfer/redis/url.ts';
 import { randomName } from '../../transfer/switch-over/drive.ts';
 import * as backup from '../backup.ts';
 import * as exporting from '../export.ts';
 import { type ClusterFlags, fromCluster } from '../import/cluster.ts';
+import { fromEtcd } from '../import/etcd.ts';
+import { runStep } from '../import/live.ts';
 import * as importing from '../import.ts';
 import * as recover from '../recover.ts';
 import * as restore from '../restore.ts';
 import { runGoBack } from '../standby/go-back.ts';
 import { runToExit } from './captured.ts';
+import type { Server } from './copy-servers.ts';
 import { keysIn, keysOfBatch, type Site } from './copy-site.ts';
 
 /** The tool has refused. Its text is all that the tool has printed. */
 export class Refusal extends Error {}
 
-export interface Trial {
-  readonly source: Site;
+export interface Trial<From = Site> {
+  readonly source: From;
   readonly target: Site;
   /** The source's keys before the tool ran. */
   readonly keys: readonly string[];
@@ -41,7 +47,7 @@ export interface Trial {
 
 const listOf = (addresses: readonly Address[]): string => addresses.map(addressText).join(',');
 const ofRedis = (keys: readonly string[]): string[] => keys.filter((key) => !key.startsWith('/'));
-const timeoutOf = ({ timeoutMs }: Trial): string => `--timeout=${timeoutMs}ms`;
+const timeoutOf = ({ timeoutMs }: Trial<unknown>): string => `--timeout=${timeoutMs}ms`;
 
 let commandsDone: Promise<unknown> = Promise.resolve();
 
@@ -156,6 +162,11 @@ export async function restorePrefix(trial: Trial): Promise<void> {
   expect(trial.target.keys).toEqual(keysOfBatch('late'));
 }
 
+export async function restoreEtcd(trial: Trial): Promise<void> {
+  await restoreWith(trial, '--prefix=/late', '--etcd');
+  expect(trial.target.keys).toEqual(['/late']);
+}
+
 export async function importLines(trial: Trial): Promise<void> {
   const { source, target, keys } = trial;
   await kv('import', source.pathOf('keys.jsonl'), '--to', listOf(target.nodes), timeoutOf(trial));
@@ -171,25 +182,31 @@ const flagsOf = ({ source, target, timeoutMs }: Trial): ClusterFlags => ({
   sparesSuccessor: true,
 });
 
+interface Importer {
+  readonly target: Site;
+  readonly api: MovedApi;
+  run(progress: Transcript): Promise<unknown>;
+  hasCaughtUp(says: (pattern: RegExp) => boolean): boolean;
+}
+
 /** Runs `use` beside an importer that has begun to follow, and then locks the importer out. */
-async function whileFollowing(trial: Trial, use: () => Promise<unknown>): Promise<void> {
+async function beside(importer: Importer, use: () => Promise<unknown>): Promise<void> {
   await refusing(async (progress) => {
     let hasEnded = false;
-    const flags = { ...flagsOf(trial), follow: true } as const;
-    const running = fromCluster(urlOf(trial.source), flags, progress).finally(() => {
+    const running = importer.run(progress).finally(() => {
       hasEnded = true;
     });
     const says = (pattern: RegExp) => progress.lines.some((line) => pattern.test(line));
     const isWaiting = () => says(/^note: .*Trying again/);
-    const hasCaughtUp = () =>
-      says(/^(copied|going on)/) && `${trial.target.keys}` === `${trial.keys}`;
+    const hasCaughtUp = () => importer.hasCaughtUp(says);
     try {
       await Promise.race([running, until(() => hasEnded || isWaiting() || hasCaughtUp())]);
       if (!hasCaughtUp()) throw new Refusal(progress.lines.join('\n'));
       await use();
     } finally {
       const lockOut = () =>
-        trial.target.withFence(async (fence) => {
+        importer.target.withFence(async (fence) => {
+          fence.api = importer.api;
           if ((await fence.status(0)).phase === 'following') await fence.begin(randomName());
         });
       if (!hasEnded) await Promise.all([lockOut(), running.catch(() => {})]);
@@ -197,9 +214,30 @@ async function whileFollowing(trial: Trial, use: () => Promise<unknown>): Promis
   });
 }
 
+/** The importer runs beside the cut-over, unless it refuses. */
+async function cutOverBeside(importer: Importer, cutOver: Importer['run']): Promise<void> {
+  let switching: Promise<unknown> | null = null;
+  const run = () => {
+    switching ??= refusing(cutOver);
+    return switching;
+  };
+  await beside(importer, run).catch((error) => {
+    if (!(error instanceof Refusal)) throw error;
+  });
+  await run();
+}
+
+const standbyOf = (trial: Trial): Importer => ({
+  target: trial.target,
+  api: 'all',
+  run: (progress) =>
+    fromCluster(urlOf(trial.source), { ...flagsOf(trial), follow: true }, progress),
+  hasCaughtUp: (says) => says(/^(copied|going on)/) && `${trial.target.keys}` === `${trial.keys}`,
+});
+
 /** It ends once each group of the standby has stored the source's latest positions. */
 export function follow(trial: Trial): Promise<void> {
-  return whileFollowing(trial, async () => {
+  return beside(standbyOf(trial), async () => {
     const tips = trial.source.stores.map(({ config, appliedIndex }) => [
       config.group,
       appliedIndex,
@@ -212,18 +250,9 @@ export function follow(trial: Trial): Promise<void> {
   });
 }
 
-/** An importer runs beside it, unless the importer refuses. */
 export async function switchOver(trial: Trial): Promise<void> {
   const flags = { ...flagsOf(trial), cutOver: true } as const;
-  let switching: Promise<unknown> | null = null;
-  const run = () => {
-    switching ??= refusing((progress) => fromCluster(urlOf(trial.source), flags, progress));
-    return switching;
-  };
-  await whileFollowing(trial, run).catch((error) => {
-    if (!(error instanceof Refusal)) throw error;
-  });
-  await run();
+  await cutOverBeside(standbyOf(trial), (it) => fromCluster(urlOf(trial.source), flags, it));
   const written = ['early', 'late'].flatMap(keysOfBatch);
   expect(trial.target.keys).toEqual(expect.arrayContaining([...written, ...trial.keys]));
   await trial.target.write('next');
@@ -254,4 +283,49 @@ export async function goBack(trial: Trial, held: readonly string[]): Promise<voi
   // A standby is left as it is.
   if (existsSync(save)) expect(target.keys).toEqual([]);
   expect(held.filter((key) => !isKept(key) && !target.keys.includes(key))).toEqual([]);
+}
+
+export type Move = Trial<Server>;
+
+async function importFrom(source: string, move: Move, keys = move.keys): Promise<void> {
+  await kv('import', source, '--to', listOf(move.target.nodes), timeoutOf(move));
+  expect(move.target.keys).toEqual(keys);
+  await move.target.write('next');
+}
+
+export const copyServer = (move: Move): Promise<void> => importFrom(move.source.url, move);
+
+export const importAof = (move: Move): Promise<void> => importFrom(move.source.directory, move);
+
+export function importEtcdFile(move: Move): Promise<void> {
+  const path = join(import.meta.dirname, '../../transfer/etcd-file/testdata/etcd-3.7.db.gz');
+  return importFrom(path, move, ['again', 'counter', 'large']);
+}
+
+/** A step waits for others, so it cannot take its turn among the commands of `kv`. */
+function stepOf({ source, target, timeoutMs }: Move, step: 'follow' | 'cutOver'): Importer['run'] {
+  const common = { to: target.nodes, isTargetNamed: true };
+  if (source.api === 'etcd') {
+    const flags = { ...common, match: '*', timeout: timeoutMs, [step]: true };
+    return (progress) => fromEtcd(source.url, flags, progress);
+  }
+  const redis = { url: parseRedisUrl(source.url)!, tls: null, timeoutMs, password: '' };
+  return (it) => runStep(step, { ...common, redis, access: ANONYMOUS, isForced: false }, it);
+}
+
+const followerOf = (move: Move): Importer => ({
+  target: move.target,
+  api: move.source.api,
+  run: stepOf(move, 'follow'),
+  hasCaughtUp: (says) => says(/^caught up/),
+});
+
+export function followServer(move: Move): Promise<void> {
+  return beside(followerOf(move), async () => expect(move.target.keys).toEqual(move.keys));
+}
+
+export async function cutOver(move: Move): Promise<void> {
+  await cutOverBeside(followerOf(move), stepOf(move, 'cutOver'));
+  expect(move.target.keys).toEqual(move.keys);
+  await move.target.write('next');
 }

@@ -85,11 +85,11 @@ function* carryOut({ seals, seen }: Decision): Procedure<Statuses> {
 /** Cuts over from a source that cannot be sealed, such as Redis. The operator stops its writers. */
 export function* cutOverUnsealed(state: SwitchState, isForced: boolean): Procedure<Statuses> {
   const target = yield* read(state, 'target');
+  demand(!target.some(isSealed), 'target-sealed');
   demand(
     target.some((it) => isFollowing(it) || isEnded(it)),
     'follows-nothing',
   );
-  demand(!target.some(isSealed), 'target-sealed');
   demand(!followsCluster(target), 'follows-cluster');
   if (isForced) return yield* open(target, null);
   // An earlier cut-over has decided already, even if it has opened only some groups. But that may have

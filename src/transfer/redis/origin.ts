@@ -157,12 +157,16 @@ export class RedisOrigin implements Origin {
 
   /**
    * Returns the end of each master's stream. Throws SlotsMoving during a resharding, because the
-   * streams then delete keys that clients still reach.
+   * streams then delete keys that clients still reach. A master that is loading has no end yet.
    */
   async tips(): Promise<Tip[]> {
     const tipOf = async ({ source, address, isInCluster }: Master): Promise<Tip> => {
       if (isInCluster) await this.#mastersKnownTo(address);
       const info = infoIn(await this.#ask(address, ['INFO']));
+      if (info.get('loading') === '1') {
+        const message = `${serverAt(address)} is loading its data. Wait until it answers PING.`;
+        throw new TransferFailure(EXIT.UNAVAILABLE, message);
+      }
       // A save resets the count of changes.
       const writes = ['rdb_last_save_time', 'rdb_changes_since_last_save'].map((it) =>
         info.get(it),

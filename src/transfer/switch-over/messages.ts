@@ -19,6 +19,11 @@ function textsOf(wording: Wording): Record<Reason, string> {
     wording.source.reach === undefined
       ? 'Use'
       : `Check that --to names the standby. If ${source} has taken over from it, run ${rejoin}, which saves its writes. Otherwise use`;
+  // Only a cluster can be gone back to.
+  const insteadOfSealed =
+    wording.source.reach === undefined
+      ? 'Name a new cluster with --to'
+      : `To make it a standby of ${source}, run ${rejoin}`;
   return {
     'follows-nothing': `${target} follows nothing. Check that --to names the cluster to open. To copy ${source} into it, start with ${follow}.`,
     'follows-other':
@@ -50,8 +55,8 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${target} already takes writes, which ${source} does not have. To bring them along, end the move with ${switchOver} ` +
       `if it was interrupted, and run ${goBackText(wording)}. To open ${source} without them, add --force.`,
     'target-sealed':
-      `${target} is sealed, because its clients have moved away. To make it a standby of ${source}, run ` +
-      `${rejoin}. To let it take writes as it is, run ${reopenTarget}.`,
+      `${target} is sealed, because its clients have moved away. ${insteadOfSealed}. ` +
+      `To let it take writes as it is, run ${reopenTarget}.`,
     'target-level': adviceAt(
       wording.target,
       `${target} needs feature level 6 to become a standby of ${source} again. Upgrade it, and run \`kv config set feature-level 6\`.`,

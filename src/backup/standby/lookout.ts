@@ -62,8 +62,10 @@ function sightingOf(error: unknown): Sighting {
   return isDenial(error.code) ? { kind: 'denial', detail: error.message } : { kind: 'nothing' };
 }
 
-async function atHttpPorts({ http, access }: ClusterAccess, standby: Fence): Promise<Sighting> {
-  const source = await Source.open(http, access);
+async function atHttpPorts(from: ClusterAccess, standby: Fence): Promise<Sighting> {
+  // A node that is starting would otherwise look like one whose HTTP port is closed.
+  const patienceMs = Math.min(from.timeoutMs, SILENCE_MS_MAX);
+  const source = await Source.open(from.http, from.access, 'backup', patienceMs);
   const asking = Array.from({ length: source.groups }, (_, group) =>
     source.position(group).then(
       () => true,

@@ -132,6 +132,8 @@ const members: Part = async (cluster, monitor) => {
     await Promise.any(connections.map((it) => it.call('BLPOP', ...keys, '0')));
     for (const connection of connections) connection.close();
   });
+  // On a busy machine that load can cost the two nodes their leader for a moment.
+  await cluster.untilReady([1, 2]);
   await monitor.expect(['ApexQuorumLost', 'ApexNodeNotReady'], () => cluster.end(2, 'SIGKILL'));
   await monitor.expect(['ApexNodeMissing'], () => monitor.targets.delete('3'));
 };

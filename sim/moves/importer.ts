@@ -111,7 +111,7 @@ export class Importer {
   /** Where the log still has the entry, the real importer's replica compares the state hash too. */
   #verdictOn(mark: Mark): Verdict {
     const { source } = this.#pair;
-    const [group, verdict] = [Number(mark.source), verdictOnMark(mark, source.testimony(mark))];
+    const [group, verdict] = [Number(mark.source), verdictOnMark(mark, source.historyAt(mark))];
     if (verdict !== 'unknown' || !source.hasEntry(group, mark.offset)) return verdict;
     return source.loggedAt(group, mark.offset).facts.hash === mark.facts!.hash ? 'same' : 'other';
   }

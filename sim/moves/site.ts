@@ -36,7 +36,7 @@ import {
   timesAt,
 } from '../../src/core/store/state.ts';
 import { store } from '../../src/core/store/step.ts';
-import { entryOf, type Testimony } from '../../src/core/switch-over/history.ts';
+import { entryOf, type HistoryAnswer } from '../../src/core/switch-over/history.ts';
 import type { GroupFacts, Mark } from '../../src/core/switch-over/marks.ts';
 import { fieldsIn, type GroupStatus, statusIn } from '../../src/core/switch-over/status.ts';
 import { OPERATION, STATUS } from '../../src/core/types.ts';
@@ -161,7 +161,7 @@ export class Site {
   }
 
   /** Answers as src/runtime/backup/routes.ts does. */
-  testimony(mark: Mark): Testimony {
+  historyAt(mark: Mark): HistoryAnswer {
     const [group, index] = [Number(mark.source), entryOf(mark)];
     const held = this.hasEntry(group, index) ? this.loggedAt(group, index).facts : null;
     return { evidence: evidenceAt(this.#stores[group]!, index, held), clockOffset: 0 };

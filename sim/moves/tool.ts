@@ -134,9 +134,9 @@ export class Tool {
         this.#gather(calls, reply, (tips) => tips);
         break;
       }
-      case 'testimony': {
+      case 'history': {
         const { mark } = request;
-        one(callOf(source, Number(mark.source), () => source.testimony(mark)));
+        one(callOf(source, Number(mark.source), () => source.historyAt(mark)));
         break;
       }
       case 'look':
@@ -217,7 +217,7 @@ function sharedBy(active: Site, old: Site): Revisions[] {
   const marks = marksToCheck(statuses).filter(({ history }) => history === old.id);
   const verdicts = verdictsOn(
     marks,
-    marks.map((mark) => old.testimony(mark)),
+    marks.map((mark) => old.historyAt(mark)),
   );
   return old.groups.map((it) =>
     sharedRevisions(statuses, `${it}`, verdicts.get(`${it}`) ?? 'unknown'),

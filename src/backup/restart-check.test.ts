@@ -26,7 +26,7 @@ async function loseWrite(node: LoneNode, untilRead: () => Promise<unknown>): Pro
   const written = Promise.withResolvers<void>();
   const late = written.promise.then(() => sleep(1000));
   onTestFinished(() => void vi.restoreAllMocks());
-  for (const name of ['position', 'testimony', 'log'] as const) {
+  for (const name of ['position', 'historyAt', 'log'] as const) {
     const ask = Source.prototype[name];
     const askLate = async function (this: Source, ...words: [number | { group: number }]) {
       if ((typeof words[0] === 'number' ? words[0] : words[0].group) === loser) await late;
@@ -66,16 +66,16 @@ test('a group without a leader delays the others only after a restart, and is na
   const { signal } = new AbortController();
   const check = new RestartCheck({ source, progress, signal, lastEntries: () => marks });
   await check.confirm();
-  const testimony = source.testimony.bind(source);
-  source.testimony = (entry) =>
-    entry.group === 1 ? Promise.reject(new BackupError('UNAVAILABLE', '')) : testimony(entry);
+  const historyAt = source.historyAt.bind(source);
+  source.historyAt = (entry) =>
+    entry.group === 1 ? Promise.reject(new BackupError('UNAVAILABLE', '')) : historyAt(entry);
   await check.confirm();
   expect(progress.lines).toEqual([]);
 
   await node.copy();
   const confirming = check.confirm();
   await progress.untilSaid(/^note: group 1 cannot confirm .* wait for it/);
-  source.testimony = testimony;
+  source.historyAt = historyAt;
   await confirming;
   expect(progress.lines.slice(1)).toEqual(['new writes are read again']);
 });

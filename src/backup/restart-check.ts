@@ -103,7 +103,7 @@ export class RestartCheck {
   async #unconfirmedGroups(): Promise<number[]> {
     const { source, signal, lastEntries } = this.#reading;
     const ask = async (entry: ReadEntry): Promise<number[]> => {
-      const answer = await source.testimony(entry, signal).catch(expecting('UNAVAILABLE'));
+      const answer = await source.historyAt(entry, signal).catch(expecting('UNAVAILABLE'));
       if (answer instanceof BackupError) return [entry.group];
       if (verdictOn(boundsOfMark(entry), answer.evidence) !== 'other') return [];
       throw new BackupError('BACKUP_DIVERGED', divergedText(entry));

@@ -33,7 +33,7 @@ async function restoredKeys(place: MemoryPlace, groupCount = 1, progress = new T
 test.each([
   [6, false],
   [7, true],
-])('at level %d an archiver refuses a log that has passed it anew', async (level, isCompacted) => {
+])('at level %d an archiver refuses a log that has passed it again', async (level, isCompacted) => {
   const node = await LoneNode.boot({ featureLevel: level }, { trailingEntries: 0 });
   const [putBack, place] = [await node.copy(), new MemoryPlace()];
   const { stop } = await node.follow(place);

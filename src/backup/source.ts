@@ -25,7 +25,7 @@ import { reasonOf } from '../client/socket-error.ts';
 import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
 import { boundsOf, type Evidence, verdictOn } from '../core/lineage.ts';
 import type { Incompleteness, KeysByApi } from '../core/store/completeness.ts';
-import type { Testimony } from '../core/switch-over/history.ts';
+import type { HistoryAnswer } from '../core/switch-over/history.ts';
 import {
   BACKUP_PATH,
   type BackupReader,
@@ -126,10 +126,10 @@ export class Source {
   }
 
   /** What the group knows of its entry at `index`. `term` is the one that the caller expects. */
-  async testimony(
+  async historyAt(
     { group, index, term }: Pick<Mark, 'group' | 'index'> & { readonly term?: number | undefined },
     signal?: AbortSignal,
-  ): Promise<Testimony> {
+  ): Promise<HistoryAnswer> {
     const { entry, ...position } = await this.#position(group, index, signal);
     const clockOffset = position.offset;
     if (entry !== undefined || position.index < index)

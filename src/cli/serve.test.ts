@@ -236,7 +236,7 @@ describe('the process', () => {
   const AS_INIT = ['--map-root-user', '--pid', '--fork', '--kill-child'];
 
   test.runIf(spawnSync('unshare', [...AS_INIT, 'true']).status === 0)(
-    'as process 1 it obeys a SIGTERM that comes while its code loads',
+    'as process 1 it ends on a SIGTERM that comes while its code loads',
     async () => {
       const hook = `import { registerHooks } from 'node:module';
         registerHooks({ load(url, context, next) {

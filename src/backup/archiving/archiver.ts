@@ -319,7 +319,7 @@ function completenessText({ incomplete, sparedApi }: Source): string {
 
 function verdictsOn(entries: readonly ReadEntry[], source: Source, signal?: AbortSignal) {
   const verdictOf = async (entry: ReadEntry): Promise<Verdict> =>
-    verdictOn(boundsOfMark(entry), (await source.testimony(entry, signal)).evidence);
+    verdictOn(boundsOfMark(entry), (await source.historyAt(entry, signal)).evidence);
   return Promise.all(entries.map(verdictOf));
 }
 

@@ -86,7 +86,7 @@ async function obstacleAt(source: Source, standby: Fence) {
   const marks = marksToCheck(await standby.statuses());
   for (const mark of marks.filter(({ history }) => history === source.cluster)) {
     const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
-    if (verdictOnMark(mark, await source.testimony(entry)) === 'other') return 'source-diverged';
+    if (verdictOnMark(mark, await source.historyAt(entry)) === 'other') return 'source-diverged';
   }
   return undefined;
 }

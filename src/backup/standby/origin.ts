@@ -9,8 +9,8 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
 import {
   entryOf,
+  type HistoryAnswer,
   marksToCheck,
-  type Testimony,
   verdictsOn,
 } from '../../core/switch-over/history.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
@@ -55,7 +55,7 @@ export class ClusterOrigin implements Origin {
   readonly #cluster: ClusterAccess;
   readonly #progress: Progress;
   /** By `Mark.source`: the last question about a mark that has no answer yet. */
-  readonly #asking = new Map<string, Promise<Testimony>>();
+  readonly #asking = new Map<string, Promise<HistoryAnswer>>();
 
   private constructor(source: Source, cluster: ClusterAccess, progress: Progress) {
     ({ name: this.name, reach: this.reach } = namesOf(cluster));
@@ -110,9 +110,12 @@ export class ClusterOrigin implements Origin {
   }
 
   /** Asks each group one question at a time, because a node serves only a few readers at once. */
-  readonly testimony = (mark: Mark, patienceMs = this.#cluster.timeoutMs): Promise<Testimony> => {
+  readonly historyAt = (
+    mark: Mark,
+    patienceMs = this.#cluster.timeoutMs,
+  ): Promise<HistoryAnswer> => {
     const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
-    const ask = () => whileUnavailable(patienceMs, () => this.source.testimony(entry));
+    const ask = () => whileUnavailable(patienceMs, () => this.source.historyAt(entry));
     const answer = this.#asking.get(mark.source)?.then(ask) ?? ask();
     // A failure ends the questions that wait behind it, but not later ones.
     const forget = () =>
@@ -128,8 +131,8 @@ export class ClusterOrigin implements Origin {
     patienceMs?: number,
   ): Promise<Map<string, Verdict>> {
     const marks = marksToCheck(standby).filter(({ history }) => history === this.source.cluster);
-    const testimonies = marks.map((mark) => this.testimony(mark, patienceMs));
-    return verdictsOn(marks, await Promise.all(testimonies));
+    const histories = marks.map((mark) => this.historyAt(mark, patienceMs));
+    return verdictsOn(marks, await Promise.all(histories));
   }
 
   async counts(): Promise<Counts> {

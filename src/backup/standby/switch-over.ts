@@ -56,7 +56,7 @@ export async function cutOverFrom(
   };
   const seen = await drive(
     { kind: 'cut-over', cluster: origin.source.cluster },
-    { source: old, target: fence, tips, testimony: origin.testimony, check, progress, timeoutMs },
+    { source: old, target: fence, tips, historyAt: origin.historyAt, check, progress, timeoutMs },
     { source: origin, target: fence },
   );
   // One open group is enough to skip the check of the copy.

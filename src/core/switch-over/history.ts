@@ -5,7 +5,7 @@ import type { GroupFacts, Mark, Marks } from './marks.ts';
 type Groups = readonly { readonly marks: Marks }[];
 
 /** What a group of the source tells of the entry that a mark names. */
-export interface Testimony {
+export interface HistoryAnswer {
   /** It is null if the group's log ends before that entry. */
   readonly evidence: Evidence | null;
   /** How far the group's log time is ahead of its clocks. */
@@ -32,7 +32,7 @@ export function marksToCheck(groups: Groups): Mark[] {
 }
 
 /** A mismatch that an importer has recorded stands until the source proves that it has the entry. */
-export function verdictOnMark(mark: Mark, { evidence, clockOffset }: Testimony): Verdict {
+export function verdictOnMark(mark: Mark, { evidence, clockOffset }: HistoryAnswer): Verdict {
   const { term = null, stamp, time } = mark.facts!;
   // An earlier version has stored only the time by the clocks.
   const kept = { term, earliest: stamp ?? time, latest: stamp ?? time + clockOffset };
@@ -43,11 +43,11 @@ export function verdictOnMark(mark: Mark, { evidence, clockOffset }: Testimony):
 /** Returns the least favourable verdict on the marks of each group of the source, by `Mark.source`. */
 export function verdictsOn(
   marks: readonly Mark[],
-  testimonies: readonly Testimony[],
+  histories: readonly HistoryAnswer[],
 ): Map<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
   for (const [at, mark] of marks.entries()) {
-    const verdict = verdictOnMark(mark, testimonies[at]!);
+    const verdict = verdictOnMark(mark, histories[at]!);
     const isWorse = verdict === 'other' || (verdicts.get(mark.source) ?? 'same') === 'same';
     if (isWorse) verdicts.set(mark.source, verdict);
   }

@@ -1,6 +1,6 @@
 /** The orders, requests, events and outcomes of the switch-over machine (step.ts). */
 import type { Millis } from '../../base/units.ts';
-import type { Testimony } from './history.ts';
+import type { HistoryAnswer } from './history.ts';
 import type { Mark, Tip } from './marks.ts';
 import type { GroupStatus, Statuses } from './status.ts';
 
@@ -58,7 +58,7 @@ export type Request =
     }
   | { readonly kind: 'tips' }
   /** Asks a source cluster about the entry that this mark names. */
-  | { readonly kind: 'testimony'; readonly mark: Mark }
+  | { readonly kind: 'history'; readonly mark: Mark }
   | { readonly kind: 'look' }
   /** The tool's own checks of the target, before anything is decided. */
   | { readonly kind: 'check' }
@@ -78,7 +78,7 @@ export interface Answers {
   readonly change: boolean;
   /** The tips cover every write that was acknowledged before the request. */
   readonly tips: readonly Tip[];
-  readonly testimony: Testimony;
+  readonly history: HistoryAnswer;
   readonly look: Sighting;
   readonly check: null;
   readonly 'end-leases': null;

@@ -114,8 +114,8 @@ function* demandSameHistory(target: Statuses, tips: readonly Tip[]): Procedure<v
   const marks = marksToCheck(target).filter((mark) =>
     tips.some(({ source, history }) => source === mark.source && history === mark.history),
   );
-  const testimonies = yield* askAll(marks.map((mark) => ({ kind: 'testimony' as const, mark })));
-  demand(![...verdictsOn(marks, testimonies).values()].includes('other'), 'source-diverged');
+  const histories = yield* askAll(marks.map((mark) => ({ kind: 'history' as const, mark })));
+  demand(![...verdictsOn(marks, histories).values()].includes('other'), 'source-diverged');
 }
 
 /**

@@ -82,7 +82,7 @@ export function catchUp(
   const means = {
     target: fence,
     tips: () => origin.tips(),
-    testimony: origin.testimony,
+    historyAt: origin.historyAt,
     timeoutMs,
   };
   return drive({ kind: 'catch-up' }, means, { source: origin, target: fence, waitFailure });

@@ -1,6 +1,6 @@
 /** The server that a cluster follows, as a comparison and a cut-over see it. */
 
-import type { Testimony } from '../../core/switch-over/history.ts';
+import type { HistoryAnswer } from '../../core/switch-over/history.ts';
 import type { Mark, Marks, Tip } from '../../core/switch-over/marks.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { KeyReader } from '../reader.ts';
@@ -28,7 +28,7 @@ export interface Followed {
   readonly distanceText?: (offsets: number) => string;
   tips(): Promise<Tip[]>;
   /** Only a cluster has this. It tells what the source knows of the entry that a mark names. */
-  readonly testimony?: (mark: Mark) => Promise<Testimony>;
+  readonly historyAt?: (mark: Mark) => Promise<HistoryAnswer>;
   /** Returns the numbers of keys that the source's servers report, independently of what `keys` finds. */
   counts(): Promise<Counts>;
   /** Counts the target's keys in the same way. By default these are the keys of its databases. */

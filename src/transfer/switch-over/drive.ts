@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert, unreachable } from '../../base/assert.ts';
 import { millis } from '../../base/units.ts';
-import type { Testimony } from '../../core/switch-over/history.ts';
+import type { HistoryAnswer } from '../../core/switch-over/history.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import {
   type Answer,
@@ -32,7 +32,7 @@ export interface Means {
   readonly source?: ClusterPort;
   readonly target?: ClusterPort;
   readonly tips?: () => Promise<readonly Tip[]>;
-  readonly testimony?: ((mark: Mark) => Promise<Testimony>) | undefined;
+  readonly historyAt?: ((mark: Mark) => Promise<HistoryAnswer>) | undefined;
   readonly look?: () => Promise<Sighting>;
   readonly check?: () => Promise<void>;
   readonly endLeases?: (statuses: Statuses, floor: number) => Promise<void>;
@@ -81,8 +81,8 @@ async function serve(request: Request, means: Means): Promise<Answer> {
       return await given(means[request.side]).status(request.group);
     case 'change':
       return await given(means[request.side]).change(request.words, request.isRepeatable);
-    case 'testimony':
-      return await given(means.testimony)(request.mark);
+    case 'history':
+      return await given(means.historyAt)(request.mark);
     case 'tips':
     case 'look':
       return await given(means[request.kind])();

@@ -29,7 +29,7 @@ const { COMMANDS, READ_COMMANDS } = OPERATION;
 const ONE_KEY_ROWS = STORE_COMMANDS.filter(({ run, keys }) => run !== null && keys === ONE_KEY);
 const GROUPS = [...new Set(ONE_KEY_ROWS.map(({ group }) => group))];
 
-/** Each case of the property seeds it anew. */
+/** Each case of the property seeds it again. */
 let prng = newPrng([1, 2, 3, 4]);
 const pick = <Item>(...items: Item[]): Item => items[nextBelow(prng, items.length)]!;
 const oneIn = (count: number): boolean => nextBelow(prng, count) === 0;

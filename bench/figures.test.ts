@@ -3,10 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { compare } from './driver/contest.ts';
 import { tableOf } from './driver/table.ts';
 import { diskUsage } from './memory/disk-usage.ts';
 import { selfTimes } from './node/cpu-profile.ts';
-import { directShareOf } from './redis/valkey.ts';
+import { withinNoise } from './redis/regressions.ts';
+import { directShareOf } from './redis/runs.ts';
 
 test('self times are summed by function, without the idle loop, the greatest first', () => {
   const frame = (functionName: string, url: string, lineNumber: number) => ({
@@ -63,4 +65,17 @@ test('the share without a turn counts all reasons, and only what came between tw
     ].join('\n');
   expect(directShareOf(metrics(10, 500), metrics(100, 504, 6))).toBe(0.9);
   expect(directShareOf('apex_keys 1', 'apex_keys 2')).toBeNull();
+});
+
+test.each([
+  { ours: 91, copy: [100, 100, 100], isMissed: false },
+  { ours: 89, copy: [100, 100, 100], isMissed: true },
+  { ours: 81, copy: [100, 80, 100], isMissed: false },
+  { ours: 81, copy: [100, 125, 100], isMissed: false },
+  { ours: 79, copy: [100, 125, 100], isMissed: true },
+])('a rate of $ours % beside copies at $copy is a regression: $isMissed', (it) => {
+  const series = (rates: number[]) => ({ name: '', runs: rates.map((rate) => ({ rate })) });
+  const against = (rates: number[]) => compare('', [series(rates), series([100, 100, 100])]);
+  const judged = withinNoise(against([it.ours, it.ours, it.ours]), against(it.copy));
+  expect(judged.isMissed).toBe(it.isMissed);
 });

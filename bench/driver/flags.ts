@@ -85,6 +85,13 @@ export const TREES: Flag<readonly string[]> = {
   otherwise: [],
 };
 
+export const SERVE_FLAGS: Flag<readonly string[]> = {
+  argument: '<text>',
+  help: 'more flags for the nodes of this tree',
+  otherwise: [],
+  parse: (words) => words.match(/\S+/g) ?? [],
+};
+
 /** The flags of a load whose shape the user chooses. */
 export const SHAPE = {
   connections: integer('connections', 8, [1, 1024]),

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Cluster } from '../../test/system/harness/cluster.ts';
+import { Cluster, until } from '../../test/system/harness/cluster.ts';
 import { CannotRun } from './benchmark.ts';
-import type { Contestant, Nodes, Server } from './contestant.ts';
+import { type Contestant, type Nodes, PATIENCE_MS, type Server } from './contestant.ts';
 import { outputOf } from './processes.ts';
 import { sum } from './rounds.ts';
 
@@ -91,6 +91,17 @@ export async function configure(
       await sleep(SETTING_PAUSE_MS);
     }
   }
+}
+
+/** Makes a follower the leader. It then takes the load. */
+export async function transferLeadership(server: Nodes): Promise<void> {
+  const { cluster } = server;
+  const leader = await cluster.untilLeader();
+  const { id, program } = cluster.member(cluster.others(leader)[0]!);
+  const http = cluster.httpAddress(leader);
+  await outputOf(program[0], ['member', 'transfer-leader', `${id}`, '--http', http]);
+  await until(`node ${id} leads`, PATIENCE_MS, async () => (await cluster.leader()) === id);
+  await server.findLeader();
 }
 
 /** The Prometheus text of the node that takes the load. It is empty for other servers. */

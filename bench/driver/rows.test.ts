@@ -69,6 +69,16 @@ test('a cold row starts and fills its contestants for each run', async () => {
   expect(events).toEqual([...'abba'].flatMap((it) => [`start ${it}`, `fill ${it}`, `stop ${it}`]));
 });
 
+test.each([false, true])("a load's clients end before its server (cold: %s)", async (isCold) => {
+  const { events, load, a } = newField();
+  const withClient: Load = (server, cleanup) => {
+    cleanup.defer(() => void events.push('close'));
+    return load(server, cleanup);
+  };
+  await measureRows([{ name: 'row', load: withClient, pairs: [[a, a]], isCold }], { rounds: 1 });
+  expect(events).toEqual(['start a', 'fill a', 'close', 'stop a']);
+});
+
 test('a load that fails stops all contestants and removes their data', async () => {
   const { events, folders, a, b } = newField();
   const load: Load = () => ({ send: () => Promise.reject(new Error('refused')) });

@@ -28,8 +28,11 @@ export interface Sender {
   finish?(runs: readonly Figures[]): Promise<Figures>;
 }
 
-/** It may write what it will read, and warm the server up. Neither is measured. */
-export type Load = (server: Server) => Sender | Promise<Sender>;
+/**
+ * It may write what it will read, and warm the server up. Neither is measured. `cleanup` runs after
+ * the load's last run, before the server stops.
+ */
+export type Load = (server: Server, cleanup: AsyncDisposableStack) => Sender | Promise<Sender>;
 
 /** `{ ...contestant, name, load }` takes a load of its own on the processes of that contestant. */
 export type Entrant = Contestant & { readonly load?: Load };
@@ -68,10 +71,15 @@ export async function measure<Result extends { readonly requests: number }>(
   return { ...sent, cpuUs: each[0]!, allCpuUs: sum(each), busiestCpuUs: Math.max(...each) };
 }
 
-async function warmSide(name: string, server: Server, load: Load): Promise<Side> {
+async function warmSide(
+  name: string,
+  server: Server,
+  load: Load,
+  cleanup: AsyncDisposableStack,
+): Promise<Side> {
   if (server.kind === 'nodes') await server.findLeader();
   const orders = new Set([`${server.ports}`]);
-  const sender = await load(server);
+  const sender = await load(server, cleanup);
   return {
     name,
     run: () => measure(server, sender).finally(() => orders.add(`${server.ports}`)),
@@ -88,7 +96,8 @@ const coldSide = (contestant: Contestant, load: Load): Side => ({
   name: contestant.name,
   async run() {
     await using server = await start(contestant);
-    return await measure(server, await load(server));
+    await using clients = new AsyncDisposableStack();
+    return await measure(server, await load(server, clients));
   },
 });
 
@@ -101,16 +110,20 @@ export async function measureRows(rows: readonly Row[], schedule: Schedule): Pro
     for (const entrant of row.isCold ? [] : entrants) {
       if (!running.has(entrant.boot)) running.set(entrant.boot, cleanup.use(await start(entrant)));
     }
+    await using clients = new AsyncDisposableStack();
     const sides = new Map<Entrant, Side>();
     for (const entrant of entrants) {
       const { name, boot, load = row.load! } = entrant;
-      const side = row.isCold ? coldSide(entrant, load) : warmSide(name, running.get(boot)!, load);
+      const side = row.isCold
+        ? coldSide(entrant, load)
+        : warmSide(name, running.get(boot)!, load, clients);
       sides.set(entrant, await side);
     }
     const pairs = row.pairs.map(
       ([above, below, limits = {}]) => [sides.get(above)!, sides.get(below)!, limits] as const,
     );
     comparisons.push(...(await contest(row.name, pairs, schedule)));
+    await clients.disposeAsync();
     const later = rows.slice(at + 1).flatMap(({ pairs }) => sidesOf(pairs).map(({ boot }) => boot));
     for (const [boot, server] of running) {
       if (!later.includes(boot)) await server[Symbol.asyncDispose]();

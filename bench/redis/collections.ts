@@ -4,18 +4,18 @@
  * valkey-benchmark sends them on 50 connections with 16 requests each. The row BullMQ counts
  * `--jobs` jobs, which one program adds and completes, 50 at a time.
  */
-import { CLIENTS, installPackages } from '../../test/system/redis/install.ts';
 import { defineBenchmark, joinReports, type Report } from '../driver/benchmark.ts';
 import { reportOf } from '../driver/contest.ts';
 import { addressOf, call, connect, start } from '../driver/contestant.ts';
 import * as flag from '../driver/flags.ts';
 import { benchmarkOf, NUMBER, sendBurst } from '../driver/loads.ts';
 import { NATIVE, nodes } from '../driver/nodes.ts';
-import { outputOf } from '../driver/processes.ts';
 import { redis } from '../driver/redis.ts';
 import { type Load, measureRows, type Row } from '../driver/rows.ts';
 import { tableOf } from '../driver/table.ts';
 import { ELEMENTS } from '../store/elements.ts';
+import { counted } from './runs.ts';
+import { loadsNamed } from './valkey-loads.ts';
 
 const LIMITS = { rate: { min: 0.7 } };
 const MEASURED_ELEMENTS = 1_000_000;
@@ -54,16 +54,6 @@ function commands(name: string, flags: flag.ValuesOf<typeof FLAGS>): Load {
   };
 }
 
-/** A job counts as one request. */
-const bullMq =
-  (jobs: number): Load =>
-  (server) => ({
-    async send() {
-      const args = ['job-rate.mjs', `${server.ports[0]}`, `${jobs}`];
-      return { requests: jobs, rate: Number(await outputOf(process.execPath, args, CLIENTS)) };
-    },
-  });
-
 /** The other server's bytes for each element. store/collection-sizes.ts has ours. */
 async function measureMemory(program: string): Promise<Report> {
   await using cleanup = new AsyncDisposableStack();
@@ -97,8 +87,8 @@ export const benchmark = defineBenchmark(FLAGS, async (flags) => {
     .filter((name) => only.includes(name))
     .map((name): Row => ({ name, load: commands(name, flags), pairs: [pair] }));
   if (only.includes('BullMQ')) {
-    await installPackages();
-    rows.push({ name: 'BullMQ', load: bullMq(flags.jobs), pairs: [pair] });
+    const load = counted(loadsNamed(['bullmq'])[0]!, benchmarkOf(program), flags.jobs);
+    rows.push({ name: 'BullMQ', load, pairs: [pair] });
   }
   const comparisons = await measureRows(rows, { rounds, warmUps: 1 });
   return joinReports({

@@ -82,7 +82,7 @@ export async function openMixed(server: Server): Promise<Opened> {
   const nextGet = () => gets[Math.floor(Math.random() * KEYS)]!;
   await Promise.all(sockets.map((it) => converse(it, () => (written < KEYS ? nextSet() : null))));
 
-  async function send(requests: number): Promise<number> {
+  async function send(requests: number) {
     let left = requests;
     const startedAt = performance.now();
     const runs = sockets.map((socket, at) => {
@@ -94,7 +94,7 @@ export async function openMixed(server: Server): Promise<Opened> {
       });
     });
     await Promise.all(runs);
-    return (1000 * requests) / (performance.now() - startedAt);
+    return { rate: (1000 * requests) / (performance.now() - startedAt) };
   }
 
   return {

@@ -1,21 +1,30 @@
-/** The loads of `npm run bench -- valkey`, and the ratios that they should reach. */
-import type { Limits } from '../driver/contest.ts';
-import { callAt, type Server } from '../driver/contestant.ts';
+/** The loads of the benchmarks `valkey`, `writes` and `regressions`, and the targets of `valkey`. */
+import type { Figures, Limits } from '../driver/contest.ts';
+import { addressOf, call, callAt, connect, type Server } from '../driver/contestant.ts';
 import { NUMBER, NUMBERS, runNative, sendBurst } from '../driver/loads.ts';
+import { BULLMQ_JOBS_AT_ONCE, openBullMq } from './bullmq.ts';
 import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from './lock-script.ts';
 import { MIXED_CONNECTIONS, openMixed } from './mixed.ts';
+import { openSidekiq, SIDEKIQ_THREADS } from './sidekiq.ts';
 
 /** `three` is the leader with a read lease. The last two have no leases. */
 export const SETUPS = ['one', 'three', 'no-lease', 'follower'] as const;
 export type Setup = (typeof SETUPS)[number];
 
+/** The options of our nodes in a setup. */
+export const nodesIn = (setup: Setup) => ({
+  size: setup === 'one' ? 1 : 3,
+  settings: setup === 'three' ? { 'read-leases': 'on' } : {},
+  isAtFollower: setup === 'follower',
+});
+
 /** A load that is ready to send any number of requests to one server. */
 export interface Opened {
   /** Runs before each `send`, and is not measured. */
   prepare?(requests: number): Promise<unknown>;
-  /** Returns the requests per second. */
-  send(requests: number): Promise<number>;
-  close?(): void;
+  /** `rate` is in requests per second. */
+  send(requests: number): Promise<Figures & { readonly rate: number }>;
+  close?(): unknown;
 }
 
 export interface ValkeyLoad {
@@ -47,7 +56,7 @@ async function sendEach(
   requests = NUMBERS,
 ) {
   const burst = { program, words, connections: 50, pipeline: 16, requests };
-  return (await sendBurst(server, { ...burst, numbers: requests, inOrder: true })).rate;
+  return await sendBurst(server, { ...burst, numbers: requests, inOrder: true });
 }
 
 export async function writeKeys(server: Server, program: string): Promise<void> {
@@ -56,7 +65,7 @@ export async function writeKeys(server: Server, program: string): Promise<void> 
   if (count !== `${NUMBERS}`) throw new Error(`${count} of ${NUMBERS} keys were written`);
 }
 
-/** The name ends with connections × pipeline. */
+/** The name's second part is connections × pipeline. */
 function loadOf(
   name: string,
   words: readonly string[],
@@ -64,8 +73,7 @@ function loadOf(
 ): ValkeyLoad {
   const [connections, pipeline] = name.split('-')[1]!.split('x').map(Number) as [number, number];
   const open: ValkeyLoad['open'] = async (server, program) => ({
-    send: async (requests) =>
-      (await sendBurst(server, { program, words, connections, pipeline, requests })).rate,
+    send: (requests) => sendBurst(server, { program, words, connections, pipeline, requests }),
   });
   return { name, connections, pipeline, setups: SETUPS, hasTls: false, targets, open };
 }
@@ -99,8 +107,9 @@ function readsAndWrites(name: string): ValkeyLoad {
   const mix = { get: 9, put: 1, del: 0 };
   const plan = { connections, pipeline, keys: NUMBERS, valueBytes: 3, mix, wire: 'resp' } as const;
   const open: ValkeyLoad['open'] = async (server) => ({
-    send: async (operations) =>
-      operations / (await runNative(server, { ...plan, operations })).seconds,
+    send: async (operations) => ({
+      rate: operations / (await runNative(server, { ...plan, operations })).seconds,
+    }),
   });
   return { ...load, open };
 }
@@ -129,7 +138,7 @@ function writesToTwoDisks(name: string): ValkeyLoad {
       const burst = { program, words, connections: load.connections, pipeline: 1 };
       const sent = sendBurst(server, { ...burst, requests: 2 * writes });
       if (load.connections > 1) await askReplicasDuring(sent, server);
-      return (await sent).rate / 2;
+      return { rate: (await sent).rate / 2 };
     };
     return { send };
   };
@@ -148,6 +157,44 @@ function unlocks(): ValkeyLoad {
     };
   };
   return { ...loadOf('unlock-50x16', unlock), open };
+}
+
+/** A window of a minute for each key, with the commands that rate-limiter-flexible's script has. */
+const LIMITER = `redis.call('SET', KEYS[1], 0, 'EX', ARGV[2], 'NX')
+return {redis.call('INCRBY', KEYS[1], ARGV[1]), redis.call('PTTL', KEYS[1])}`;
+
+function rateLimits(name: string): ValkeyLoad {
+  const loadWith = (sha: string) =>
+    loadOf(name, ['EVALSHA', sha, '1', `limit:${NUMBER}`, '1', '60']);
+  const open: ValkeyLoad['open'] = async (server, program) =>
+    loadWith(await callAt(server, 'SCRIPT', 'LOAD', LIMITER)).open(server, program);
+  return { ...loadOf(name, []), open };
+}
+
+/**
+ * One more connection sends SETs, one at a time, while the GETs last. Only the GETs count as requests,
+ * so the CPU of a request includes a share of the writes.
+ */
+function readsBesideWriter(name: string): ValkeyLoad {
+  const load = loadOf(name, GET);
+  const open: ValkeyLoad['open'] = async (server, program) => {
+    const reads = await load.open(server, program);
+    const writer = connect(addressOf(server));
+    const send = async (requests: number) => {
+      let [isReading, writes] = [true, 0];
+      const startedAt = performance.now();
+      const reading = reads.send(requests).finally(() => {
+        isReading = false;
+      });
+      const write = async () => {
+        for (; isReading; writes++) await call(writer, 'SET', 'written', 'xxx');
+      };
+      const [{ rate }] = await Promise.all([reading, write()]);
+      return { rate, writerRate: (1000 * writes) / (performance.now() - startedAt) };
+    };
+    return { send, close: () => writer.close() };
+  };
+  return { ...load, open };
 }
 
 const PLACES_PER_CALL = 1000;
@@ -211,18 +258,30 @@ const WRITES: readonly ValkeyLoad[] = [
   loadOf('lpush-50x16', ['LPUSH', 'list', 'xxx']),
   loadOf('zadd-50x16', ['ZADD', 'zset', NUMBER, `element:${NUMBER}`]),
   unlocks(),
+  rateLimits('limiter-50x1'),
+  readsBesideWriter('get-1x1-writer'),
+  readsBesideWriter('get-50x1-writer'),
   // Nearly every element is new.
   loadOf('pfadd-50x16', ['PFADD', 'visitors', `${NUMBER}:${NUMBER}`], AT_CPU_LIMIT),
   searches(),
 ];
 
-const LOADS = [...READS, ...WRITES];
+const QUEUE = { pipeline: 1, setups: SETUPS, hasTls: false, targets: {} };
 
-export const LOAD_NAMES = ['reads', 'writes', ...LOADS.map(({ name }) => name)];
+const QUEUES: readonly ValkeyLoad[] = [
+  { ...QUEUE, name: 'bullmq', connections: BULLMQ_JOBS_AT_ONCE, open: openBullMq },
+  { ...QUEUE, name: 'sidekiq', connections: SIDEKIQ_THREADS, open: openSidekiq },
+];
+
+const SETS = Object.entries({ reads: READS, writes: WRITES, queues: QUEUES });
+
+export const LOAD_NAMES = [
+  ...SETS.map(([set]) => set),
+  ...SETS.flatMap(([, loads]) => loads.map(({ name }) => name)),
+];
 
 /** Always in the same order, so that no write changes the keys of a later read. */
 export const loadsNamed = (names: readonly string[]): ValkeyLoad[] =>
-  LOADS.filter(
-    (load) =>
-      names.includes(load.name) || names.includes(READS.includes(load) ? 'reads' : 'writes'),
+  SETS.flatMap(([set, loads]) =>
+    loads.filter(({ name }) => names.includes(name) || names.includes(set)),
   );

@@ -184,6 +184,8 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-net', run: 'node bench/main.ts net' },
   { name: 'bench-secure', run: 'node bench/main.ts secure' },
   { name: 'bench-valkey', run: 'node bench/main.ts valkey', programs: VALKEY },
+  { name: 'bench-writes', run: 'node bench/main.ts writes', programs: VALKEY },
+  { name: 'bench-regressions', run: 'node bench/main.ts regressions --against .', short: '--rounds 1 --seconds 0.1 --warm-up 100', programs: VALKEY },
   { name: 'bench-cache', run: 'node bench/main.ts cache', programs: VALKEY },
   { name: 'bench-follower-reads', run: 'node bench/main.ts follower-reads', programs: VALKEY },
   { name: 'bench-groups', run: 'node bench/main.ts groups' },

@@ -111,6 +111,16 @@ export function cpuMicrosOf(pid: number): number {
   return micros;
 }
 
+/**
+ * A clock that advances by the CPU time of the whole machine. It subtracts idle, iowait and steal from
+ * the time that has passed, because the kernel measures those, whereas it only samples the busy time.
+ */
+export function machineCpuMicros(): number {
+  const [all, ...cores] = readFileSync('/proc/stat', 'utf8').match(/^cpu.*/gm)!;
+  const [, , , idle, iowait, , , steal] = all.match(/\d+/g)!.map(Number);
+  return 1000 * performance.now() * cores.length - (idle! + iowait! + steal!) * MICROS_PER_TICK;
+}
+
 /** Bytes that a process and its ended children have sent to the disk. */
 export const writtenBytesOf = (pid: number): number =>
   Number(/^write_bytes: (\d+)$/m.exec(procFile(pid, 'io'))![1]);

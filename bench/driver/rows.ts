@@ -14,7 +14,7 @@ import {
   sidesOf,
 } from './contest.ts';
 import { type Contestant, type Server, start } from './contestant.ts';
-import { cpuMicrosOf } from './processes.ts';
+import { cpuMicrosOf, machineCpuMicros } from './processes.ts';
 import { type Schedule, sum } from './rounds.ts';
 
 export type Sent = Figures & { readonly requests: number };
@@ -55,6 +55,8 @@ export type Cpu = {
   readonly allCpuUs: number;
   /** Of the process that took the most. */
   readonly busiestCpuUs: number;
+  /** Of the whole machine: also the load, and the kernel's threads, which finish asynchronous writes. */
+  readonly machineCpuUs: number;
 };
 
 /** Makes one run. */
@@ -66,9 +68,17 @@ export async function measure<Result extends { readonly requests: number }>(
   await sender.prepare?.();
   const { pids } = server;
   const before = pids.map(cpuMicrosOf);
+  const machineBefore = machineCpuMicros();
   const sent = await sender.send();
+  const machineCpuUs = (machineCpuMicros() - machineBefore) / sent.requests;
   const each = pids.map((pid, at) => (cpuMicrosOf(pid) - before[at]!) / sent.requests);
-  return { ...sent, cpuUs: each[0]!, allCpuUs: sum(each), busiestCpuUs: Math.max(...each) };
+  return {
+    ...sent,
+    cpuUs: each[0]!,
+    allCpuUs: sum(each),
+    busiestCpuUs: Math.max(...each),
+    machineCpuUs,
+  };
 }
 
 async function warmSide(

@@ -68,7 +68,12 @@ const FLAGS = {
 
 type Flags = flag.ValuesOf<typeof FLAGS>;
 
-const TITLES = { rate: 'per second', cpuUs: 'CPU µs, leader', allCpuUs: 'CPU µs, all' };
+const TITLES = {
+  rate: 'per second',
+  cpuUs: 'CPU µs, leader',
+  allCpuUs: 'CPU µs, all nodes',
+  machineCpuUs: 'CPU µs, machine',
+};
 
 /** The names of one kind that `--only` has, or else the defaults of that kind. */
 function chosen<Name extends string>({ only }: Flags, kind: readonly Name[], otherwise: Name[]) {

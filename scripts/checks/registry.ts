@@ -19,6 +19,8 @@ const CRUISE = 'depcruise --config .dependency-cruiser.mjs';
 const SEEDS = 'node sim/cli/main.ts --jobs 2 --keep-going --json';
 const NODE_TEST = 'node --test-force-exit --test-reporter=spec';
 
+const TINY_RUNS = '--rounds 1 --seconds 0.05 --warm-up 100';
+
 const VALKEY = 'build/valkey-9.1/bin';
 /** It also has etcd, and a Prometheus that discovers pods. */
 const KUBERNETES = 'build/kubernetes/bin';
@@ -128,6 +130,8 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'direct-reads', seconds: [90, 170], large: '', share: 4, needs: 'native helper' },
   { name: 'handshakes', seconds: [25, 35], share: 4 },
   { name: 'logins', seconds: [25, 40], share: 4 },
+  // It shows that the benchmark runs and that every job is done. One round has no limits.
+  { name: 'writes-benchmark', seconds: [20, 20], run: `node bench/main.ts writes --only bullmq,sidekiq,three,warm,takeover ${TINY_RUNS} --first 200`, share: 4, needs: 'native helper', programs: VALKEY },
 ]);
 
 // biome-ignore format: a table
@@ -184,8 +188,8 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-net', run: 'node bench/main.ts net' },
   { name: 'bench-secure', run: 'node bench/main.ts secure' },
   { name: 'bench-valkey', run: 'node bench/main.ts valkey', programs: VALKEY },
-  { name: 'bench-writes', run: 'node bench/main.ts writes', programs: VALKEY },
-  { name: 'bench-regressions', run: 'node bench/main.ts regressions --against .', short: '--rounds 1 --seconds 0.1 --warm-up 100', programs: VALKEY },
+  { name: 'bench-writes', run: 'node bench/main.ts writes', short: TINY_RUNS, programs: VALKEY },
+  { name: 'bench-regressions', run: 'node bench/main.ts regressions --against .', short: TINY_RUNS, programs: VALKEY },
   { name: 'bench-cache', run: 'node bench/main.ts cache', programs: VALKEY },
   { name: 'bench-follower-reads', run: 'node bench/main.ts follower-reads', programs: VALKEY },
   { name: 'bench-groups', run: 'node bench/main.ts groups' },

@@ -5,7 +5,7 @@ import { ANONYMOUS } from '../../src/client/access.ts';
 import { TestAuthority } from '../../src/runtime/testing/certificates.ts';
 import { freePort, HOST } from '../../src/runtime/testing/ports.ts';
 import { CannotRun } from './benchmark.ts';
-import { type Contestant, callAt, type Redis } from './contestant.ts';
+import { addressOf, type Contestant, call, callAt, connect, type Redis } from './contestant.ts';
 import { Daemon, flagsOf, isInstalled, untilReady } from './processes.ts';
 
 type Settings = Readonly<Record<string, string | number>>;
@@ -56,13 +56,23 @@ export function redis(name: string, options: RedisOptions): Contestant<Redis> {
     await add({ ...settings, ...tls?.settings });
     const replicaof = `${HOST} ${server.ports[0]}`;
     while (server.pids.length <= replicas) await add({ ...settings, replicaof });
-    const areInSync = async () =>
-      (await callAt(server, 'WAIT', `${replicas}`, '100')) === `${replicas}`;
-    if (replicas > 0) await untilReady('replication', [], areInSync);
+    if (replicas > 0) await untilReady('replication', [], () => isReplicating(server, replicas));
     if (tls === null) return server;
     return { ...server, access: tls.access, ports: server.ports.with(0, tls.settings['tls-port']) };
   };
   return { name, boot, fill };
+}
+
+/**
+ * A replica that has loaded its first snapshot gets no writes for up to a second. WAIT alone would
+ * count it already, so a write goes first.
+ */
+async function isReplicating(server: Redis, replicas: number): Promise<boolean> {
+  using cleanup = new DisposableStack();
+  const connection = cleanup.adopt(connect(addressOf(server)), (it) => it.close());
+  await call(connection, 'SET', 'replicated', '');
+  await call(connection, 'DEL', 'replicated');
+  return (await call(connection, 'WAIT', `${replicas}`, '100')) === `${replicas}`;
 }
 
 async function tlsOf(folder: string) {

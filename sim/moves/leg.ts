@@ -49,13 +49,13 @@ export class Leg {
     this.#importers = standbys.map(() => []);
     this.#known = [source];
     this.#hasPromotions = network.stream.permille(400) && standbys.length === 1;
-    const hasSetBacks = network.stream.permille(500) && standbys.length === 1 && cast.hasLevel6;
+    const hasSetBacks = network.stream.permille(500) && standbys.length === 1 && cast.knowsStandbys;
     this.#setBacks = hasSetBacks ? new SetBacks(this.#pairs[0]!) : null;
   }
 
   /** Returns the standby that has taken over. At level 6 the old site is then ready to follow it. */
   run(faults: readonly MoveFault[], chaosMs: number): Site {
-    const [network, oracle, { source, keys, hasLevel6 }] = [
+    const [network, oracle, { source, keys, knowsStandbys }] = [
       this.#network,
       this.#oracle,
       this.#cast,
@@ -73,8 +73,8 @@ export class Leg {
     for (const key of keys) {
       assert(this.#write(pair.target, key, false), 'liveness', 'the new cluster refuses a write');
     }
-    network.probes.sometimes('went-back-after-promotion', hasLevel6 && oracle.hasPromotionBegun);
-    if (hasLevel6) this.#demand(swapped(pair), { kind: 'go-back' });
+    network.probes.sometimes('went-back-after-promotion', knowsStandbys && oracle.hasPromotionBegun);
+    if (knowsStandbys) this.#demand(swapped(pair), { kind: 'go-back' });
     return pair.target;
   }
 
@@ -101,9 +101,9 @@ export class Leg {
 
   /** The first key always exists, because an importer may close a cluster that is wholly empty. */
   #writeSomething(): void {
-    const [{ stream }, { keys, hasLevel6 }] = [this.#network, this.#cast];
+    const [{ stream }, { keys, knowsStandbys }] = [this.#network, this.#cast];
     const key = stream.pick(keys);
-    const mayRemove = hasLevel6 ? key !== keys[0] : isLock(key);
+    const mayRemove = knowsStandbys ? key !== keys[0] : isLock(key);
     this.#write(stream.pick(this.#known), key, stream.permille(300) && mayRemove);
   }
 

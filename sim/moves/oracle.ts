@@ -23,8 +23,8 @@ export interface Cast {
   readonly keys: readonly string[];
   /** The latest token of each lock. It outlasts a leg. */
   readonly tokens: Map<string, number>;
-  /** Below level 6 a takeover has no condition, and ADR 0076 names what can go wrong then. */
-  readonly hasLevel6: boolean;
+  /** Without the capability `standby` a takeover has no condition, and ADR 0076 names what can go wrong then. */
+  readonly knowsStandbys: boolean;
 }
 
 export class Oracle {
@@ -117,7 +117,7 @@ export class Oracle {
   }
 
   #applied(site: Site, group: number, [, verb]: Words): void {
-    const { source, hasLevel6 } = this.#cast;
+    const { source, knowsStandbys } = this.#cast;
     const { phase, attempt } = site.recordOf(group);
     if (site === source) {
       this.hasClaim ||= verb === 'CLAIM';
@@ -127,7 +127,7 @@ export class Oracle {
         assert(isKept, 'moved-writes', `the old site has an unsaved write of ${key}`);
       }
     } else if (site === this.successor && this.#openGroups.has(group)) {
-      const mayClose = !hasLevel6 && this.keysIn(site, group).length === 0;
+      const mayClose = !knowsStandbys && this.keysIn(site, group).length === 0;
       assert(
         phase === 'ended' || mayClose,
         'moved-writes',
@@ -178,6 +178,6 @@ export class Oracle {
 
   /** At level 5 an importer can take over from a promotion that has ended some leases. */
   #isUnsure(key: string): boolean {
-    return !this.#cast.hasLevel6 && this.hasPromotionBegun && isLock(key);
+    return !this.#cast.knowsStandbys && this.hasPromotionBegun && isLock(key);
   }
 }

@@ -31,7 +31,7 @@ test('two operators who go back in opposite directions leave a cluster that take
         standbys: [],
         keys: [],
         tokens: new Map(),
-        hasLevel6: true,
+        knowsStandbys: true,
       });
       new Tool({ network, oracle, source, target }, { kind: 'go-back' }, 0).start(() => {});
     };

@@ -1,6 +1,6 @@
 /** Bugs of the switch-over between two clusters. */
 import type { CheckerName } from '../../src/base/assert.ts';
-import { type Edit, type Mutant, newMutant } from './mutant.ts';
+import { type Edit, type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
 const edit = (name: string, find: string, replace: string): Edit => ({
   file:
@@ -12,14 +12,7 @@ const edit = (name: string, find: string, replace: string): Edit => ({
 /** Which of these fails first depends on whether a client has written in the gap. */
 const SPLIT: readonly CheckerName[] = ['one-writer', 'moved-writes'];
 
-interface Row {
-  readonly id: string;
-  readonly also: readonly CheckerName[];
-  readonly note: string;
-  readonly edits: readonly Edit[];
-}
-
-const rows: readonly Row[] = [
+const rows: readonly Omit<MutantRow, 'tier' | 'violates'>[] = [
   {
     id: 'MOVE1',
     also: SPLIT,
@@ -77,7 +70,7 @@ const rows: readonly Row[] = [
     id: 'MOVE6',
     also: SPLIT,
     note: 'A takeover has no condition, so a late one closes an empty group after the cut-over.',
-    edits: [edit('target', 'if (hasLevel6(status)) return', 'if (false) return')],
+    edits: [edit('target', 'if (knowsStandbys(status)) return', 'if (false) return')],
   },
   {
     id: 'MOVE7',

@@ -77,8 +77,8 @@ const isOpenForEtcd = (line: string): boolean =>
 export const wouldOpen = (own: readonly string[], line: string): boolean =>
   [isOpen, isOpenForEtcd].some((opens) => opens(line) && !own.some(opens));
 
-/** Whether these lines have rules that a cluster below feature level 6 refuses. */
-export const needLevel6 = (lines: readonly string[]): boolean =>
+/** Whether these lines have etcd's rules, which a cluster without the capability `etcdUsers` refuses. */
+export const haveEtcdRules = (lines: readonly string[]): boolean =>
   lines.some((line) => readLine(line).rules.some(isEtcdRule));
 
 /** Of the backup's lines, those to set. A restore never lets anonymous clients into a closed cluster. */

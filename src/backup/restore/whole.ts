@@ -46,9 +46,9 @@ import type { GroupStatus, Job } from './target.ts';
 import {
   addRevocations,
   chooseUsers,
+  haveEtcdRules,
   type LatestUsers,
   latestUsers,
-  needLevel6,
   restoredUsersOf,
 } from './users.ts';
 
@@ -428,7 +428,7 @@ class WholeRestore {
       restoredUsersOf(state),
       this.#latestUsers?.lines ?? null,
     );
-    if (this.#status.level === undefined && needLevel6(this.#users)) {
+    if (this.#status.level === undefined && haveEtcdRules(this.#users)) {
       throw new BackupError(
         'FEATURE_LEVEL_TOO_LOW',
         "the backup has etcd's roles, which need level 6",

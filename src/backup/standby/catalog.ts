@@ -5,7 +5,7 @@ import type { Words } from '../../core/commands/replayed/effects.ts';
 import { SHA_BYTES } from '../../core/commands/scripts.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { hasLevel6 } from '../../core/switch-over/status.ts';
+import { knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { adviceAt } from '../../transfer/switch-over/advice.ts';
 import {
@@ -16,7 +16,7 @@ import {
   scriptsOf,
   usersOf,
 } from '../contents.ts';
-import { absentFrom, needLevel6, wouldOpen } from '../restore/users.ts';
+import { absentFrom, haveEtcdRules, wouldOpen } from '../restore/users.ts';
 import type { Write } from './keys.ts';
 import type { MirroredPart, Mirroring, Step } from './mirror.ts';
 import { awaitingIn, removeUsers, sendRevocation, usersIn } from './users.ts';
@@ -43,8 +43,8 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
       if (isFirst) own = await usersIn(fence);
       const before = step.kind === 'catch-up' ? ((await awaitingIn(fence)) ?? []) : lines;
       lines = usersOf(state).filter((line) => !wouldOpen(own, line));
-      const getsRoles = needLevel6(lines) && (isFirst || !needLevel6(before));
-      if (getsRoles && !hasLevel6(await fence.status(CATALOG_GROUP))) {
+      const getsRoles = haveEtcdRules(lines) && (isFirst || !haveEtcdRules(before));
+      if (getsRoles && !knowsStandbys(await fence.status(CATALOG_GROUP))) {
         progress.say(
           adviceAt(
             fence,

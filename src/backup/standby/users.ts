@@ -12,7 +12,7 @@ import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { hasLevel6, isFollowing } from '../../core/switch-over/status.ts';
+import { isFollowing, knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { shellWord } from '../../terminal/quoting.ts';
@@ -53,7 +53,7 @@ export async function removeUsers(sink: CommandSink, names: readonly string[], p
 /** Below feature level 6, the attempt can only be checked just before. */
 async function removeUser(sink: CommandSink, name: string) {
   const status = await sink.fence.status(CATALOG_GROUP);
-  if (hasLevel6(status)) return await sink.changeCatalog('DELUSER', name);
+  if (knowsStandbys(status)) return await sink.changeCatalog('DELUSER', name);
   if (!isFollowing(status) || status.attempt !== sink.attempt) throw new Overtaken();
   return await sink.fence.demand(['ACL', 'DELUSER', name]).catch(unlessRefused);
 }

@@ -69,7 +69,8 @@ export const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'follo
 export const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';
 export const isEnded = ({ phase }: GroupStatus): boolean => phase === 'ended';
 export const isOpen = ({ phase }: GroupStatus): boolean => phase === 'ended' || phase === 'none';
-export const hasLevel6 = ({ cluster }: GroupStatus): boolean => cluster !== '';
+/** Whether the group has the capability `standby`. Only then does its status name its cluster. */
+export const knowsStandbys = ({ cluster }: GroupStatus): boolean => cluster !== '';
 
 /** The owner of a promotion's attempts. */
 export const PROMOTER = 'promotion';

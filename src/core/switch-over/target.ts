@@ -6,12 +6,12 @@ import { ask, askAll, change, demand, newAttempt, read, refuse } from './rounds.
 import type { Procedure, SwitchState } from './state.ts';
 import {
   type GroupStatus,
-  hasLevel6,
   isEnded,
   isFollowing,
   isHalfOpen,
   isOfPromotion,
   isSealed,
+  knowsStandbys,
   type Statuses,
   standingOf,
 } from './status.ts';
@@ -87,7 +87,7 @@ function take(status: GroupStatus, attempt: string): Procedure<boolean> {
   const words = [attempt, status.phase, status.attempt];
   if (status.api !== 'all')
     return change('target', [status], 'MOVEIN', () => [...words, status.api]);
-  if (hasLevel6(status)) return change('target', [status], 'TAKEOVER', () => words);
+  if (knowsStandbys(status)) return change('target', [status], 'TAKEOVER', () => words);
   // BEGIN also closes a group that was opened since it was read, if that group is empty.
   return change('target', [status], 'BEGIN', () => [attempt]);
 }

@@ -7,7 +7,7 @@ import type { Words } from '../../core/commands/replayed/effects.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { NO_ROOM } from '../../core/store/etcd/restore.ts';
-import { hasLevel6, type Statuses } from '../../core/switch-over/status.ts';
+import { knowsStandbys, type Statuses } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -38,7 +38,7 @@ export function obstacleOf(fields: KeyValue): string | null {
 }
 
 export function demandLevel({ name }: Fence, statuses: Statuses): void {
-  if (statuses.every(hasLevel6)) return;
+  if (statuses.every(knowsStandbys)) return;
   const remedy = 'Upgrade it, and run `kv config set feature-level 6` there.';
   throw new TransferFailure(EXIT.ERROR, `${name} needs feature level 6 to copy an etcd. ${remedy}`);
 }

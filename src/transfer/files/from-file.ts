@@ -4,12 +4,12 @@ import { Glob } from '../../base/glob.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import {
-  belowLevel6,
   hasExpiringFields,
-  LOST_BELOW_LEVEL_6,
-  needsLevel6,
+  hasRedis8State,
   type Part,
+  REDIS_8_STATE_LOST,
   whyTooLarge,
+  withoutRedis8State,
 } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
@@ -121,7 +121,7 @@ export class FileImport {
         const remedy = 'kv config set feature-level 5';
         throw new FileFault(`a field that expires needs feature level 5 (${remedy})`, line);
       }
-      if (level < SINCE.redis8 && needsLevel6(part)) note('level 6', LOST_BELOW_LEVEL_6);
+      if (level < SINCE.redis8 && hasRedis8State(part)) note('level 6', REDIS_8_STATE_LOST);
       if (end === 'last') this.keys++;
     }
   }
@@ -131,7 +131,8 @@ export class FileImport {
     let endsAt: number | null = null;
     const records = this.#records('importing', () => {}, true);
     for await (const { key, part: read, expiresAt, end, db } of records) {
-      const part = this.#level < SINCE.redis8 && needsLevel6(read) ? belowLevel6(read) : read;
+      const part =
+        this.#level < SINCE.redis8 && hasRedis8State(read) ? withoutRedis8State(read) : read;
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
       const isWhole = end === 'last' && upload === null;

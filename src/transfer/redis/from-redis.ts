@@ -6,12 +6,12 @@ import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';
 import {
-  belowLevel6,
   hasExpiringFields,
-  LOST_BELOW_LEVEL_6,
-  needsLevel6,
+  hasRedis8State,
   type Part,
+  REDIS_8_STATE_LOST,
   whyTooLarge,
+  withoutRedis8State,
 } from '../parts.ts';
 import {
   CHANGED,
@@ -124,7 +124,7 @@ export class RedisImport {
   async #adapted(items: readonly Item[]): Promise<Item[]> {
     const adapted = items.filter(({ parts }) => !hasExpiringFields(parts[0]!));
     for (const [at, item] of adapted.entries()) {
-      if (!item.parts.some(needsLevel6)) continue;
+      if (!item.parts.some(hasRedis8State)) continue;
       adapted[at] = {
         ...item,
         parts: await Promise.all(item.parts.map((it) => this.#atLevel(it))),
@@ -162,12 +162,12 @@ export class RedisImport {
   }
 
   async #atLevel(part: Part): Promise<Part> {
-    if (!needsLevel6(part)) return part;
+    if (!hasRedis8State(part)) return part;
     this.#level ??= await this.#target.connection.level();
     if (this.#level >= SINCE.redis8) return part;
-    if (!this.#hasNotedLevel) this.#progress.say(`note: ${LOST_BELOW_LEVEL_6}`);
+    if (!this.#hasNotedLevel) this.#progress.say(`note: ${REDIS_8_STATE_LOST}`);
     this.#hasNotedLevel = true;
-    return belowLevel6(part);
+    return withoutRedis8State(part);
   }
 
   #noteClocks(ahead: number): void {

@@ -32,7 +32,6 @@ export const term = (value: number): Term => value as Term;
 export const logIndex = (value: number): LogIndex => value as LogIndex;
 export const nodeId = (value: number): NodeId => value as NodeId;
 export const groupId = (value: number): GroupId => value as GroupId;
-export const revision = (value: number): Revision => value as Revision;
 export const ticket = (value: number): Ticket => value as Ticket;
 
 /**

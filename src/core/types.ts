@@ -146,7 +146,6 @@ export const OPERATION = {
   READ: 68,
   READ_COMMANDS: 69,
 } as const;
-export type Operation = (typeof OPERATION)[keyof typeof OPERATION];
 
 export const isRead = (operation: number): boolean => operation >= 64;
 
@@ -203,7 +202,6 @@ export const STATUS = {
   /** A write of etcd's API was refused. The value tells why. */
   ETCD_ERROR: 48,
 } as const;
-export type Status = (typeof STATUS)[keyof typeof STATUS];
 
 export const DATABASES = 16;
 /** The tables after the databases. No client can name them, and FLUSHALL leaves them. */

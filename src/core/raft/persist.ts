@@ -82,7 +82,6 @@ export function persistSnapshotMark(
   assert(index >= state.snapshotIndex, 'monotonic', 'snapshots never go back');
   record(state, out, { kind: 'snapshot', group: state.config.group, index, term });
   state.snapshotIndex = index;
-  state.snapshotTerm = term;
 }
 
 /** Sends `message` as soon as the term, the vote and the write `afterTicket` are durable. */

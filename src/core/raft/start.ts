@@ -32,7 +32,6 @@ export function newRaft(config: RaftConfig): RaftState {
     log,
     baseStamp: config.snapshotStamp,
     snapshotIndex: config.snapshotIndex,
-    snapshotTerm: config.snapshotTerm,
     configurations: [{ index: config.snapshotIndex, configuration: config.configuration }],
     lastTicket: 0,
     hardStateTicket: 0,

@@ -168,7 +168,6 @@ export interface RaftState {
   /** Log time at the log's base. */
   baseStamp: number;
   snapshotIndex: LogIndex;
-  snapshotTerm: Term;
   /** Oldest first; never empty; the last is in force. */
   configurations: ConfigurationAt[];
   // writes issued, and writes confirmed by the disk

@@ -116,7 +116,6 @@ export function finishProbe(state: SwimState, now: number, out: SwimOut): void {
 
 /** A send to `peer` failed locally, so there is no need to wait for a direct ping to it. */
 export function sendFailed(state: SwimState, peer: NodeId, now: number, out: SwimOut): void {
-  state.counters.sendFailures++;
   const { probe } = state;
   if (probe === null || probe.target !== peer || probe.helpersAtMs === null) return;
   askHelpers(state, now, out);

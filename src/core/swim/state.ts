@@ -165,7 +165,6 @@ export interface SwimCounters {
   failedProbes: number;
   nacks: number;
   confirmations: number;
-  sendFailures: number;
 }
 
 export interface SwimState {
@@ -312,7 +311,6 @@ export function initSwim(config: SwimConfig): SwimState {
       failedProbes: 0,
       nacks: 0,
       confirmations: 0,
-      sendFailures: 0,
     },
   };
   for (const peer of peers) state.members.set(peer.id, assumedAlive(peer, peers.length));

@@ -170,7 +170,6 @@ function finishPreallocation(state: WalState, preallocation: Preallocation): voi
     preallocation.bytes,
   );
   state.preallocation = null;
-  state.stats.segmentsMade++;
 }
 
 /** Moves the segments that a durable header declares dead to `pinned` (pins.ts). */

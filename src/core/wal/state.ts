@@ -254,7 +254,6 @@ export interface WalStats {
   records: number;
   copiedRecords: number;
   writtenBytes: number;
-  segmentsMade: number;
   /** Entries that were read back, attempts that were repeated, and reads that failed for good. */
   entriesRead: number;
   readRetries: number;
@@ -414,7 +413,6 @@ export function initialState(config: WalConfig): WalState {
       records: 0,
       copiedRecords: 0,
       writtenBytes: 0,
-      segmentsMade: 0,
       entriesRead: 0,
       readRetries: 0,
       readFailures: 0,

@@ -25,10 +25,6 @@ export class CommandStream {
     return this.#reader.mark;
   }
 
-  get isAtBoundary(): boolean {
-    return this.#reader.isAtBoundary;
-  }
-
   /** The chunk may end anywhere, and must not change. Throws StreamFault or TransferFailure. */
   async feed(chunk: Uint8Array): Promise<void> {
     const sink = this.#sink;

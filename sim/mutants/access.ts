@@ -1,7 +1,7 @@
 /** Bugs that let a revoked right live on, or an action go unrecorded. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const ACCESS_MUTANTS = mutantsOf('cluster', [
   {
     id: 'ACL1',
     tier: 2,
@@ -60,6 +60,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const ACCESS_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

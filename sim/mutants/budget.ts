@@ -1,7 +1,7 @@
 /** Bugs that let one client take more than its share of a turn. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const BUDGET_MUTANTS = mutantsOf('cluster', [
   {
     id: 'B1',
     tier: 1,
@@ -31,6 +31,4 @@ const rows: readonly MutantRow[] = [
     note: 'a node sleeps although a job has paused',
     edits: [{ file: 'src/node/tick.ts', find: ' || hasStoreWork(node)', replace: '' }],
   },
-];
-
-export const BUDGET_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

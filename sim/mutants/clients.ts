@@ -1,7 +1,7 @@
 /** Bugs in reads, sessions and the handling of requests. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const CLIENT_MUTANTS = mutantsOf('cluster', [
   {
     id: 'C02',
     tier: 1,
@@ -280,6 +280,4 @@ const SWEEP_MS =`,
       },
     ],
   },
-];
-
-export const CLIENT_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

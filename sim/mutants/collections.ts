@@ -1,7 +1,7 @@
 /** Bugs of collections. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const COLLECTION_MUTANTS = mutantsOf('cluster', [
   {
     id: 'TREE1',
     tier: 1,
@@ -69,6 +69,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const COLLECTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in elections and leadership transfer. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const ELECTION_MUTANTS = mutantsOf('cluster', [
   {
     id: 'E01',
     tier: 1,
@@ -463,6 +463,4 @@ import { bytesBetween } from './log.ts';
       },
     ],
   },
-];
-
-export const ELECTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

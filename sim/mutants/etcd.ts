@@ -1,7 +1,7 @@
 /** Bugs that other servers of etcd's API have had, or that break its promises in the same way. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const ETCD_MUTANTS = mutantsOf('cluster', [
   {
     id: 'ETCD1',
     tier: 2,
@@ -131,6 +131,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const ETCD_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

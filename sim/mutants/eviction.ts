@@ -1,7 +1,7 @@
 /** Bugs of eviction. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const EVICTION_MUTANTS = mutantsOf('cluster', [
   {
     id: 'EVICT1',
     tier: 2,
@@ -28,6 +28,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const EVICTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

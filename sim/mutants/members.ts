@@ -1,7 +1,7 @@
 /** Bugs in adding and removing members. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const MEMBER_MUTANTS = mutantsOf('cluster', [
   {
     id: 'MEM1',
     tier: 2,
@@ -58,6 +58,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const MEMBER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

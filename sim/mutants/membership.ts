@@ -1,7 +1,7 @@
 /** Bugs in membership changes. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const MEMBERSHIP_MUTANTS = mutantsOf('cluster', [
   {
     id: 'M02',
     tier: 1,
@@ -219,6 +219,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const MEMBERSHIP_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

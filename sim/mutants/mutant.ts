@@ -61,6 +61,9 @@ export function newMutant(row: MutantRow, world: Mutant['world']): Mutant {
   return { id, tier, world, edits, note, expected: [...new Set(named)] };
 }
 
+export const mutantsOf = (world: Mutant['world'], rows: readonly MutantRow[]): readonly Mutant[] =>
+  rows.map((row) => newMutant(row, world));
+
 /** `source` of `file` with the mutant's changes. Throws when a pattern does not fit exactly once. */
 export function mutate(mutant: Pick<Mutant, 'id' | 'edits'>, file: string, source: string): string {
   let mutated = source;

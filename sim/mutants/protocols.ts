@@ -1,7 +1,7 @@
 /** One bug for each protocol of src/node that has a check.ts. That file catches it. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const PROTOCOL_MUTANTS = mutantsOf('cluster', [
   {
     id: 'PLACE1',
     tier: 1,
@@ -70,6 +70,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const PROTOCOL_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

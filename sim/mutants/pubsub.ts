@@ -1,7 +1,7 @@
 /** Bugs that make a subscriber miss a message, or get a wrong one. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const PUBSUB_MUTANTS = mutantsOf('cluster', [
   {
     id: 'PS1',
     tier: 'directed',
@@ -30,6 +30,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const PUBSUB_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs of indexes and leases. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const RANGE_MUTANTS = mutantsOf('cluster', [
   {
     id: 'INDEX1',
     tier: 2,
@@ -41,6 +41,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const RANGE_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,10 +1,10 @@
 /** Bugs in the translation of Redis' protocol. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
 const RESP = 'src/core/protocol/resp';
 const OUTCOMES = 'src/node/forwarding/outcomes.ts';
 
-const rows: readonly MutantRow[] = [
+export const REDIS_MUTANTS = mutantsOf('cluster', [
   {
     id: 'RESP1',
     tier: 2,
@@ -125,6 +125,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const REDIS_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in repair and state hashes. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const REPAIR_MUTANTS = mutantsOf('cluster', [
   {
     id: 'R03',
     tier: 2,
@@ -189,6 +189,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const REPAIR_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in log replication and commitment. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const REPLICATION_MUTANTS = mutantsOf('cluster', [
   {
     id: 'A02',
     tier: 1,
@@ -555,6 +555,4 @@ import type { Refusal } from '../../core/raft/out.ts';`,
       },
     ],
   },
-];
-
-export const REPLICATION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in serving a key of any group at any node. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const ROUTING_MUTANTS = mutantsOf('cluster', [
   {
     id: 'ROUTE1',
     tier: 1,
@@ -42,6 +42,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const ROUTING_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

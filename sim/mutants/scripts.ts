@@ -1,7 +1,7 @@
 /** Bugs of scripts and functions. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const SCRIPT_MUTANTS = mutantsOf('cluster', [
   {
     id: 'LUA1',
     tier: 1,
@@ -109,6 +109,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const SCRIPT_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in taking, sending and installing snapshots. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
   {
     id: 'S01',
     tier: 1,
@@ -306,6 +306,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const SNAPSHOT_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

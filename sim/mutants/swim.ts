@@ -1,7 +1,7 @@
 /** Bugs in SWIM. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const SWIM_MUTANTS = mutantsOf('swim', [
   {
     id: 'G01',
     tier: 1,
@@ -418,6 +418,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const SWIM_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'swim'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs that lose an element of a queue, or leave a client waiting beside one. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const WAITER_MUTANTS = mutantsOf('cluster', [
   {
     id: 'BL1',
     tier: 'directed',
@@ -16,6 +16,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const WAITER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -1,7 +1,7 @@
 /** Bugs in the write-ahead log and its bounds. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const WAL_MUTANTS = mutantsOf('cluster', [
   {
     id: 'W01',
     tier: 1,
@@ -399,6 +399,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const WAL_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

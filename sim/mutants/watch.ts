@@ -1,7 +1,7 @@
 /** Bugs that leave a watcher with a gap that it is not told of. */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { mutantsOf } from './mutant.ts';
 
-const rows: readonly MutantRow[] = [
+export const WATCH_MUTANTS = mutantsOf('cluster', [
   {
     id: 'WATCH1',
     tier: 2,
@@ -48,6 +48,4 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
-];
-
-export const WATCH_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));
+]);

@@ -3,7 +3,7 @@
  * of a lent connection. Short episodes take it to the edges at which a loan, a permit, a ticket or a
  * mandate must end. The checkers are those of every cluster.
  */
-import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
+import { InvariantViolation } from '../../src/base/assert.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { Chronicle } from '../run/chronicle.ts';
@@ -12,6 +12,7 @@ import { NO_OVERRIDES } from '../run/run.ts';
 import { awaitRecovery } from '../scenarios/final/recovery.ts';
 import { Scenario } from '../scenarios/scenario.ts';
 import { calmWorldConfig, type WorldConfig } from '../world/config.ts';
+import type { Failure } from '../world/faults.ts';
 import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
@@ -33,11 +34,7 @@ export interface ReadOptions {
   readonly chronicle: Chronicle | null;
 }
 
-interface Failed {
-  readonly checker: CheckerName | 'internal';
-  readonly message: string;
-  readonly stack: string;
-}
+type Failed = Pick<Failure, 'checker' | 'message' | 'stack'>;
 
 export function runReads(seed: string, options: ReadOptions) {
   const config = drawConfig(new Streams(seed));

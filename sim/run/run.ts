@@ -43,6 +43,7 @@ import { SettingsClient } from '../workloads/redis/settings-client.ts';
 import { SpanningClient } from '../workloads/redis/spanning-clients.ts';
 import { UserClients } from '../workloads/redis/user-clients.ts';
 import { WatchClients } from '../workloads/redis/watch-clients.ts';
+import type { Failure } from '../world/faults.ts';
 import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
@@ -69,8 +70,6 @@ export interface RunResult {
   readonly events: number;
   /** Requests of clients that the store answered. */
   readonly operations: number;
-  /** Whether the history of some key was too expensive to check. */
-  readonly isUndecided: boolean;
   readonly faults: Record<string, number>;
   /** Hits of probes, by name. */
   readonly probes: Record<string, number>;
@@ -125,10 +124,13 @@ const PROBES_MIN = 10;
 /** A run with fewer requests proves nothing. */
 const COMPLETED_MIN = 2 * PROBES_MIN;
 
-interface Verdict {
-  readonly checker: CheckerName | 'internal';
-  readonly message: string;
-  readonly stack: string;
+type Verdict = Pick<Failure, 'checker' | 'message' | 'stack'>;
+
+/** Clients that draw their own pace. `finish` checks what they have seen, once the faults have ended. */
+interface Workload {
+  start(): void;
+  end(): void;
+  finish?(isLive: boolean): void;
 }
 
 class Run {
@@ -142,22 +144,14 @@ class Run {
   readonly #operator: Operator;
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
-  readonly #heavy: HeavyClients;
-  readonly #pubsub: PubSubClients;
-  readonly #queues: QueueClients;
-  readonly #settings: SettingsClient;
-  readonly #cache: CacheClients;
-  readonly #watches: WatchClients;
-  readonly #etcd: EtcdClients;
-  readonly #spanning: SpanningClient;
-  readonly #users: UserClients;
+  /** They start, end and finish in this order, which a seed's course depends on. */
+  readonly #workloads: readonly Workload[];
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
   readonly #calls: CallClient;
   readonly #redis: readonly RedisClient[];
   readonly #redisReader: RedisClient;
   #verdict: Verdict | null = null;
-  #isUndecided = false;
   #safetyMs: number | null = null;
   /** Whether the user chose the fault classes. */
   readonly #isChosen: boolean;
@@ -185,15 +179,18 @@ class Run {
       [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
-    this.#heavy = new HeavyClients(world, this.#scenario.reachable);
-    this.#pubsub = new PubSubClients(this.#scenario);
-    this.#queues = new QueueClients(this.#scenario);
-    this.#settings = new SettingsClient(this.#scenario);
-    this.#cache = new CacheClients(this.#scenario);
-    this.#watches = new WatchClients(this.#scenario);
-    this.#etcd = new EtcdClients(this.#scenario);
-    this.#spanning = new SpanningClient(this.#scenario, 's0');
-    this.#users = new UserClients(this.#scenario);
+    this.#workloads = [
+      new HeavyClients(world, this.#scenario.reachable),
+      new PubSubClients(this.#scenario),
+      new QueueClients(this.#scenario),
+      // The runs without edge cases keep their first settings.
+      ...(config.workload.roughMs > 0 ? [new SettingsClient(this.#scenario)] : []),
+      new CacheClients(this.#scenario),
+      new WatchClients(this.#scenario),
+      new EtcdClients(this.#scenario),
+      new SpanningClient(this.#scenario, 's0'),
+      new UserClients(this.#scenario),
+    ];
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
       world,
@@ -315,16 +312,7 @@ class Run {
     this.#edgeCases.startScripts();
     startCombinedFeatures(this.#cluster, () => this.#nemesis.isOver);
     this.#bursts.start(this.#config.workload.burstMs);
-    this.#heavy.start();
-    this.#pubsub.start();
-    this.#queues.start();
-    // The runs without edge cases keep their first settings.
-    if (this.#config.workload.roughMs > 0) this.#settings.start();
-    this.#cache.start();
-    this.#watches.start();
-    this.#etcd.start();
-    this.#spanning.start();
-    this.#users.start();
+    for (const workload of this.#workloads) workload.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
@@ -340,10 +328,7 @@ class Run {
     this.#heal();
     this.#awaitLiveness();
     this.#operator.end();
-    this.#pubsub.finish(this.#stall === null);
-    this.#queues.finish(this.#stall === null);
-    this.#watches.finish(this.#stall === null);
-    this.#etcd.finish(this.#stall === null);
+    for (const workload of this.#workloads) workload.finish?.(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     // They need every node to hold every key.
     if (this.#cluster.lost.size === 0 && !isRing(this.#cluster)) runFinalScenarios(this.#scenario);
@@ -378,15 +363,7 @@ class Run {
     this.#operator.restore();
     this.#edgeCases.isOver = true;
     this.#bursts.end();
-    this.#heavy.end();
-    this.#pubsub.end();
-    this.#queues.end();
-    this.#settings.end();
-    this.#cache.end();
-    this.#watches.end();
-    this.#etcd.end();
-    this.#spanning.end();
-    this.#users.end();
+    for (const workload of this.#workloads) workload.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
     this.#redisReader.end();
@@ -443,7 +420,6 @@ class Run {
   #checkHistory(): void {
     this.#cluster.checkWhole();
     const checked = checkLinearizable(this.#scenario.history.toCheck(), storeModel, LIMITS);
-    this.#isUndecided = checked.verdict === 'unknown';
     if (checked.verdict !== 'not-linearizable') return;
     const message = `key ${checked.key}: ${checked.detail}`;
     this.#verdict = { checker: 'linearizable', message, stack: '' };
@@ -481,7 +457,6 @@ class Run {
         (sum, { served }) => sum + served,
         this.#scenario.history.completed + this.#scenario.history.staleReads,
       ),
-      isUndecided: this.#isUndecided,
       faults: world.faults.summary(),
       probes: this.#cluster.probes.summary(world.faults.summary()),
       stall: this.#stall,

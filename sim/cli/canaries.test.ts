@@ -1,7 +1,6 @@
 /** Runs that must fail: one for each way in which a failure is reported, down to the exit code. */
 import { expect, test } from 'vitest';
-import { parseRequest } from './arguments.ts';
-import { runCommand } from './commands.ts';
+import { runSim } from './testing/captured.ts';
 
 interface Output {
   readonly exitCode: number;
@@ -9,12 +8,8 @@ interface Output {
   readonly json: { readonly verdict: string; readonly checker: string | null };
 }
 
-async function run(seed: number, canary: string): Promise<Output> {
-  const lines: string[] = [];
-  const request = parseRequest(['--seed', `${seed}`, '--mutant', canary, '--json']);
-  const { exitCode, json } = await runCommand(request, (line) => lines.push(line));
-  return { exitCode, text: lines.join('\n'), json: JSON.parse(JSON.stringify(json)) };
-}
+const run = (seed: number, canary: string): Promise<Output> =>
+  runSim('--seed', `${seed}`, '--mutant', canary, '--json');
 
 /** Returns the first failing seed. Some seeds never reach the changed code. */
 async function fail(canary: string): Promise<Output> {

@@ -6,29 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { traceProblems } from '../../src/node/raft-trace/testing/schema.ts';
 import { parseRequest, UsageError } from './arguments.ts';
-import { runCommand } from './commands.ts';
+import { runSim } from './testing/captured.ts';
 
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
-
-interface Outcome {
-  readonly exitCode: number | null;
-  readonly lines: readonly string[];
-  readonly json: unknown;
-}
-
-/** Runs the command in this process. */
-async function sim(...args: readonly string[]): Promise<Outcome> {
-  const lines: string[] = [];
-  const { exitCode, json } = await runCommand(parseRequest(args), (line) => lines.push(line));
-  return { exitCode, lines, json: JSON.parse(JSON.stringify(json)) };
-}
 
 /** The SWIM world is fast, so tests use it where the world does not matter. */
 const SWIM = ['--world', 'swim', '--nodes', '3'] as const;
 
 describe('the simulator detects failures', () => {
   test('the canary fails its run: exit 10, the checker, the place and the replay', async () => {
-    const outcome = await sim('--seed', '1', '--mutant', 'canary');
+    const outcome = await runSim('--seed', '1', '--mutant', 'canary');
     expect(outcome.exitCode).toBe(10);
     expect(outcome.json).toMatchObject({ verdict: 'violation', checker: 'election-safety' });
     const text = outcome.lines.join('\n');
@@ -38,13 +25,13 @@ describe('the simulator detects failures', () => {
   });
 
   test('the canary is not killed: its assertion is in the changed function', async () => {
-    const outcome = await sim('--mutant', 'canary', '--seeds', '1..1');
+    const outcome = await runSim('--mutant', 'canary', '--seeds', '1..1');
     expect(outcome.exitCode).toBe(10);
     expect(outcome.json).toMatchObject({ mutant: 'canary', killed: false, trivial: true });
   });
 
   test('an expected checker kills a SWIM mutant', async () => {
-    const outcome = await sim('--mutant', 'G17', '--seeds', '1..5');
+    const outcome = await runSim('--mutant', 'G17', '--seeds', '1..5');
     expect(outcome.exitCode).toBe(0);
     expect(outcome.json).toMatchObject({ mutant: 'G17', killed: true, trivial: false });
   });
@@ -52,7 +39,7 @@ describe('the simulator detects failures', () => {
 
 describe('one seed', () => {
   test('prints its result as JSON in the last line', async () => {
-    const outcome = await sim('--seed', '0x2a', ...SWIM);
+    const outcome = await runSim('--seed', '0x2a', ...SWIM);
     expect(outcome.exitCode).toBe(0);
     expect(outcome.json).toMatchObject({
       seed: 42,
@@ -64,13 +51,13 @@ describe('one seed', () => {
   });
 
   test('gives the same run twice', async () => {
-    const outcome = await sim('--seed', '7', ...SWIM, '--twice');
+    const outcome = await runSim('--seed', '7', ...SWIM, '--twice');
     expect(outcome.json).toMatchObject({ verdict: 'pass', twice: 'agrees' });
   });
 
   test('writes its trace as one JSON line per event', async () => {
     const file = join(mkdtempSync(join(tmpdir(), 'apex-sim-')), 'trace.jsonl');
-    const outcome = await sim('--seed', '7', ...SWIM, '--trace', file);
+    const outcome = await runSim('--seed', '7', ...SWIM, '--trace', file);
     const rows = readFileSync(file, 'utf8').trimEnd().split('\n');
     expect(outcome.json).toMatchObject({ events: rows.length });
     expect(JSON.parse(rows[0]!)).toMatchObject({ event: 0, timeUs: expect.any(Number) });
@@ -78,7 +65,7 @@ describe('one seed', () => {
 
   test('writes its Raft trace for an external checker', async () => {
     const file = join(mkdtempSync(join(tmpdir(), 'apex-sim-')), 'raft.jsonl');
-    const outcome = await sim('--seed', '1', '--raft-trace', file);
+    const outcome = await runSim('--seed', '1', '--raft-trace', file);
     expect(outcome.json).toMatchObject({ verdict: 'pass' });
     const text = readFileSync(file, 'utf8');
     expect(text.split('\n').length).toBeGreaterThan(300);
@@ -93,7 +80,7 @@ test('many seeds use one thread per core by default', () => {
 });
 
 test('many seeds are reported together, whatever thread ran them', async () => {
-  const outcome = await sim('--seeds', '1..4', '--jobs', '2', ...SWIM);
+  const outcome = await runSim('--seeds', '1..4', '--jobs', '2', ...SWIM);
   expect(outcome.exitCode).toBe(0);
   expect(outcome.json).toMatchObject({ passed: 4, failed: [], probes: { 'death-declared': 4 } });
   // The missed probes depend on the swarm, so check only a probe that every seed hits.
@@ -170,7 +157,7 @@ describe('the entry point', () => {
 
 describe('a sweep of SWIM', () => {
   test('prints a row per scenario, with and without Lifeguard', async () => {
-    const outcome = await sim('--sweep', 'slow', ...SWIM);
+    const outcome = await runSim('--sweep', 'slow', ...SWIM);
     expect(outcome.exitCode).toBe(0);
     expect(outcome.lines.length).toBe(3);
     const row = { members: 3, lossPercent: 0, periods: 3000 };

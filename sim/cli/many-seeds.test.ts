@@ -1,8 +1,7 @@
 /** The combined result of many seeds when some fail. The runs are faked. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { parseRequest } from './arguments.ts';
-import { runCommand } from './commands.ts';
 import { reportWithoutRun, type SeedReport } from './report.ts';
+import { runSim } from './testing/captured.ts';
 
 const SEED_MS = 10_000;
 const verdicts = new Map<string, SeedReport['verdict']>();
@@ -25,13 +24,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const sim = (...args: readonly string[]) => run('--seeds', '1..6', ...args);
-
-async function run(...args: readonly string[]) {
-  const lines: string[] = [];
-  const answer = await runCommand(parseRequest(args), (line) => lines.push(line));
-  return { ...answer, text: lines.join('\n') };
-}
+const sim = (...args: readonly string[]) => runSim('--seeds', '1..6', ...args);
 
 test('all pass: exit 0', async () => {
   const { exitCode, json } = await sim();
@@ -72,27 +65,27 @@ test('--twice is for many seeds as well, and not with --story', async () => {
 });
 
 test('a timed search starts no seed after its time, and names the seeds that ran', async () => {
-  const { json, text } = await run('--seconds', '25', '--from', '40');
+  const { json, text } = await runSim('--seconds', '25', '--from', '40');
   expect(json).toMatchObject({ passed: 3, firstSeed: 40, lastSeed: 42 });
   expect(text).toContain('ran --seeds 40..42');
   verdicts.set('41', 'violation');
-  const failing = await run('--minutes', '1', '--from', '40');
+  const failing = await runSim('--minutes', '1', '--from', '40');
   expect(failing.json).toMatchObject({ passed: 1, failed: [41], lastSeed: 41 });
 });
 
 test('a timed search prints the first seed that it takes from the clock', async () => {
-  const { json, text } = await run('--minutes', '1');
+  const { json, text } = await runSim('--minutes', '1');
   expect(text).toMatch(/^seeds from 700000, for 60 s/);
   expect(json).toMatchObject({ passed: 6, firstSeed: 700_000, lastSeed: 700_005 });
 });
 
 test('a timed search ends at the largest seed', async () => {
-  const { json } = await run('--seconds', '60', '--from', '0xffffffffffffffff');
+  const { json } = await runSim('--seconds', '60', '--from', '0xffffffffffffffff');
   expect(json).toMatchObject({ passed: 1, lastSeed: '18446744073709551615' });
 });
 
 test('--from needs a time, and a time excludes a range', async () => {
-  await expect(run('--from', '1')).rejects.toThrow('--from goes with');
+  await expect(runSim('--from', '1')).rejects.toThrow('--from goes with');
   await expect(sim('--seconds', '1')).rejects.toThrow('not several');
-  await expect(run('--seconds', '1', '--minutes', '1')).rejects.toThrow('not both');
+  await expect(runSim('--seconds', '1', '--minutes', '1')).rejects.toThrow('not both');
 });

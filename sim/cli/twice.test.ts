@@ -1,8 +1,8 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { Scheduler } from '../world/scheduler.ts';
 import { parseRequest } from './arguments.ts';
-import { runCommand } from './commands.ts';
 import { runTwiceHere } from './compare-runs.ts';
+import { runSim } from './testing/captured.ts';
 
 interface Output {
   readonly exitCode: number;
@@ -26,14 +26,7 @@ afterEach(() => vi.restoreAllMocks());
 const LEAK = 'canary-leak';
 const SMALL = ['--seed', '2', '--nodes', '3'] as const;
 
-async function twice(...args: readonly string[]): Promise<Output> {
-  const lines: string[] = [];
-  const { exitCode, json } = await runCommand(
-    parseRequest([...args, '--twice', '--json']),
-    (line) => lines.push(line),
-  );
-  return { exitCode, text: lines.join('\n'), json: JSON.parse(JSON.stringify(json)) };
-}
+const twice = (...args: readonly string[]): Promise<Output> => runSim(...args, '--twice', '--json');
 
 test('two runs of a sound simulator agree', async () => {
   const { exitCode, text, json } = await twice('--seed', '3', '--world', 'swim', '--nodes', '3');

@@ -1,12 +1,10 @@
 /** An operator raises the feature level of a running cluster. The other groups follow group 0. */
 import type { GroupId } from '../../src/base/units.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
-import { encodeCommand } from '../../src/core/command.ts';
-import { encodeChanges } from '../../src/core/settings.ts';
-import { OPERATION } from '../../src/core/types.ts';
 import type { Cluster } from '../run/cluster.ts';
 import { newestLeader } from '../run/membership.ts';
 import { recur } from '../run/recur.ts';
+import { encodeSetting } from '../workloads/entries/raw-commands.ts';
 import { eventKind } from '../world/trace.ts';
 
 const RAISE_EVENT = eventKind('raise');
@@ -26,8 +24,7 @@ export function startLevelRaises(cluster: Cluster, isOver: () => boolean): void 
     const level = led?.store.settings?.featureLevel || FEATURE_LEVEL_MAX;
     if (level === FEATURE_LEVEL_MAX) return 'again';
     const next = stream.between(level + 1, FEATURE_LEVEL_MAX);
-    const value = encodeChanges([{ name: 'featureLevel', value: next }]);
-    const commands = [encodeCommand({ operation: OPERATION.SETTINGS, value })];
+    const commands = [encodeSetting({ name: 'featureLevel', value: next })];
     cluster.admin(leader!, { kind: 'propose', group, commands });
     return 'again';
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
-import { startScenario } from '../scenarios/directed.ts';
+import { startWritten } from '../scenarios/directed.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import { Streams } from '../world/streams.ts';
 import { loseLastFlush, loseLog } from './log-damage.ts';
@@ -9,9 +9,7 @@ const stream = new Streams('1').stream('test');
 
 /** Three nodes. The returned follower's log ends with an entry. */
 function written(): { scenario: Scenario; id: number } {
-  const scenario = startScenario(3, { idleMarkMs: 3_600_000 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { idleMarkMs: 3_600_000 }, 'k', 'v');
   scenario.pass(100);
   scenario.cluster.allowDataLoss();
   return { scenario, id: scenario.follower() };

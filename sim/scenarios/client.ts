@@ -107,6 +107,13 @@ export class Client {
     return this.reply;
   }
 
+  /** The key's value, if the node serves a read within 20 ms. */
+  readSoon(key: string): string | null {
+    this.get(key);
+    const reply = this.answer({ ms: 20 });
+    return reply?.code === null ? reply.value : null;
+  }
+
   /** Repeats a request until the node serves it or closes the connection. Fails at the limit. */
   retry(send: () => void, message: string): void {
     for (let ms = RETRY_MS; ; ms += RETRY_MS) {

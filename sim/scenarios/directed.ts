@@ -1,5 +1,6 @@
 /** The start of a directed test: a small cluster in a world without random faults. */
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import type { Settings } from '../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import {
   drawRunConfig,
@@ -15,10 +16,13 @@ import { Scenario } from './scenario.ts';
 
 const CODE_OF_A = 97;
 
+/** The knobs and settings in which a test's nodes differ from the defaults. */
+export type Knobs = Partial<Omit<NodeKnobs, 'settings'> & { settings: Partial<Settings> }>;
+
 /** Starts the nodes and two random clients. Another `seed` gives another cluster. */
 export function startScenario(
   nodes: number,
-  knobs: Partial<NodeKnobs> = {},
+  knobs: Knobs = {},
   workload: Partial<WorkloadConfig> = {},
   seed = '1',
 ): Scenario {
@@ -29,28 +33,36 @@ export function startScenario(
 export function startGrowing(
   founders: number,
   nodes: number,
-  knobs: Partial<NodeKnobs> = {},
+  knobs: Knobs = {},
   zones = 0,
 ): Scenario {
   return start({ ...configOf(nodes, knobs, {}), founders, zones }, '1');
 }
 
 /** Nodes that name the authors of commands, and no random clients. */
-export function startWithTrail(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+export function startWithTrail(nodes: number, knobs: Knobs = {}): Scenario {
   const config = configOf(nodes, knobs, { clients: 0 });
   return start({ ...config, world: withTrail(config.world) }, '1');
 }
 
 /** A cluster without random clients, in which every node has applied a first write. */
-export function startSettled(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+export function startSettled(nodes: number, knobs: Knobs = {}): Scenario {
   const scenario = startScenario(nodes, knobs, { clients: 0 });
   scenario.request((native) => native.remove('k'));
   scenario.converge();
   return scenario;
 }
 
+/** The same, but that write stores a key. */
+export function startWritten(nodes: number, knobs: Knobs = {}, key = 'k', value = 'old'): Scenario {
+  const scenario = startScenario(nodes, knobs, { clients: 0 });
+  scenario.request((client) => client.put(key, value));
+  scenario.converge();
+  return scenario;
+}
+
 /** Three settled nodes. `one` and `other` are the followers, and `connect` gives a Redis client. */
-export function startThree(knobs: Partial<NodeKnobs> = {}) {
+export function startThree(knobs: Knobs = {}) {
   const scenario = startSettled(3, knobs);
   const leader = scenario.awaitLeader();
   const [one, other] = scenario.others(leader) as unknown as [number, number];
@@ -59,7 +71,7 @@ export function startThree(knobs: Partial<NodeKnobs> = {}) {
 }
 
 /** A cluster in which every node has applied more than 30 entries. Its random clients go on. */
-export function startWorking(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+export function startWorking(nodes: number, knobs: Knobs = {}): Scenario {
   const scenario = startScenario(nodes, knobs);
   const hasWorked = (): boolean =>
     scenario.leader() !== null &&
@@ -103,15 +115,10 @@ function start(config: RunConfig, seed: string): Scenario {
   return scenario;
 }
 
-function configOf(
-  nodes: number,
-  knobs: Partial<NodeKnobs>,
-  changes: Partial<WorkloadConfig>,
-): RunConfig {
+function configOf(nodes: number, knobs: Knobs, changes: Partial<WorkloadConfig>): RunConfig {
   const drawn = drawRunConfig(new Streams('1'), NO_OVERRIDES);
   const node: NodeKnobs = {
     ...NODE_DEFAULTS,
-    settings: DEFAULT_SETTINGS,
     electionTimeoutMs: 150,
     heartbeatMs: 25,
     readLeaseMs: 150,
@@ -121,6 +128,7 @@ function configOf(
     segmentBytes: 262_144,
     regionBytes: 65_536,
     ...knobs,
+    settings: { ...DEFAULT_SETTINGS, ...knobs.settings },
   };
   const quick = { clients: 2, keys: 10, thinkMs: 15, pipeline: 4, patienceMs: 1_000 };
   const workload = {

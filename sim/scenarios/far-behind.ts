@@ -2,12 +2,11 @@
 import { nodeId } from '../../src/base/units.ts';
 import { SNAPSHOT_SIZES } from '../../src/core/snapshots/state.ts';
 import type { Group, Incoming } from '../../src/node/group.ts';
-import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { type Knobs, startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
 /** Freeing and loading take several turns each. */
-export const FREEING: Partial<NodeKnobs> = {
+export const FREEING: Knobs = {
   oldStateBytesMax: 0,
   reclaimRecords: 1,
   trailingEntries: 0,
@@ -24,7 +23,7 @@ export class FarBehind {
   readonly late: number;
 
   /** All nodes have `OLD` in every key. `late` has them in a snapshot, and `logged` only in its log. */
-  constructor(knobs: Partial<NodeKnobs> = {}) {
+  constructor(knobs: Knobs = {}) {
     const scenario = startScenario(3, { ...FREEING, ...knobs }, { clients: 0 });
     this.scenario = scenario;
     scenario.converge();

@@ -1,8 +1,6 @@
 /** The start of a directed test of reads without a turn: a Redis client whose connection is lent. */
 import type { NodeId } from '../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import type { NodeKnobs } from '../run/config.ts';
-import { startScenario } from './directed.ts';
+import { type Knobs, startWritten } from './directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -10,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 export const PLACES = ['sole voter', 'leader with a lease', 'leader', 'follower'] as const;
 export type Place = (typeof PLACES)[number];
 
-export const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 export const MISSING = '$-1\r\n';
 
 export class LentClient extends ScriptedRedisClient {
@@ -56,12 +53,10 @@ export class LentClient extends ScriptedRedisClient {
 }
 
 /** The key `k` has the value `old`. `writer` is a client of the leader. */
-export function startLent(place: Place, knobs: Partial<NodeKnobs> = {}) {
-  const settings = { ...DEFAULT_SETTINGS, readLeases: place === 'leader with a lease' };
+export function startLent(place: Place, knobs: Knobs = {}) {
+  const settings = { readLeases: place === 'leader with a lease' };
   const nodes = place === 'sole voter' ? 1 : 3;
-  const scenario = startScenario(nodes, { settings, ...knobs }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(nodes, { settings, ...knobs });
   scenario.pass(2 * scenario.knobs.heartbeatMs);
   const leader = scenario.awaitLeader() as NodeId;
   const node = (place === 'follower' ? scenario.follower() : leader) as NodeId;

@@ -5,6 +5,7 @@ import {
   encodeCommands,
   RespReader,
   type RespReply,
+  textOf,
   type Word,
 } from '../../src/core/protocol/resp/client.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
@@ -12,6 +13,12 @@ import type { Scenario } from './scenario.ts';
 
 /** A string stands for its words. */
 export type RedisCommand = string | readonly Word[];
+
+export const bulk = (text: string | number): string => `$${`${text}`.length}\r\n${text}\r\n`;
+
+/** The texts of a reply and of all its items, with spaces between them. */
+export const shown = (reply: RespReply): string =>
+  reply.items.length > 0 ? reply.items.map(shown).join(' ') : `${textOf(reply)}`;
 
 export class ScriptedRedisClient {
   readonly connection: ClientConnection;

@@ -1,15 +1,12 @@
 /** Restarts one node after the other in order, while Redis clients work at all the others. */
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { isTransferring } from '../../src/node/group.ts';
 import { startScenario } from './directed.ts';
-import { ScriptedRedisClient } from './redis-client.ts';
+import { bulk, ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
 /** Commands on a counter, and their replies once it has been incremented `count` times. */
 type Round = (key: string, count: number) => readonly (readonly [string, string])[];
-
-const bulk = (word: number | string): string => `$${`${word}`.length}\r\n${word}\r\n`;
 
 export const ROUNDS = {
   writes: (key, count) => [[`INCR ${key}`, `:${count + 1}\r\n`]],
@@ -79,7 +76,7 @@ class Counting {
 
 /** The first wrong reply of each connection. */
 export function restartInOrder(seed: number, { nodes, groups, rounds }: Shape): string[] {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(groups) };
+  const settings = { groupCount: groupCountFor(groups) };
   const knobs = { settings, heartbeatMs: 50, balanceMs: 50 };
   const scenario = startScenario(nodes, knobs, { clients: 0 }, `${seed}`);
   scenario.converge({ stepUs: 20_000 });

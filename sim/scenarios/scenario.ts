@@ -207,6 +207,12 @@ export class Scenario {
     for (const id of this.world.nodes) this.world.disk(id).options.knobs.syncLatency = latency;
   }
 
+  /** Another program takes all free space of the node's disk but `bytes`. */
+  leaveFree(id: number, bytes: number): void {
+    const disk = this.world.disk(id as NodeId);
+    disk.occupy(disk.freeBytes() - bytes);
+  }
+
   /** Restarts the node with an empty disk. */
   replaceDisk(id: number): void {
     this.cluster.wipe(id as NodeId);
@@ -370,6 +376,14 @@ export class Scenario {
     return find()!;
   }
 
+  /** Waits for a leader other than `old`, and sets the key `k` to `new` there. Returns that leader. */
+  writeAtNewLeader(old: number): number {
+    const leader = this.awaitNewLeader(old);
+    const writer = this.client(leader);
+    writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
+    return leader;
+  }
+
   /** Returns right after the leader has sent heartbeats. */
   awaitHeartbeat(leader: number): void {
     const { raft } = this.replica(leader)!;
@@ -437,6 +451,12 @@ export class Scenario {
   /** 0 while the node has no snapshot. */
   snapshotIndex(id: number, group = GROUP_ZERO): number {
     return this.replica(id, group)?.raft.snapshotIndex ?? 0;
+  }
+
+  /** Asks a node that has no snapshot for one, and waits until it has it. */
+  takeFirstSnapshot(id: number, group = GROUP_ZERO): void {
+    this.snapshot(id, group);
+    this.until(() => this.snapshotIndex(id, group) > 0);
   }
 
   /** The node's files whose names contain `part`. */

@@ -1,11 +1,9 @@
 /** The start of directed tests with several groups, on more nodes than each group has replicas. */
 import type { GroupId } from '../../src/base/units.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
-import type { NodeKnobs } from '../run/config.ts';
 import { hasConverged } from '../run/liveness.ts';
-import { startGrowing } from './directed.ts';
+import { type Knobs, startGrowing } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -19,8 +17,8 @@ export class SpreadCluster {
   readonly outsider: number;
 
   /** Three groups on four nodes, or with `replicas` on fewer. The last `joiners` nodes are added later. */
-  constructor(knobs: Partial<NodeKnobs> = {}, changes: Partial<Settings> = {}, joiners = 0) {
-    const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(3), ...changes };
+  constructor(knobs: Knobs = {}, changes: Partial<Settings> = {}, joiners = 0) {
+    const settings = { groupCount: groupCountFor(3), ...changes };
     const scenario = startGrowing(4, 4 + joiners, { settings, heartbeatMs: 50, ...knobs });
     this.scenario = scenario;
     for (const client of scenario.workload) client.isStopped = true;

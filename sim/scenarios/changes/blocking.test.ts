@@ -2,16 +2,14 @@
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import { QueueClients } from '../../workloads/redis/queue-clients.ts';
-import { startThree } from '../directed.ts';
+import { type Knobs, startThree } from '../directed.ts';
+import { bulk } from '../redis-client.ts';
 
-const bulk = (word: string): string => `$${word.length}\r\n${word}\r\n`;
 const array = (...words: string[]): string => `*${words.length}\r\n${words.map(bulk).join('')}`;
 const NIL = '*-1\r\n';
 
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const { scenario, leader, one, other, connect } = startThree(knobs);
   const waiters = (node: number) => scenario.state(node).waiters;
   const block = (node: number, command: string, client = connect(node)) => {
@@ -291,7 +289,7 @@ test('waiters have a limit on their memory, and take turns', () => {
 
 test('a pop may span groups and prefers its first key, but a move may not', () => {
   const { scenario, one, other, connect, block } = start({
-    settings: { ...DEFAULT_SETTINGS, groupCount: 3 },
+    settings: { groupCount: 3 },
   });
   const far = ['b', 'c', 'd', 'e', 'f'].find(
     (key) => scenario.groupOf(key) !== scenario.groupOf('a'),
@@ -310,7 +308,7 @@ test('a pop may span groups and prefers its first key, but a move may not', () =
 });
 
 test('below feature level 4 nothing waits', () => {
-  const { one, connect } = start({ settings: { ...DEFAULT_SETTINGS, featureLevel: 3 } });
+  const { one, connect } = start({ settings: { featureLevel: 3 } });
   expect(connect(one).ask('BLPOP q 0')[0]).toMatch(/^-ERR FEATURE_LEVEL_TOO_LOW/);
 });
 

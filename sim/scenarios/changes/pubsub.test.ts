@@ -2,12 +2,10 @@
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import { PubSubClients } from '../../workloads/redis/pubsub-clients.ts';
 import { within } from '../client.ts';
-import { startThree } from '../directed.ts';
+import { type Knobs, startThree } from '../directed.ts';
 
 const bulks = (...words: string[]): string =>
   words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
@@ -17,7 +15,7 @@ const confirmation = (command: string, name: string, count: number): string =>
   `*3\r\n${bulks(command, name)}:${count}\r\n`;
 const numsub = (name: string, count: number): string => `*2\r\n${bulks(name)}:${count}\r\n`;
 
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const { scenario, leader, one, other, connect } = startThree(knobs);
   const subscribe = (node: number, command = 'SUBSCRIBE c') => {
     const client = connect(node);
@@ -100,7 +98,7 @@ test('a follower delivers without waiting for a heartbeat, and nothing older', (
 
 test('only a transaction that commits publishes, and a full quota does not stop PUBLISH', () => {
   const { one, other, connect, subscribe } = start({
-    settings: { ...DEFAULT_SETTINGS, quotaBytes: 200 },
+    settings: { quotaBytes: 200 },
   });
   const subscriber = subscribe(other);
   const client = connect(one);
@@ -116,7 +114,7 @@ test('only a transaction that commits publishes, and a full quota does not stop 
 
 test('a script publishes with its commit, and sees no receivers', () => {
   const { scenario, one, other, connect, subscribe } = start({
-    settings: { ...DEFAULT_SETTINGS, scriptBudget: 100_000 },
+    settings: { scriptBudget: 100_000 },
   });
   const subscriber = subscribe(other);
   // This turns the reference store off, which knows only the scripts of the workload.
@@ -249,7 +247,7 @@ test('subscriptions have a limit on their memory, which a closed connection give
 });
 
 test('below feature level 4 both sides are refused, and peers hear nothing of it', () => {
-  const { scenario, one, connect } = start({ settings: { ...DEFAULT_SETTINGS, featureLevel: 3 } });
+  const { scenario, one, connect } = start({ settings: { featureLevel: 3 } });
   const tooLow = expect.stringMatching(/^-ERR FEATURE_LEVEL_TOO_LOW/);
   expect(connect(one).ask('SUBSCRIBE c', 'PUBLISH c x', 'PUBSUB NUMSUB c')).toEqual([
     tooLow,
@@ -284,7 +282,7 @@ test('a user reaches and sees only its channels, and is closed when it loses one
 
 test('with several groups, a message goes with its keys or else with the tag of its channel', () => {
   const { scenario, one, other, connect, subscribe } = start({
-    settings: { ...DEFAULT_SETTINGS, groupCount: 3 },
+    settings: { groupCount: 3 },
   });
   const names = ['a', 'b', 'c', 'd', 'e', 'f'];
   expect(new Set(names.map((name) => scenario.groupOf(name))).size).toBeGreaterThan(1);

@@ -1,21 +1,15 @@
 /** Client tracking and keyspace notifications for writes at other nodes. */
 
 import { expect, test } from 'vitest';
-import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { CLIENT_IDS_PER_NODE } from '../../../src/core/protocol/resp/directory.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startThree } from '../directed.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startThree } from '../directed.ts';
+import { ScriptedRedisClient, shown } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
-
-const shown = (reply: RespReply): string =>
-  reply.items.length > 0 ? reply.items.map(shown).join(' ') : `${textOf(reply)}`;
 
 const next = (client: ScriptedRedisClient, count = 1): string[] => client.read(count).map(shown);
 
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const { scenario, leader, one, other, connect } = startThree(knobs);
   const track = (options = '', ...first: string[]) => {
     const client = connect(one);
@@ -121,7 +115,7 @@ test("a change that the node sees before a script's reply is not missed", () => 
 });
 
 test('below level 5, the declared keys of a script are tracked', () => {
-  const { track, writer } = start({ settings: { ...DEFAULT_SETTINGS, featureLevel: 4 } });
+  const { track, writer } = start({ settings: { featureLevel: 4 } });
   const reader = track();
   expect(reader.ask(script("return redis.call('exists', KEYS[1])"))).toEqual([':0\r\n']);
   writer.ask('SET declared 1');
@@ -162,7 +156,7 @@ test('a user hears only of its keys, and drops its cache when its rights change'
 });
 
 test('notifications are set once for all nodes, and follow only committed requests', () => {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 10_000 };
+  const settings = { quotaBytes: 10_000 };
   const { scenario, leader, one, connect, writer } = start({ settings });
   expect(writer.ask('CONFIG SET notify-keyspace-events AKn')).toEqual(['+OK\r\n']);
   scenario.kill(one);

@@ -6,11 +6,9 @@ import {
   WatchReader,
   watchIdOf,
 } from '../../../src/core/protocol/resp/watch-pushes.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import { WatchClients } from '../../workloads/redis/watch-clients.ts';
-import { startScenario, startThree } from '../directed.ts';
+import { type Knobs, startScenario, startThree } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 function textOf(news: WatchNews): string {
@@ -60,7 +58,7 @@ class Watch {
   }
 }
 
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const { scenario, leader, one, other, connect } = startThree(knobs);
   const open = (node: number, words: string) => new Watch(connect(node), words);
   const watch = (node: number, words: string) => {
@@ -251,8 +249,8 @@ test('a node without a leader ends its watches, and starts no new one', () => {
   expect([open(one, 'KEY k').next(), old.next()]).toEqual([['NO_LEADER'], ['NO_LEADER']]);
 });
 
-test.each<[string, Partial<NodeKnobs>]>([
-  ['FEATURE_LEVEL_TOO_LOW', { settings: { ...DEFAULT_SETTINGS, featureLevel: 3 } }],
+test.each<[string, Knobs]>([
+  ['FEATURE_LEVEL_TOO_LOW', { settings: { featureLevel: 3 } }],
   ['WATCH_DISABLED', { historyBytesMax: 0 }],
   ['OVERLOADED', { watcherBytesMax: 4000 }],
 ])('a node that cannot watch says %s', (code, knobs) => {
@@ -287,7 +285,7 @@ test('a user watches only what it may read, and a revoked right ends the watch',
 });
 
 test('with three groups and a leader that dies, watchers miss nothing', () => {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, groupCount: 3 } });
+  const scenario = startScenario(3, { settings: { groupCount: 3 } });
   const watches = new WatchClients(scenario);
   watches.start(10);
   scenario.until(() => watches.changes > 50);

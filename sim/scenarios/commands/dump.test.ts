@@ -2,20 +2,17 @@
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { SAMPLES } from '../../workloads/draws/calls/samples.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 
 /** Returns a function that connects to a follower. */
 function start(own: Partial<Settings> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...own } }, { clients: 0 });
-  scenario.request((native) => native.put('string', '-300'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings: own }, 'string', '-300');
   return () => new ScriptedRedisClient(scenario, scenario.follower()!);
 }
 

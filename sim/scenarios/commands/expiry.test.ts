@@ -1,22 +1,19 @@
 /** Reads and writes near the moment at which keys expire. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startSettled } from '../directed.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startSettled } from '../directed.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 
 const NULL = '$-1\r\n';
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
+function start(nodes: number, knobs: Knobs = {}) {
   const scenario = startSettled(nodes, knobs);
   const leader = scenario.awaitLeader();
   return { scenario, leader, client: new ScriptedRedisClient(scenario, leader) };
 }
 
 /** Lets a key's time run out while the followers' disks keep log time from following. */
-function expireWhileStalled(stallMs: number, knobs: Partial<NodeKnobs> = {}) {
+function expireWhileStalled(stallMs: number, knobs: Knobs = {}) {
   const { scenario, leader, client } = start(3, knobs);
   client.ask('SET k v PX 100', 'SET other o');
   scenario.pass(20);
@@ -88,7 +85,7 @@ test('a read of a due key is refused if the log does not advance', () => {
 
 /** Fills the quota with keys that expire at one instant, and stops just after it. */
 function fillWithExpired() {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 64 * 1024 };
+  const settings = { quotaBytes: 64 * 1024 };
   const { scenario, leader, client } = start(1, { settings });
   const clock = scenario.world.clock(leader as NodeId);
   const end = clock.wallMs() + 60_000;

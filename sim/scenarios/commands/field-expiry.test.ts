@@ -1,17 +1,14 @@
 /** Fields of hashes that expire, in a cluster. The events are those of Valkey 9.1. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { logicalBytes } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 function start(own: Partial<Settings> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...own } }, { clients: 0 });
-  scenario.request((native) => native.put('string', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings: own }, 'string', 'v');
   return { scenario, connect: () => new ScriptedRedisClient(scenario, scenario.follower()!) };
 }
 

@@ -1,6 +1,5 @@
 /** Libraries in a cluster: every group gets them, and all end with the same ones. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { librariesRevision } from '../../../src/core/store/scripts/stored-libraries.ts';
 import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
 import { startScenario } from '../directed.ts';
@@ -68,7 +67,7 @@ test('a change is UNCERTAIN if a group cannot follow, and that group gets it lat
 });
 
 function connect(featureLevel: number): ScriptedRedisClient {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel };
+  const settings = { featureLevel };
   const scenario = startScenario(3, { settings }, { clients: 0 });
   scenario.converge();
   return new ScriptedRedisClient(scenario, scenario.follower());

@@ -1,17 +1,14 @@
 /** HGETDEL, which Redis 7.2 lacks. The replies and events are those of Valkey 9.1. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 /** Returns a function that connects to a follower, where the hash `h` has three fields. */
 function start(own: Partial<Settings> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...own } }, { clients: 0 });
-  scenario.request((native) => native.put('string', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings: own }, 'string', 'v');
   const connect = () => new ScriptedRedisClient(scenario, scenario.follower()!);
   expect(connect().ask('HSET h a 1 b 2 c 3')).toEqual([':3\r\n']);
   return connect;

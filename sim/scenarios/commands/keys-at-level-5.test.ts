@@ -1,10 +1,9 @@
 /** HyperLogLog, geo, MSETEX, SORT with patterns and SWAPDB in a cluster: groups, rights and waiters. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -13,9 +12,7 @@ const ADD_USER = 'ACL SETUSER app reset on >pw ~{a}0 ~{a}1 ~{k}0 ~{k}1 +@all';
 
 /** Returns a function that connects to a follower, or to the leader. */
 function start(own: Partial<Settings> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...own } }, { clients: 0 });
-  scenario.request((native) => native.put('string', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings: own }, 'string', 'v');
   return (to: 'follower' | 'leader' = 'follower') =>
     new ScriptedRedisClient(scenario, scenario[to]()!);
 }

@@ -1,7 +1,6 @@
 /** Time without a leader does not count against a lease (ADR 0039). */
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -11,10 +10,8 @@ const ALL = [1, 2, 3];
 
 /** A lease with an attached key, and a plain key with the same time to live. */
 function start(groupCount: number, featureLevel = 5) {
-  const settings = { ...DEFAULT_SETTINGS, groupCount, featureLevel };
-  const scenario = startScenario(3, { settings }, { clients: 0 });
-  scenario.request((client) => client.put('first', ''));
-  scenario.converge();
+  const settings = { groupCount, featureLevel };
+  const scenario = startWritten(3, { settings }, 'first', '');
   const ask = (...commands: string[]) => new ScriptedRedisClient(scenario, 1).ask(...commands);
   const token = ask(`LEASE GRANT {a}lease ${TTL_MS}`)[0]!.slice(1, -2);
   ask('MULTI', `LEASE ATTACH {a}lease ${token} 1 {a}key`, 'SET {a}key v', 'EXEC');

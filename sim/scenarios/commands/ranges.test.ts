@@ -1,21 +1,13 @@
 /** Indexes and leases in a cluster: an idle leader, several groups, transactions and rights. */
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const NAMES = Array.from({ length: 60 }, (_, n) => `k/${10 + n}`);
 
 function start(groupCount: number): Scenario {
-  const scenario = startScenario(
-    3,
-    { settings: { ...DEFAULT_SETTINGS, groupCount } },
-    { clients: 0 },
-  );
-  scenario.request((client) => client.put('first', ''));
-  scenario.converge();
-  return scenario;
+  return startWritten(3, { settings: { groupCount } }, 'first', '');
 }
 
 const keysIn = (reply: string): string[] => reply.match(/k\/\d\d/g) ?? [];

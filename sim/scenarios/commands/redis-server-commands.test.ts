@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { isInternal } from '../../../src/core/commands/row.ts';
 import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { startScenario, startSettled } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
@@ -96,8 +95,7 @@ test.each([
   { nodes: 5, own: { groupCount: 3 }, replies: ['*2\r\n:1\r\n:1\r\n', ':1\r\n'] },
   { nodes: 3, own: { durability: 'unsafe' }, replies: [expect.stringMatching(/^-ERR/), ':1\r\n'] },
 ] as const)('WAITAOF and WAIT count what a quorum holds: $nodes nodes, $own', (row) => {
-  const settings = { ...DEFAULT_SETTINGS, ...row.own };
-  const scenario = startScenario(row.nodes, { settings }, { clients: 0 });
+  const scenario = startScenario(row.nodes, { settings: row.own }, { clients: 0 });
   scenario.converge();
   const client = new ScriptedRedisClient(scenario, 1);
   expect(client.ask('SET k v', 'WAITAOF 1 1 0', 'WAIT 1 0').slice(1)).toEqual(row.replies);
@@ -146,7 +144,7 @@ test('LATENCY reports a slow disk once it is turned on', () => {
 });
 
 test('level 4 knows none of these', () => {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel: 4 };
+  const settings = { featureLevel: 4 };
   const scenario = startScenario(1, { settings }, { clients: 0 });
   scenario.converge();
   const client = new ScriptedRedisClient(scenario, 1);

@@ -2,21 +2,18 @@
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { LISTING_PAGE_KEYS } from '../../../src/core/protocol/resp/commands/keys-in-pages.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startSettled } from '../directed.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startSettled } from '../directed.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 const QUEUED = '+QUEUED\r\n';
 const NULL = '$-1\r\n';
 const NULL_ARRAY = '*-1\r\n';
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${start}`));
 
 /** A client at a follower, or at the only node. */
-function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
+function start(nodes: number, knobs: Knobs = {}) {
   const scenario = startSettled(nodes, knobs);
   const node = nodes === 1 ? 1 : scenario.follower();
   return { scenario, node, client: new ScriptedRedisClient(scenario, node) };
@@ -128,13 +125,13 @@ test('a node closes a connection whose queue it has no memory for, and nothing o
 });
 
 test('a full quota refuses a whole EXEC', () => {
-  const { client } = start(1, { settings: { ...DEFAULT_SETTINGS, quotaBytes: 1000 } });
+  const { client } = start(1, { settings: { quotaBytes: 1000 } });
   const replies = client.ask('MULTI', 'SET a 1', `SET b ${'v'.repeat(1000)}`, 'EXEC', 'DBSIZE');
   expect(replies.slice(3)).toEqual([error('OOM '), ':0\r\n']);
 });
 
 test('below feature level 3, plain commands work and the others name the remedy', () => {
-  const { client } = start(1, { settings: { ...DEFAULT_SETTINGS, featureLevel: 2 } });
+  const { client } = start(1, { settings: { featureLevel: 2 } });
   expect(client.ask('SET k 1', 'INCR k', 'APPEND k 0', 'GET k', 'DEL k', 'SET k v EX 9')).toEqual([
     ...[OK, ':2\r\n', ':2\r\n', bulk('20'), ':1\r\n'],
     error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 7'),

@@ -6,8 +6,7 @@ import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { shaOf } from '../../check/reference/scripts/rows.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startWritten } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -15,12 +14,9 @@ const CALL = FAMILY.call.source;
 const UNLOCK = FAMILY.unlock.source;
 const STOPPED = expect.stringMatching(/^-ERR SCRIPT_WORK_LIMIT /);
 
-function start(own: Partial<Settings> = {}, knobs: Partial<NodeKnobs> = {}): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, scriptBudget: 100_000, ...own };
-  const scenario = startScenario(3, { settings, ...knobs }, { clients: 0 });
-  scenario.request((client) => client.put('first', ''));
-  scenario.converge();
-  return scenario;
+function start(own: Partial<Settings> = {}, knobs: Knobs = {}): Scenario {
+  const settings = { scriptBudget: 100_000, ...own };
+  return startWritten(3, { settings, ...knobs }, 'first', '');
 }
 
 const times = (count: number, command: RedisCommand): RedisCommand[] => Array(count).fill(command);
@@ -124,8 +120,7 @@ describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
     client.ask('SET lock me');
     for (const id of [1, 2, 3]) {
-      const disk = scenario.world.disk(nodeId(id));
-      disk.occupy(disk.freeBytes() - diskReserveBytes + 10_000);
+      scenario.leaveFree(id, diskReserveBytes - 10_000);
     }
     scenario.until(() => [1, 2, 3].every((id) => scenario.state(id).space.level === 'short'));
     const adding = ['EVAL', CALL, '1', 'k', 'SET', 'k', 'v'];

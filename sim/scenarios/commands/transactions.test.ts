@@ -2,25 +2,22 @@
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../../src/base/text.ts';
 import { nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { FLAG, REQUEST } from '../../../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
+import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { CONDITION, EXPIRY, TX } from '../../../src/core/transaction.ts';
 import { encodeTransaction, type TxCommand } from '../../../src/core/transaction-objects.ts';
-import { OPERATION, STATUS } from '../../../src/core/types.ts';
+import { STATUS } from '../../../src/core/types.ts';
 import { checkLevel } from '../../../src/node/replication/feature-level.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import type { Client, Reply } from '../client.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const key = asciiBytes('lock');
 const SET: TxCommand = { operation: TX.SET, key, value: asciiBytes('mine') };
 const GET: TxCommand = { operation: TX.GET, key };
-const AT_LEVEL_TWO = { settings: { ...DEFAULT_SETTINGS, featureLevel: 2 } };
-const RAISE = encodeCommand({
-  operation: OPERATION.SETTINGS,
-  value: encodeChanges([{ name: 'featureLevel', value: 3 }]),
-});
+const AT_LEVEL_TWO = { settings: { featureLevel: 2 } };
+const RAISE = encodeSetting({ name: 'featureLevel', value: 3 });
 
 function ask(client: Client, commands: readonly TxCommand[], flags: number = FLAG.TYPED): Reply {
   const isRead = commands.every(({ operation }) => operation < TX.SET);
@@ -30,10 +27,7 @@ function ask(client: Client, commands: readonly TxCommand[], flags: number = FLA
 }
 
 function start(knobs = {}): Scenario {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
-  return scenario;
+  return startWritten(3, knobs, 'k', 'v');
 }
 
 const levelAt = (scenario: Scenario, id: number): number =>
@@ -127,8 +121,7 @@ test('a lock can be released on a disk that is too full for writes', () => {
   );
   scenario.request((client) => client.put('lock', 'mine'));
   scenario.pass(2_000);
-  const disk = scenario.world.disk(nodeId(1));
-  disk.occupy(disk.freeBytes() - 1_000_000);
+  scenario.leaveFree(1, 1_000_000);
   scenario.until(() => scenario.state(1).space.level === 'short');
   const client = scenario.client(1);
   const release = { operation: TX.DELETE, key, condition: CONDITION.EQUALS, expected: SET.value! };

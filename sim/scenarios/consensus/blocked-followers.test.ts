@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
 import { entriesOf } from '../../check/online/whole-log.ts';
 import type { Client } from '../client.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const STEP_MS = 5;
@@ -30,9 +30,7 @@ class Reader {
 }
 
 function begin() {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3);
   const leader = scenario.awaitLeader();
   const readers = [1, 2, 3].map((id) => new Reader(scenario, id));
   const writer = scenario.client(leader);

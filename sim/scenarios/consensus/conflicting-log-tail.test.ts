@@ -1,16 +1,14 @@
 /** A log that is longer than the leader's and conflicts with it. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../../src/base/text.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { OPERATION } from '../../../src/core/types.ts';
+import { encodePut } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const TAIL_ENTRIES = 30;
 
 function write(scenario: Scenario, node: number, name: string): void {
-  const [key, value] = [asciiBytes(name), asciiBytes(name)];
-  scenario.propose(node, encodeCommand({ operation: OPERATION.PUT, key, value }));
+  scenario.propose(node, encodePut(name, asciiBytes(name)));
 }
 
 test('an isolated leader with a long log tail recovers from a shorter snapshot', () => {

@@ -1,15 +1,13 @@
 /** Heartbeats and read rounds do not wait behind large frames. */
 import { expect, test } from 'vitest';
 import { isExpressFrame } from '../../../src/core/protocol/peer-frame.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 
 const LARGE = 'v'.repeat(70_000);
 
 /** With `slowDown`, a large value needs more than four election timeouts to leave a node. */
 function start() {
-  const scenario = startScenario(3, { segmentBytes: 2 ** 21 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'small'));
-  scenario.converge();
+  const scenario = startWritten(3, { segmentBytes: 2 ** 21 }, 'k', 'small');
   const leader = scenario.awaitLeader();
   const slowDown = () => Object.assign(scenario.world.config.net.peers, { uplinkBytesPerMs: 100 });
   return { scenario, leader, slowDown, reader: scenario.client(leader) };

@@ -1,18 +1,16 @@
 /** Followers replace a leader whose process is gone at once, and any other after the election timeout. */
 import { expect, test } from 'vitest';
 import { groupId, nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { DEFAULT_SETTINGS, encodeChanges, type SettingChange } from '../../../src/core/settings.ts';
-import { OPERATION, type Settings } from '../../../src/core/types.ts';
+import { DEFAULT_SETTINGS, type SettingChange } from '../../../src/core/settings.ts';
+import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { Client } from '../client.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const { electionTimeoutMs, heartbeatMs, readLeaseMs } = NODE_DEFAULTS;
 
-function start(changes: Partial<Settings> = {}, nodes = 3) {
-  const settings = { ...DEFAULT_SETTINGS, ...changes };
+function start(settings: Partial<Settings> = {}, nodes = 3) {
   const knobs = { electionTimeoutMs, heartbeatMs, readLeaseMs, settings };
   const scenario = startScenario(nodes, knobs, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
@@ -24,7 +22,7 @@ function start(changes: Partial<Settings> = {}, nodes = 3) {
 const termOf = (scenario: Scenario): number => scenario.leaderState()!.currentTerm;
 
 function change(scenario: Scenario, setting: SettingChange): void {
-  const command = encodeCommand({ operation: OPERATION.SETTINGS, value: encodeChanges([setting]) });
+  const command = encodeSetting(setting);
   scenario.propose(scenario.awaitLeader(), command);
 }
 
@@ -43,16 +41,9 @@ function refuseAll(scenario: Scenario, leader: number): void {
   for (const id of scenario.others(leader)) scenario.world.net.refuse(id, nodeId(leader));
 }
 
-function readSoon(reader: Client): string | null {
-  reader.get('k');
-  const reply = reader.answer({ ms: 20 });
-  return reply?.code === null ? reply.value : null;
-}
-
 function expectNoStaleRead({ scenario, leader, reader }: ReturnType<typeof start>): void {
-  const writer = scenario.client(scenario.awaitNewLeader(leader));
-  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
-  expect(readSoon(reader)).toBe(null);
+  scenario.writeAtNewLeader(leader);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 }
 
@@ -127,7 +118,7 @@ test('followers keep their promise before they know that leases are on', () => {
   scenario.pass(700);
   for (const id of late) expect(scenario.replica(id)!.store.settings!.readLeases).toBe(false);
   refuseAll(scenario, leader);
-  expect(readSoon(reader)).toBe('old');
+  expect(reader.readSoon('k')).toBe('old');
   expectNoStaleRead(parts);
 });
 
@@ -173,7 +164,7 @@ test('a lease survives changes of the election timeout, and a shorter one counts
     scenario.pass(600);
   }
   scenario.isolate(leader);
-  expect(readSoon(reader)).toBe('old');
+  expect(reader.readSoon('k')).toBe('old');
   expect(failoverMs(scenario, leader)).toBeLessThan(1_100);
   expectNoStaleRead(parts);
 });

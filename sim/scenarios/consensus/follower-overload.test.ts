@@ -1,15 +1,13 @@
 /** A follower has no space for the leader's entries. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 
 const MIB = 1024 * 1024;
 
 test('the leader retries with one append per heartbeat, however many reads there are', () => {
   const sizes = { snapshotLogBytes: 50 * MIB, logDiskBytesMax: 500 * MIB };
-  const scenario = startScenario(3, { diskReserveBytes: MIB, ...sizes }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, { diskReserveBytes: MIB, ...sizes });
   const leader = scenario.awaitLeader();
   const full = scenario.others(leader)[0]!;
   const disk = scenario.world.disk(nodeId(full));

@@ -2,14 +2,15 @@
 import { expect, test } from 'vitest';
 import { CREDIT_NONCE } from '../../../src/core/forward/codec.ts';
 import { receiveCredit } from '../../../src/node/proposals/back-pressure.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { bulk, LentClient, startLent } from '../lent-client.ts';
+import type { Knobs } from '../directed.ts';
+import { LentClient, startLent } from '../lent-client.ts';
+import { bulk } from '../redis-client.ts';
 
 const WRITERS = 4;
 const OK = '+OK\r\n';
 
 /** Each client has sent a SET in a turn of its own, and the followers' answers are held back. */
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const quick = { gatheredWritersMin: 2, quickCommitMs: 20, ...knobs };
   const { scenario, leader, writer } = startLent('leader', quick);
   const clients = Array.from({ length: WRITERS }, () => new LentClient(scenario, leader));

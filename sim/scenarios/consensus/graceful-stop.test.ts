@@ -1,12 +1,10 @@
 /** A stopping leader first transfers leadership to a reachable node (thesis §3.10). */
 import { expect, test } from 'vitest';
 import { NOBODY, type NodeId } from '../../../src/base/units.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 
 test('a stopping leader picks a responsive voter over an unreachable one with the whole log', () => {
-  const scenario = startScenario(5, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
+  const scenario = startWritten(5, {}, 'k', 'v');
   const leader = scenario.awaitLeader();
   const { electionTimeoutMs } = scenario.cluster.config.node;
   // This node has the whole log, and comes first among the followers.
@@ -21,9 +19,7 @@ test('a stopping leader picks a responsive voter over an unreachable one with th
 test.each([3, 5])(
   'two of %i nodes stop at once, and leadership goes to one that stays',
   (nodes) => {
-    const scenario = startScenario(nodes, {}, { clients: 0 });
-    scenario.request((client) => client.put('k', 'v'));
-    scenario.converge();
+    const scenario = startWritten(nodes, {}, 'k', 'v');
     const leader = scenario.awaitLeader();
     const target = scenario.others(leader)[0]!;
     // Connected clients keep both from exiting at once.
@@ -43,9 +39,7 @@ test.each([3, 5])(
 );
 
 test('a stopping node refuses new requests instead of dropping them, and closes idle connections', () => {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, {}, 'k', 'v');
   const follower = scenario.follower();
   const client = scenario.client(follower);
   client.put('k', 'w');

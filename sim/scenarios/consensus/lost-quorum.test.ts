@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { GroupId } from '../../../src/base/units.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { SILENCE_MS } from '../../../src/node/clients/retry-words.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -12,7 +11,7 @@ const SEEDS = [10];
 
 /** Five nodes. `dead` are two voters of `group`, and `other` keeps its quorum without them. */
 function start(seed: number) {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(4) };
+  const settings = { groupCount: groupCountFor(4) };
   const scenario = startScenario(5, { settings, heartbeatMs: 50 }, { clients: 0 }, `${seed}`);
   scenario.converge({ stepUs: 20_000 });
   const { homes } = scenario.state(1).placement.record!;

@@ -1,13 +1,11 @@
 /** A node is paused for longer than the request timeout. */
 import { expect, test } from 'vitest';
 import { STATUS } from '../../../src/core/types.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 
 test('a resumed node reads its messages before it times out requests, and answers committed ones', () => {
   const patient = { electionTimeoutMs: 3_000, heartbeatMs: 500, requestTimeoutMs: 300 };
-  const scenario = startScenario(3, patient, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, patient);
   const leader = scenario.awaitLeader();
   const client = scenario.client(leader);
   const { lastIndex } = scenario.log(leader);

@@ -1,6 +1,5 @@
 /** A leader builds an entry before it knows whether it can accept it. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { checkRetainedBuffers } from '../../check/invariants/memory-bounds.ts';
 import { startScenario } from '../directed.ts';
 
@@ -8,7 +7,7 @@ const ROUNDS = 16;
 const WRITES_PER_ROUND = 16;
 
 test('the entries in the log do not keep the memory of refused writes', () => {
-  const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
+  const settings = { durability: 'strict' } as const;
   const scenario = startScenario(3, { settings, uncommittedBytesMax: 2_048 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const leader = scenario.awaitLeader();

@@ -1,11 +1,9 @@
 /** A leader proposes one entry of its own at a time. A later leader may truncate that entry. */
 import { expect, test } from 'vitest';
 import { type GroupId, groupId, nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
-import { OPERATION } from '../../../src/core/types.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -16,12 +14,11 @@ function handOver(scenario: Scenario, group: GroupId, id: number): void {
 }
 
 function setQuota(scenario: Scenario, bytes: number): void {
-  const value = encodeChanges([{ name: 'quotaBytes', value: bytes }]);
-  scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+  scenario.proposeAtLeader([encodeSetting({ name: 'quotaBytes', value: bytes })]);
 }
 
 test('a leader whose own entry was truncated copies settings when it leads the idle group again', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(2) };
+  const settings = { groupCount: groupCountFor(2) };
   const scenario = startScenario(3, { settings, balanceMs: 0 }, { clients: 0 });
   scenario.converge();
   const [group, id] = [groupId(1), scenario.follower()];

@@ -6,7 +6,6 @@ import { asciiBytes } from '../../../src/base/text.ts';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/entry.ts';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import {
   type FileHeader,
   headerBytesOf,
@@ -165,7 +164,7 @@ test('the leader replaces an unreadable snapshot, and the store keeps its vote',
 });
 
 test('a node that lost the state of a group serves no reads from it, even stale ones', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 2 };
+  const settings = { groupCount: 2 };
   const scenario = startScenario(3, { settings, snapshotLogBytes: 4_000, trailingEntries: 0 });
   const hasFile = (id: number): boolean => scenario.files(id, 'snapshot-1-').length > 0;
   scenario.until(() => [1, 2, 3].every(hasFile), { ms: 60_000 });

@@ -1,22 +1,20 @@
 /** The cluster's durability setting survives restarts, whatever the nodes' flags say. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { DEFAULT_SETTINGS, DURABILITIES, encodeChanges } from '../../../src/core/settings.ts';
-import { type Durability, OPERATION } from '../../../src/core/types.ts';
+import { DURABILITIES } from '../../../src/core/settings.ts';
+import type { Durability } from '../../../src/core/types.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const IDS = [1, 2, 3];
 
-function toBe(durability: Durability): Uint8Array {
-  const value = encodeChanges([{ name: 'durability', value: DURABILITIES.indexOf(durability) }]);
-  return encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(0), value });
-}
+const toBe = (durability: Durability): Uint8Array =>
+  encodeSetting({ name: 'durability', value: DURABILITIES.indexOf(durability) });
 
 /** Three nodes that are always started as `first`; the cluster's setting is `later`, in a snapshot. */
 function changed(first: Durability, later: Durability): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, durability: first };
+  const settings = { durability: first };
   const scenario = startScenario(3, { settings, trailingEntries: 0 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.propose(scenario.awaitLeader(), toBe(later));
@@ -44,7 +42,7 @@ test('a cluster that was made durable keeps what it acknowledges, though its nod
 });
 
 test('the first write after a restart is durable, though the snapshot is older than the setting', () => {
-  const settings = { ...DEFAULT_SETTINGS, durability: 'unsafe' } as const;
+  const settings = { durability: 'unsafe' } as const;
   const scenario = startScenario(1, { settings, trailingEntries: 0 }, { clients: 0 });
   const lostTail = { keep: 0, drop: 1, garble: 0, reorder: 0 };
   scenario.world.disk(nodeId(1)).options.knobs.crash = lostTail;

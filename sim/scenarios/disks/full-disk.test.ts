@@ -6,7 +6,7 @@ import { nodeId } from '../../../src/base/units.ts';
 import { heldBytes } from '../../../src/core/raft/testing/inspect.ts';
 import { NOT_FOUND, OK } from '../../check/linearizable/store.ts';
 import { putUntil } from '../../workloads/entries/raw-commands.ts';
-import { startScenario, startWorking } from '../directed.ts';
+import { startScenario, startWorking, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const RESERVE_BYTES = 1_048_576;
@@ -16,11 +16,6 @@ function working(nodes: number): Scenario {
     diskReserveBytes: RESERVE_BYTES,
     snapshotLogBytes: 50_000,
   });
-}
-
-function fill(scenario: Scenario, id: number, leftBytes: number): void {
-  const disk = scenario.world.disk(nodeId(id));
-  disk.occupy(disk.freeBytes() - leftBytes);
 }
 
 const empty = (scenario: Scenario, id: number): void => scenario.world.disk(nodeId(id)).occupy(0);
@@ -46,7 +41,7 @@ function resultsIn(scenario: Scenario, forMs: number) {
 
 test('nearly full disks refuse puts and serve deletes and reads until space is freed', () => {
   const scenario = working(3);
-  for (const id of [1, 2, 3]) fill(scenario, id, RESERVE_BYTES - 10_000);
+  for (const id of [1, 2, 3]) scenario.leaveFree(id, RESERVE_BYTES - 10_000);
   scenario.until(() => [1, 2, 3].every((id) => level(scenario, id) === 'short'));
   scenario.pass(100);
   const result = resultsIn(scenario, 1_000);
@@ -70,7 +65,7 @@ test('a node low on space takes a snapshot to free its log while it can', () => 
   };
   scenario.until(hasLogged, { ms: 60_000 });
   expect(scenario.snapshotIndex(1)).toBe(0);
-  fill(scenario, 1, RESERVE_BYTES - 10_000);
+  scenario.leaveFree(1, RESERVE_BYTES - 10_000);
   scenario.until(() => scenario.snapshotIndex(1) > 0, { ms: 3_000 });
   scenario.finish();
 });
@@ -78,10 +73,10 @@ test('a node low on space takes a snapshot to free its log while it can', () => 
 test('the leader tolerates one full follower, and refuses writes with two', () => {
   const scenario = working(3);
   const followers = [1, 2, 3].filter((id) => id !== scenario.leader());
-  fill(scenario, followers[0]!, 500_000);
+  scenario.leaveFree(followers[0]!, 500_000);
   scenario.pass(1_500);
   expect(resultsIn(scenario, 500).puts).toBeGreaterThan(5);
-  fill(scenario, followers[1]!, 500_000);
+  scenario.leaveFree(followers[1]!, 500_000);
   scenario.pass(1_500);
   expect(level(scenario, scenario.leader()!)).toBe('ample');
   expect(resultsIn(scenario, 500).puts).toBe(0);
@@ -93,7 +88,7 @@ test('the leader tolerates one full follower, and refuses writes with two', () =
 
 test('no node stops on a completely full disk, and all continue when space is freed', () => {
   const scenario = working(3);
-  for (const id of [1, 2, 3]) fill(scenario, id, 0);
+  for (const id of [1, 2, 3]) scenario.leaveFree(id, 0);
   scenario.pass(5_000);
   expect(scenario.cluster.running().length).toBe(3);
   for (const id of [1, 2, 3]) empty(scenario, id);
@@ -116,9 +111,7 @@ test('a disk write that still runs out of space stops the node and loses nothing
 });
 
 test('a leader without space for its last entry transfers leadership, and reads continue', () => {
-  const scenario = startScenario(3, { diskReserveBytes: RESERVE_BYTES }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, { diskReserveBytes: RESERVE_BYTES });
   const leader = scenario.awaitLeader();
   const { store } = scenario.state(leader).groups[0]!;
   // Each expiring key adds a log entry, even while clients are refused.
@@ -127,8 +120,7 @@ test('a leader without space for its last entry transfers leadership, and reads 
     scenario.propose(leader, putUntil(asciiBytes(`k${n}`), asciiBytes('v'), deadline));
   }
   scenario.pass(1_000);
-  const disk = scenario.world.disk(nodeId(leader));
-  disk.occupy(disk.freeBytes());
+  scenario.leaveFree(leader, 0);
   scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 40_000 });
   expect(scenario.request((client) => client.get('k')).value).toBe('old');
 });

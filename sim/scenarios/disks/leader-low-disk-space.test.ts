@@ -1,6 +1,5 @@
 /** Only the leader is low on disk space. */
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../src/base/units.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
@@ -14,14 +13,9 @@ function begin(): { readonly scenario: Scenario; readonly leader: number } {
   return { scenario, leader: scenario.leader()! };
 }
 
-function shorten(scenario: Scenario, id: number): void {
-  const disk = scenario.world.disk(nodeId(id));
-  disk.occupy(disk.freeBytes() - RESERVE_BYTES + 100_000);
-}
-
 test('a leader low on space transfers leadership if a quorum has space, and writes continue', () => {
   const { scenario, leader } = begin();
-  shorten(scenario, leader);
+  scenario.leaveFree(leader, RESERVE_BYTES - 100_000);
   scenario.until(() => scenario.state(leader).space.level === 'short');
   scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 3_000 });
   scenario.converge();
@@ -39,7 +33,8 @@ test('a leader low on space transfers leadership if a quorum has space, and writ
 test.each([1, 2])('the leader stays if %i followers are low on space too', (count) => {
   const { scenario, leader } = begin();
   const { currentTerm } = scenario.state(leader).groups[0]!.raft;
-  for (const id of [leader, ...scenario.others(leader).slice(0, count)]) shorten(scenario, id);
+  for (const id of [leader, ...scenario.others(leader).slice(0, count)])
+    scenario.leaveFree(id, RESERVE_BYTES - 100_000);
   scenario.pass(15_000);
   expect(scenario.state(leader).groups[0]!.raft.currentTerm).toBe(currentTerm);
   scenario.finish();
@@ -48,7 +43,7 @@ test.each([1, 2])('the leader stays if %i followers are low on space too', (coun
 test('a leader low on space stays while one of its two followers is gone', () => {
   const { scenario, leader } = begin();
   scenario.kill(scenario.others(leader)[0]!);
-  shorten(scenario, leader);
+  scenario.leaveFree(leader, RESERVE_BYTES - 100_000);
   scenario.pass(10_000);
   expect(scenario.leader()).toBe(leader);
   scenario.finish();

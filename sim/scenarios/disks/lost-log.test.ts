@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { nodeId } from '../../../src/base/units.ts';
 import { decodeIdentity, encodeIdentity } from '../../../src/core/identity/format.ts';
 import type { Identity } from '../../../src/core/identity/state.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 /** The node must be down. Durability checks no longer apply afterwards. */
@@ -29,8 +29,7 @@ function ageIdentity(scenario: Scenario, id: number): void {
 function lonely(): Scenario {
   const scenario = startScenario(1, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
-  scenario.snapshot(1);
-  scenario.until(() => scenario.snapshotIndex(1) > 0);
+  scenario.takeFirstSnapshot(1);
   scenario.pass(500);
   scenario.powerOff(1);
   return scenario;
@@ -75,9 +74,7 @@ test('an initial member of an earlier version that crashed before its first flus
 });
 
 test('a voter without its log casts no vote that loses acknowledged entries, and is replaced', () => {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3);
   const leader = scenario.awaitLeader();
   const [loser, late] = scenario.others(leader) as [NodeId, NodeId];
   const lost = scenario.store(loser);

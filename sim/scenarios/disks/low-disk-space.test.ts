@@ -1,10 +1,7 @@
 /** Logs fill the remaining disk space, and snapshots free it. */
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { startScenario } from '../directed.ts';
-import type { Scenario } from '../scenario.ts';
 
 const KIB = 1024;
 /** The defaults, divided by 32. */
@@ -18,30 +15,24 @@ const SMALL = {
   appendBytesMax: 32 * KIB,
 };
 
-/** Leaves the node this much free space. */
-function leaveFree(scenario: Scenario, id: number, bytes: number): void {
-  const disk = scenario.world.disk(nodeId(id));
-  disk.occupy(disk.freeBytes() - bytes);
-}
-
 /** One follower of three is low on space. The client connects to the leader. */
 function begin() {
   const scenario = startScenario(3, SMALL, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.pass(2_000);
   const id = scenario.follower();
-  leaveFree(scenario, id, 1_000 * KIB);
+  scenario.leaveFree(id, 1_000 * KIB);
   scenario.until(() => scenario.state(id).space.level === 'short');
   const client = scenario.client(scenario.leader()!);
   return { scenario, id, client };
 }
 
 test('many groups with short logs free space together', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 16 };
+  const settings = { groupCount: 16 };
   const scenario = startScenario(1, { ...SMALL, settings }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.pass(2_000);
-  leaveFree(scenario, 1, 2_548 * KIB);
+  scenario.leaveFree(1, 2_548 * KIB);
   const client = scenario.client(scenario.awaitLeader());
   const isTaken = (n: number): boolean => {
     client.put(`k${n % 64}`, 'v'.repeat(3_500));

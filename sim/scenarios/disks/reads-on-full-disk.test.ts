@@ -19,8 +19,7 @@ function begin(): { readonly scenario: Scenario; readonly leader: number } {
 /** Fills these disks. Then a client deletes until it is refused, and for a while longer. */
 function exhaust(scenario: Scenario, ids: readonly number[]): Client {
   for (const id of ids) {
-    const disk = scenario.world.disk(nodeId(id));
-    disk.occupy(disk.freeBytes());
+    scenario.leaveFree(id, 0);
   }
   scenario.pass(1_000);
   const deleter = scenario.client(scenario.leader()!);

@@ -4,19 +4,17 @@ import { type NodeId, nodeId } from '../../../src/base/units.ts';
 import { allMembers, isJoint } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import type { NodeCopy } from '../../faults/set-backs.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startGrowing, startScenario } from '../directed.ts';
+import { type Knobs, startGrowing, startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const POSITIONS_MS = 50;
 const LIMIT = { stepUs: 5_000 };
 
-function start(nodes: number, settings: Partial<Settings> = {}, knobs: Partial<NodeKnobs> = {}) {
-  const all = { positionsMs: POSITIONS_MS, settings: { ...DEFAULT_SETTINGS, ...settings } };
+function start(nodes: number, settings: Partial<Settings> = {}, knobs: Knobs = {}) {
+  const all = { positionsMs: POSITIONS_MS, settings };
   const scenario = startScenario(nodes, { ...all, ...knobs }, { clients: 0 });
   write(scenario, 'first');
   return scenario;

@@ -2,17 +2,14 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const STALL_MS = 30_000;
 
 /** Starts three nodes and stalls the leader's disk. */
 function stalled(): { readonly scenario: Scenario; readonly leader: number } {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3);
   const leader = scenario.awaitLeader();
   const { world } = scenario.cluster;
   world.disk(leader as NodeId).stall(world.scheduler.nowUs() + STALL_MS * 1_000);
@@ -31,10 +28,8 @@ test('a leader with a stalled disk transfers leadership to a node with a working
 });
 
 test('a leader that syncs the many entries of one turn one by one keeps leading', () => {
-  const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
-  const scenario = startScenario(3, { settings, inflightEntriesMax: 8 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const settings = { durability: 'strict' } as const;
+  const scenario = startWritten(3, { settings, inflightEntriesMax: 8 });
   const leader = scenario.awaitLeader();
   const { currentTerm } = scenario.replica(leader)!.raft;
   const client = scenario.client(leader);

@@ -2,11 +2,10 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { isRenaming } from '../../../src/core/snapshots/state.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario, startWorking } from '../directed.ts';
+import { type Knobs, startScenario, startWorking } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
-function working(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+function working(nodes: number, knobs: Knobs = {}): Scenario {
   return startWorking(nodes, { hashMs: 50, ...knobs });
 }
 

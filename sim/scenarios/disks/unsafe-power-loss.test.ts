@@ -5,14 +5,13 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
 import { millis, nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { makeHeader, readHeader } from '../../../src/core/snapshots/file-format.ts';
 import { isRenaming } from '../../../src/core/snapshots/state.ts';
 import { STATUS } from '../../../src/core/types.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
-const settings = { ...DEFAULT_SETTINGS, durability: 'unsafe' } as const;
+const settings = { durability: 'unsafe' } as const;
 const LOST_TAIL = { keep: 0, drop: 1, garble: 0, reorder: 0 };
 
 interface Parts {
@@ -32,13 +31,7 @@ interface Setting {
 }
 
 function afterPowerLoss({ snapshot, trailingEntries = 1_024 }: Setting): Parts {
-  const scenario = startScenario(
-    3,
-    { settings, idleMarkMs: 60_000, trailingEntries },
-    { clients: 0 },
-  );
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings, idleMarkMs: 60_000, trailingEntries });
   scenario.pass(500);
   const leader = scenario.awaitLeader();
   const [third, second] = scenario.others(leader) as [NodeId, NodeId];
@@ -152,8 +145,7 @@ test('a node does not start from a snapshot whose history differs from its mark'
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const id = scenario.follower();
-  scenario.snapshot(id);
-  scenario.until(() => scenario.snapshotIndex(id) > 0);
+  scenario.takeFirstSnapshot(id);
   scenario.pass(100);
   scenario.powerOff(id);
   const { file } = scenario.files(id, '.snapshot')[0]!;
@@ -194,9 +186,7 @@ test('its state is replaced even if the others take a snapshot at the same index
 });
 
 test('its state is replaced even if a rebuild was already running', () => {
-  const scenario = startScenario(3, { settings, idleMarkMs: 60_000, hashMs: 50 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings, idleMarkMs: 60_000, hashMs: 50 });
   scenario.pass(500);
   const leader = scenario.awaitLeader();
   const [third, second] = scenario.others(leader) as [NodeId, NodeId];

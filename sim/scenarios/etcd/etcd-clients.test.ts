@@ -1,16 +1,11 @@
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { EtcdClients } from '../../workloads/etcd/clients.ts';
 import { startScenario } from '../directed.ts';
 
 test.each([1, 3])(
   "with %d groups and a leader that dies, etcd's clients see one history",
   (groupCount) => {
-    const scenario = startScenario(
-      3,
-      { settings: { ...DEFAULT_SETTINGS, groupCount } },
-      { clients: 0 },
-    );
+    const scenario = startScenario(3, { settings: { groupCount } }, { clients: 0 });
     const clients = new EtcdClients(scenario);
     const { counts } = clients;
     clients.start(10);

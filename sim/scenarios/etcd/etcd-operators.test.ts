@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { AUTH_ERROR } from '../../../src/core/commands/etcd-auth/errors.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { startWithTrail } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -13,7 +12,7 @@ const OK = '+OK\r\n';
 
 function start(settings = {}) {
   const knobs = { electionTimeoutMs: 500, heartbeatMs: 100, requestTimeoutMs: 5000 };
-  const scenario = startWithTrail(3, { ...knobs, settings: { ...DEFAULT_SETTINGS, ...settings } });
+  const scenario = startWithTrail(3, { ...knobs, settings });
   scenario.converge();
   const leader = scenario.awaitLeader();
   const [follower, third] = scenario.others(leader) as number[] as [number, number];

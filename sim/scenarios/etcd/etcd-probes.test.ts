@@ -4,12 +4,11 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
 import { ENUMERATIONS } from '../../../src/core/protocol/grpc/messages.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startScenario } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
-function start(nodes: number, knobs: Partial<NodeKnobs> = {}) {
+function start(nodes: number, knobs: Knobs = {}) {
   const scenario = startScenario(nodes, knobs, { clients: 0 });
   scenario.converge();
   const leader = scenario.awaitLeader();

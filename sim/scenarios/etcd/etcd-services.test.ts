@@ -8,7 +8,6 @@ import {
   nextMessage,
   readPeerFrame,
 } from '../../../src/core/protocol/peer-frame.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { startScenario } from '../directed.ts';
 import { bytes, pairOf, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -17,7 +16,7 @@ const { USER_EMPTY, PERMISSION_DENIED, INVALID_AUTH_TOKEN, AUTH_FAILED } = ETCD_
 
 function start(settings = {}) {
   const knobs = { electionTimeoutMs: 500, heartbeatMs: 100, requestTimeoutMs: 5000 };
-  const all = { ...knobs, settings: { ...DEFAULT_SETTINGS, ...settings } };
+  const all = { ...knobs, settings };
   const scenario = startScenario(3, all, { clients: 0 });
   scenario.converge();
   const leader = scenario.awaitLeader();

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { stampOf } from '../../../src/core/store/etcd/copy.ts';
 import { COPYING } from '../../../src/core/store/etcd/frozen.ts';
 import {
@@ -23,7 +22,7 @@ const VALUE_BYTES = 40_000;
 
 function start(keyCount: number, groupCount = 1) {
   const knobs = { electionTimeoutMs: 2000, heartbeatMs: 500, requestTimeoutMs: 5000 };
-  const scenario = startWithTrail(3, { ...knobs, settings: { ...DEFAULT_SETTINGS, groupCount } });
+  const scenario = startWithTrail(3, { ...knobs, settings: { groupCount } });
   scenario.converge();
   const leader = scenario.awaitLeader();
   const follower = scenario.others(leader)[0]!;

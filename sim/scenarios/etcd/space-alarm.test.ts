@@ -1,7 +1,5 @@
 /** The alarm for writes that are refused for lack of quota or disk space. */
 import { expect, test } from 'vitest';
-import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { lacksQuota } from '../../../src/node/storage/quota-alarm.ts';
 import { startScenario } from '../directed.ts';
 import { bytes, ScriptedEtcdClient } from '../etcd-client.ts';
@@ -11,7 +9,7 @@ const RESERVE_BYTES = 1_048_576;
 const VALUE = 'x'.repeat(6000);
 
 function start(size: number) {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 16_000 };
+  const settings = { quotaBytes: 16_000 };
   const knobs = {
     settings,
     diskReserveBytes: RESERVE_BYTES,
@@ -60,8 +58,7 @@ test("a follower with space lists NOSPACE while its writes fail for the others' 
   const { scenario, leader, alarms, refusal } = start(3);
   const [roomy, other] = scenario.others(leader) as number[] as [number, number];
   for (const id of [leader, other]) {
-    const disk = scenario.world.disk(nodeId(id));
-    disk.occupy(disk.freeBytes() - RESERVE_BYTES + 100_000);
+    scenario.leaveFree(id, RESERVE_BYTES - 100_000);
   }
   scenario.pass(1000);
   expect(refusal(roomy, 'v')).toContain('space exceeded');

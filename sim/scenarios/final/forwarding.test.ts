@@ -1,7 +1,6 @@
 /** When a healthy follower may answer a burst with a timeout. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { sendBurst } from './forwarding.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
@@ -10,11 +9,9 @@ const HELD_MS = 250;
 
 /** Sends a burst to a follower. Its requests reach the leader `lateMs` late. */
 function start({ syncMs, lateMs }: { readonly syncMs: number; readonly lateMs: number }) {
-  const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
+  const settings = { durability: 'strict' } as const;
   const knobs = { settings, requestTimeoutMs: REQUEST_TIMEOUT_MS, electionTimeoutMs: 1_000 };
-  const scenario = startScenario(3, { ...knobs, inflightEntriesMax: 1 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { ...knobs, inflightEntriesMax: 1 }, 'k', 'v');
   const leader = scenario.awaitLeader();
   const follower = scenario.others(leader)[0]!;
   scenario.slowSyncs(syncMs);

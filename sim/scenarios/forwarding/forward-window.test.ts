@@ -3,16 +3,15 @@ import { expect, test } from 'vitest';
 import { PEER_FRAME_BYTES_MAX } from '../../../src/core/protocol/peer-frame.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import type { Client } from '../client.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const SCALE = 128;
 const GIGABIT_BYTES_PER_MS = 125_000;
 const largeValue = (n: number): string => `${n}`.padEnd(VALUE_BYTES_MAX / SCALE, '.');
 
-function scaledScenario(changes: Partial<NodeKnobs> = {}): Scenario {
+function scaledScenario(changes: Knobs = {}): Scenario {
   const knobs = {
     electionTimeoutMs: NODE_DEFAULTS.electionTimeoutMs,
     heartbeatMs: NODE_DEFAULTS.heartbeatMs,

@@ -2,14 +2,12 @@
 import { expect, test } from 'vitest';
 import { getU32 } from '../../../src/base/bytes.ts';
 import { CHANNEL, PEER_HEADER_BYTES } from '../../../src/core/protocol/peer-frame.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startSettled } from '../directed.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startSettled } from '../directed.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 
 const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${start}`));
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-function start(knobs: Partial<NodeKnobs> = {}) {
+function start(knobs: Knobs = {}) {
   const scenario = startSettled(3, knobs);
   const leader = scenario.awaitLeader();
   const near = scenario.others(leader)[0]!;

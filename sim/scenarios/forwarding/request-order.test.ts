@@ -6,7 +6,7 @@ import { type NodeId, nodeId } from '../../../src/base/units.ts';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
 import { GROUP_ZERO } from '../../run/config.ts';
 import { putUntil } from '../../workloads/entries/raw-commands.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 
 test('a read is no older than the previous one, which waits for another clientâ€™s write', () => {
   const scenario = startScenario(1, {}, { clients: 0 });
@@ -47,9 +47,7 @@ test('a read is no older than the previous one, which was batched with a writerâ
 });
 
 test('a read does not show what its connection wrote after it, though voters change meanwhile', () => {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3);
   const leader = scenario.awaitLeader();
   const [near, gone] = scenario.others(leader);
   const client = scenario.client(leader);
@@ -125,13 +123,7 @@ test('a re-elected leader answers new requests before its old ones are resolved'
 });
 
 test('a read does not show what its connection wrote after it, though a snapshot comes meanwhile', () => {
-  const scenario = startScenario(
-    3,
-    { diskReserveBytes: 1_048_576, trailingEntries: 0 },
-    { clients: 0 },
-  );
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3, { diskReserveBytes: 1_048_576, trailingEntries: 0 });
   const leader = scenario.awaitLeader();
   const group = scenario.state(leader).groups[0]!;
   // Their expiry creates entries without any request.
@@ -140,13 +132,11 @@ test('a read does not show what its connection wrote after it, though a snapshot
     scenario.propose(leader, putUntil(asciiBytes(`x${n}`), asciiBytes('v'), deadline));
   }
   scenario.pass(1_000);
-  const disk = scenario.world.disk(nodeId(leader));
-  disk.occupy(disk.freeBytes() - 100_000);
+  scenario.leaveFree(leader, 100_000);
   // The others have less space than the reserve. Otherwise the leader would transfer leadership
   // before it blocks.
   for (const id of scenario.others(leader)) {
-    const other = scenario.world.disk(nodeId(id));
-    other.occupy(other.freeBytes() - 1_000_000);
+    scenario.leaveFree(id, 1_000_000);
   }
   // An entry waits for a segment on this node. The others commit it, but this node cannot apply it.
   const isStuck = (): boolean => {

@@ -13,13 +13,12 @@ import { STATUS } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { shaOf } from '../../check/reference/scripts/rows.ts';
 import { type Client, within } from '../client.ts';
-import type { ScriptedRedisClient } from '../redis-client.ts';
+import { bulk, type ScriptedRedisClient } from '../redis-client.ts';
 import { SpreadCluster } from '../spread-cluster.ts';
 
 const OK = '+OK\r\n';
 const NULL = '$-1\r\n';
 const CROSSSLOT = expect.stringMatching(/^-CROSSSLOT .* tag/);
-const bulk = (word: string): string => `$${word.length}\r\n${word}\r\n`;
 const names = (count: number, prefix = 'k') => Array.from({ length: count }, (_, n) => prefix + n);
 
 function scanAll(client: ScriptedRedisClient, options: string) {

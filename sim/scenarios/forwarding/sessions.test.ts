@@ -2,7 +2,6 @@
 import { expect, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
 import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -36,11 +35,7 @@ test("a new cluster at the same addresses does not know the old cluster's sessio
 test.each([4, 5])(
   "at level %i, an id is from the node's entropy only from 5 on",
   (featureLevel) => {
-    const scenario = startScenario(
-      3,
-      { settings: { ...DEFAULT_SETTINGS, featureLevel } },
-      NO_CLIENTS,
-    );
+    const scenario = startScenario(3, { settings: { featureLevel } }, NO_CLIENTS);
     scenario.converge();
     for (const node of [1, 2, 3]) {
       const word = vi.spyOn(scenario.state(node).ports.entropy, 'word').mockReturnValue(node);
@@ -55,7 +50,7 @@ test.each([4, 5])(
 );
 
 test('a session lost in a power failure is not confused with a newer one', () => {
-  const settings = { ...DEFAULT_SETTINGS, durability: 'unsafe' } as const;
+  const settings = { durability: 'unsafe' } as const;
   const scenario = startScenario(3, { settings, idleMarkMs: 60_000 }, NO_CLIENTS);
   scenario.request((client) => client.put('k', 'old'));
   scenario.pass(500);
@@ -80,7 +75,7 @@ test('a session lost in a power failure is not confused with a newer one', () =>
 });
 
 test('a session in constant use does not expire when a node returns', () => {
-  const settings = { ...DEFAULT_SETTINGS, sessionIdleMs: 2_000 };
+  const settings = { sessionIdleMs: 2_000 };
   const scenario = startScenario(3, { settings }, NO_CLIENTS);
   scenario.request((client) => client.put('k', 'old'));
   const leader = scenario.awaitLeader();

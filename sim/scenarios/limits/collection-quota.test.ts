@@ -1,16 +1,14 @@
 /** A cluster with large collections goes from feature level 5 to 6. */
 import { expect, test } from 'vitest';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
 import { hasOldPages } from '../../../src/core/store/collections/old-pages.ts';
 import { logicalBytes, storedBytes } from '../../../src/core/store/state.ts';
-import { OPERATION } from '../../../src/core/types.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 test.each([1, 2])('an idle cluster of %i groups counts less and trims its pages', (groups) => {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel: 5, groupCount: groupCountFor(groups) };
+  const settings = { featureLevel: 5, groupCount: groupCountFor(groups) };
   const scenario = startScenario(3, { settings }, { clients: 0 });
   scenario.converge();
   const client = new ScriptedRedisClient(scenario, scenario.follower());
@@ -26,8 +24,7 @@ test.each([1, 2])('an idle cluster of %i groups counts less and trims its pages'
   expect(client.ask('MEMORY USAGE {k}0')).toEqual([':34868\r\n']);
   expect(Math.min(...ratios())).toBeGreaterThan(1.3);
 
-  const value = encodeChanges([{ name: 'featureLevel', value: 6 }]);
-  scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+  scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 6 })]);
   scenario.until(() => stores.every((it) => it.settings!.featureLevel === 6 && !hasOldPages(it)));
   scenario.converge();
   expect(Math.max(...ratios())).toBeLessThan(1.15);

@@ -1,23 +1,17 @@
 /** A cluster as a cache, as Redis clients see it. */
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
-import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { fillOf } from '../../../src/core/store/cache/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import { CacheClients } from '../../workloads/redis/cache-clients.ts';
-import { startScenario, startSettled } from '../directed.ts';
+import { type Knobs, startScenario, startSettled } from '../directed.ts';
 import { LentClient } from '../lent-client.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { ScriptedRedisClient, shown } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 /** With a name of six bytes, a key counts 100. */
 const VALUE = 'v'.repeat(30);
-
-const shown = (reply: RespReply): string =>
-  reply.items.length > 0 ? reply.items.map(shown).join(' ') : `${textOf(reply)}`;
 
 const names = (prefix: string, from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, n) => `${prefix}:${1000 + from + n}`);
@@ -45,7 +39,7 @@ class CacheClient extends LentClient {
   }
 }
 
-function start(settings: string, knobs: Partial<NodeKnobs> = {}, nodes = 3) {
+function start(settings: string, knobs: Knobs = {}, nodes = 3) {
   const scenario = startSettled(nodes, knobs);
   const leader = scenario.awaitLeader();
   const connect = (node: number) => new CacheClient(scenario, node);
@@ -71,7 +65,7 @@ test('CONFIG SET changes all settings for all nodes, or none', () => {
 });
 
 test('below feature level 5 the settings stay as they are', () => {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel: 4 };
+  const settings = { featureLevel: 4 };
   const { client } = start('maxmemory 0 maxmemory-policy noeviction', { settings }, 1);
   expect(client.say('CONFIG SET maxmemory 1mb')).toMatch(/it needs feature level 5$/);
   expect(client.say('CONFIG GET maxmem*')).toBe('maxmemory 0 maxmemory-policy noeviction');
@@ -89,7 +83,7 @@ test('without eviction, maxmemory refuses writes', () => {
 test.each(['allkeys-lru', 'allkeys-lfu', 'allkeys-random', 'volatile-lru', 'volatile-lfu'])(
   '%s keeps a steady writer within the quota',
   (policy) => {
-    const settings = { ...DEFAULT_SETTINGS, quotaBytes: 10_000 };
+    const settings = { quotaBytes: 10_000 };
     const { client } = start(`maxmemory-policy ${policy}`, { settings }, 1);
     client.fill(names('p', 0, 10));
     client.fill(names('c', 0, 250), ' EX 100');
@@ -180,7 +174,7 @@ test.each([
   ['maxmemory', 2 ** 20, [...OVERWRITES, 'SETRANGE k 0 _']],
   ['the quota', 20_000, OVERWRITES],
 ])('within %s, a burst evicts only if it adds data, and no write fails', (_, quotaBytes, lines) => {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes };
+  const settings = { quotaBytes };
   const { client } = start('maxmemory 20000 maxmemory-policy allkeys-lru', { settings }, 1);
   const burst = (all: string[]) =>
     expect(client.ask(...all).filter((reply) => reply.startsWith('-'))).toEqual([]);
@@ -197,7 +191,7 @@ test.each([
   ['scripts', (value: string) => [['EVAL', FAMILY.call.source, '0', 'SET', 'k', value]]],
   ['transactions', (value: string) => [['MULTI'], ['SETRANGE', 'k', '0', value], ['EXEC']]],
 ])('at the quota, a burst of %s that add nothing evicts little', (_, linesOf) => {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 400_000 };
+  const settings = { quotaBytes: 400_000 };
   const { client } = start('maxmemory-policy allkeys-lru', { settings });
   const value = 'v'.repeat(4000);
   client.ask(...names('c', 0, 90).map((key) => `SET ${key} ${value}`), ...linesOf(value));
@@ -273,7 +267,7 @@ test('the hottest key comes first while somebody looks, and then the counting en
 });
 
 test('several groups share maxmemory', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 4 };
+  const settings = { groupCount: 4 };
   const { scenario, client } = start('maxmemory 9000 maxmemory-policy allkeys-lru', { settings });
   scenario.pass(1_000);
   client.fill(names('c', 0, 250));

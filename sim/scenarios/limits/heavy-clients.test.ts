@@ -5,7 +5,7 @@ import { Arguments } from '../../../src/core/commands/arguments.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -19,12 +19,9 @@ const LIMITS = {
 };
 
 function start(featureLevel = DEFAULT_SETTINGS.featureLevel): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel };
+  const settings = { featureLevel };
   const knobs = { settings, turnWorkMax: 100_000, turnValueBytesMax: 200_000, limits: LIMITS };
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((client) => client.put('first', ''));
-  scenario.converge();
-  return scenario;
+  return startWritten(3, knobs, 'first', '');
 }
 
 const times = (count: number, command: RedisCommand): RedisCommand[] => Array(count).fill(command);

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../../src/base/text.ts';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { WAL_SIZES } from '../../../src/core/wal/state.ts';
 import { startScenario } from '../directed.ts';
@@ -21,7 +20,7 @@ function putAtOnce(scenario: Scenario, id: number, values: readonly (readonly [s
 }
 
 test('the entries of one turn share the capacity of the log queue', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 5 };
+  const settings = { groupCount: 5 };
   const logSizes = { ...WAL_SIZES, queueBytesMax: 300_000 };
   const scenario = startScenario(1, { settings, logSizes, appendBytesMax: 256 }, { clients: 0 });
   scenario.until(() => scenario.leader() !== null);

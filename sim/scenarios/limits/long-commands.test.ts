@@ -1,7 +1,6 @@
 /** Commands other than scripts that take longer than the timeout of requests. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -11,7 +10,7 @@ const TURN_NS = 10_000_000;
 const MEMBERS = Array.from({ length: 3_000 }, (_, n) => `${n}`);
 
 function start(nodes = 3, groupCount = 1): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, groupCount };
+  const settings = { groupCount };
   const knobs = { settings, turnWorkMax: 25_000, requestTimeoutMs: TIMEOUT_MS };
   const scenario = startScenario(nodes, knobs, { clients: 0 });
   scenario.request((client) => client.put('first', ''));

@@ -1,10 +1,9 @@
 /** An EXEC with many local commands runs them over several turns. */
 import { expect, test } from 'vitest';
 import { WORK } from '../../../src/core/budget.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const PINGS_PER_TURN = 256;
@@ -12,11 +11,8 @@ const MANY = 40 * PINGS_PER_TURN;
 const PINGS: string[] = Array(MANY).fill('PING');
 const PONGS = '+PONG\r\n'.repeat(MANY);
 
-function start(own: Partial<Settings> = {}, limits = NODE_DEFAULTS.limits) {
-  const settings = { ...DEFAULT_SETTINGS, ...own };
-  const scenario = startScenario(3, { settings, limits }, { clients: 0 });
-  scenario.request((native) => native.put('k', 'old'));
-  scenario.converge();
+function start(settings: Partial<Settings> = {}, limits = NODE_DEFAULTS.limits) {
+  const scenario = startWritten(3, { settings, limits });
   const id = scenario.follower();
   const { connections } = scenario.state(id);
   const { counts } = connections.out.call.activity;

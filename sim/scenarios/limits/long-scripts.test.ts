@@ -1,10 +1,8 @@
 /** Scripts that take longer than an election and than the timeout of requests. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -13,12 +11,10 @@ const TIMEOUT_MS = 500;
 /** A turn takes 10 ms, and an endless script about 100 turns. */
 const TURN_US = 10_000;
 
-function start(knobs: Partial<NodeKnobs> = {}, scriptBudget = 20_000): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, scriptBudget };
+function start(knobs: Knobs = {}, scriptBudget = 20_000): Scenario {
+  const settings = { scriptBudget };
   const own = { settings, turnWorkMax: 25_000, requestTimeoutMs: TIMEOUT_MS };
-  const scenario = startScenario(3, { ...own, ...knobs }, { clients: 0 });
-  scenario.request((client) => client.put('first', ''));
-  scenario.converge();
+  const scenario = startWritten(3, { ...own, ...knobs }, 'first', '');
   for (const id of [1, 2, 3]) slow(scenario, id, TURN_US);
   return scenario;
 }
@@ -87,8 +83,7 @@ test("a leader's snapshot waits for the script that a follower is in", () => {
   scenario.isolate(late);
   client.send(['SET after 1']);
   expect(client.texts(2)).toEqual([STOPPED, '+OK\r\n']);
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.heal();
   const { install, files } = scenario.replica(late)!;
   scenario.until(() => install.incoming !== null && files.load === null);

@@ -1,8 +1,7 @@
 /** Limits on requests and replies that wait at a node. */
 import { expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const MIB = 1024 * 1024;
@@ -10,7 +9,7 @@ const MIB = 1024 * 1024;
 const limits = { ...NODE_DEFAULTS.limits, openWorkMax: 64 * MIB };
 
 /** A leader whose followers' disks stall for a while. */
-function stuck(knobs: Partial<NodeKnobs>, value: string): { scenario: Scenario; leader: number } {
+function stuck(knobs: Knobs, value: string): { scenario: Scenario; leader: number } {
   const scenario = startScenario(3, knobs, { clients: 0 });
   scenario.request((client) => client.put('k', value));
   scenario.pass(500);

@@ -1,16 +1,13 @@
 /** A node stops if the cluster uses a feature level that its version does not know. */
 import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../../src/core/entry.ts';
-import { encodeChanges } from '../../../src/core/settings.ts';
-import { OPERATION } from '../../../src/core/types.ts';
 import { stepRaft } from '../../../src/node/replication/step-raft.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
-const value = encodeChanges([{ name: 'featureLevel', value: FEATURE_LEVEL_MAX + 1 }]);
-const RISE = encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(0), value });
+const RISE = encodeSetting({ name: 'featureLevel', value: FEATURE_LEVEL_MAX + 1 });
 
 const isTooNew = (scenario: Scenario, id: number): boolean =>
   scenario.failures.some(({ message }) => message.includes(`node ${id}: DATA_DIR_TOO_NEW`));

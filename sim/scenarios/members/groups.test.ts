@@ -1,25 +1,24 @@
 import { describe, expect, test } from 'vitest';
-import { asciiBytes } from '../../../src/base/text.ts';
 import { type GroupId, groupId, type NodeId, nodeId } from '../../../src/base/units.ts';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
+import { encodeChanges } from '../../../src/core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
 import { footprintBytes } from '../../../src/core/wal/state.ts';
 import { type PlacementStatus, placementStatus } from '../../../src/node/placement/status.ts';
 import { exceedsShare } from '../../../src/node/storage/shares.ts';
 import { drawSettings } from '../../faults/random-settings.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import { hasConverged } from '../../run/liveness.ts';
-import { startGrowing } from '../directed.ts';
+import { encodePut, encodeSetting } from '../../workloads/entries/raw-commands.ts';
+import { type Knobs, startGrowing } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const OK = '+OK\r\n';
 const LIMIT = { ms: 60_000, stepUs: 50_000 };
 const AT_LEVEL_4 = {
-  settings: { ...DEFAULT_SETTINGS, groupCount: groupCountFor(2), featureLevel: 4 },
+  settings: { groupCount: groupCountFor(2), featureLevel: 4 },
   balanceMs: 0,
 };
 
@@ -31,11 +30,8 @@ interface Shape {
 }
 
 /** A cluster at rest, with a key in every group. */
-function start(
-  { nodes, founders = nodes, groups = 3, zones = 0 }: Shape,
-  knobs: Partial<NodeKnobs> = {},
-) {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(groups) };
+function start({ nodes, founders = nodes, groups = 3, zones = 0 }: Shape, knobs: Knobs = {}) {
+  const settings = { groupCount: groupCountFor(groups) };
   const quick = { healAfterMs: 1_000, probePeriodMs: 100, balanceMs: 50, heartbeatMs: 50 };
   const scenario = startGrowing(founders, nodes, { settings, ...quick, ...knobs }, zones);
   for (const client of scenario.workload) client.isStopped = true;
@@ -49,11 +45,7 @@ function rest(scenario: Scenario, ids: readonly number[] = scenario.world.nodes)
 }
 
 function write(scenario: Scenario, group: number, bytes = 8): void {
-  const [key, value] = [asciiBytes(`key ${group}`), new Uint8Array(bytes)];
-  scenario.proposeAtLeader(
-    [encodeCommand({ operation: OPERATION.PUT, key, value })],
-    groupId(group),
-  );
+  scenario.proposeAtLeader([encodePut(`key ${group}`, new Uint8Array(bytes))], groupId(group));
 }
 
 const statusOf = (scenario: Scenario): PlacementStatus =>
@@ -99,7 +91,7 @@ describe('placement', () => {
   });
 
   test('groups form although the node that should begin them is down', () => {
-    const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(3) };
+    const settings = { groupCount: groupCountFor(3) };
     const scenario = startGrowing(3, 3, { settings });
     for (const client of scenario.workload) client.isStopped = true;
     scenario.until(() => scenario.state(1).placement.record !== null, { stepUs: 100 });
@@ -181,8 +173,7 @@ describe('placement', () => {
     };
     const quota = (): number => scenario.replica(other, group)!.store.settings!.quotaBytes;
     const setQuota = (bytes: number): void => {
-      const value = encodeChanges([{ name: 'quotaBytes', value: bytes }]);
-      scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+      scenario.proposeAtLeader([encodeSetting({ name: 'quotaBytes', value: bytes })]);
     };
     handTo(other);
     scenario.pass(scenario.timeouts(1));
@@ -212,8 +203,7 @@ describe('placement', () => {
     scenario.transfer(scenario.awaitLeader(), leader);
     scenario.until(() => scenario.leader() === leader);
 
-    const value = encodeChanges([{ name: 'featureLevel', value: 5 }]);
-    scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+    scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 5 })]);
     scenario.pass(scenario.timeouts(2));
     expect(scenario.leader(group)).toBe(restarted);
     expect(levelsOf(scenario)).toEqual([5]);

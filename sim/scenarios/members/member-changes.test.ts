@@ -3,16 +3,14 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { refusesPeer } from '../../../src/node/membership/removed-peers.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startGrowing } from '../directed.ts';
+import { type Knobs, startGrowing } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 const SLOWLY = { stepUs: 10_000 };
 
-function start(founders: number, nodes: number, knobs: Partial<NodeKnobs> = {}) {
+function start(founders: number, nodes: number, knobs: Knobs = {}) {
   const scenario = startGrowing(founders, nodes, knobs);
   scenario.until(() => scenario.replica(founders)?.store.settings != null, SLOWLY);
   scenario.pass(200);
@@ -54,7 +52,7 @@ test('one node becomes three in one joint change, once both have caught up', () 
 });
 
 test('all groups outlive their first members, and restart from the saved addresses', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 3 };
+  const settings = { groupCount: 3 };
   const { scenario, ask, become, finish } = start(1, 3, { settings });
   expect(ask('SET kept 1')).toBe(OK);
   expect(ask('MEMBER ADD 2 node:2 3 node:3')).toBe(OK);
@@ -174,7 +172,7 @@ test('a certificate admits a node, but only an admin brings a removed id back', 
 });
 
 test('below feature level 6 a certificate brings a removed id back, but not its store', () => {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel: 5 };
+  const settings = { featureLevel: 5 };
   const { scenario, ask, shapes, become } = start(2, 3, { settings, arePeersCertified: true });
   for (const client of scenario.workload) client.isStopped = true;
   become('123/');
@@ -272,7 +270,7 @@ test('only an admin changes members, and an anonymous one only on loopback', () 
 });
 
 test('below feature level 4 nothing changes, and nobody is admitted', () => {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel: 3 };
+  const settings = { featureLevel: 3 };
   const { scenario, ask, shapes } = start(1, 2, { settings, arePeersCertified: true });
   expect(ask('MEMBER ADD 2 node:2')).toContain('FEATURE_LEVEL_TOO_LOW');
   scenario.pass(1000);

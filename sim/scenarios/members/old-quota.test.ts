@@ -1,12 +1,12 @@
 /** An earlier version allowed a quota that exceeds a store's capacity. */
 import { expect, test } from 'vitest';
 import { NO_STATUS } from '../../../src/core/protocol/replies.ts';
-import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../../../src/core/settings.ts';
+import { QUOTA_BYTES_MAX } from '../../../src/core/settings.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { startScenario } from '../directed.ts';
 
 test('writes that grow the state are refused at the maximum quota', () => {
-  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 2 ** 40 };
+  const settings = { quotaBytes: 2 ** 40 };
   const scenario = startScenario(1, { settings }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const { table } = scenario.state(1).groups[0]!.store;

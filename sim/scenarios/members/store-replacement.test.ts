@@ -4,7 +4,7 @@ import { groupId, nodeId, type StoreId } from '../../../src/base/units.ts';
 import { allMembers } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
 import type { Configuration } from '../../../src/core/types.ts';
-import { startScenario } from '../directed.ts';
+import { startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const GROUP = groupId(0);
@@ -107,9 +107,7 @@ test('a lost replacement is removed when the old store returns', () => {
 });
 
 test.each([20, 150])('a replacement whose syncs take %i ms is promoted under load', (syncMs) => {
-  const scenario = startScenario(3, {}, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(3);
   const leader = scenario.awaitLeader();
   const lost = scenario.others(leader)[0]!;
   scenario.cluster.wipe(nodeId(lost));

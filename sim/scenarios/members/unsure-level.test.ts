@@ -3,11 +3,9 @@
  * because that level's steps know only strings.
  */
 import { expect, test } from 'vitest';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
-import { OPERATION } from '../../../src/core/types.ts';
 import { knownLevel } from '../../../src/node/replication/feature-level.ts';
-import { startScenario } from '../directed.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -16,17 +14,11 @@ const ON_A_HASH = [
   ...['GETEX h EX 100', 'TTL h', 'GETDEL h', 'GETSET h v', 'SET h v GET', 'HGETALL h'],
 ];
 const IN_MULTI = ['MULTI', 'GETDEL h', 'EXEC', 'HGETALL h'];
-const RAISE = encodeCommand({
-  operation: OPERATION.SETTINGS,
-  value: encodeChanges([{ name: 'featureLevel', value: 6 }]),
-});
+const RAISE = encodeSetting({ name: 'featureLevel', value: 6 });
 
 function start(featureLevel: number): Scenario {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel };
-  const scenario = startScenario(3, { settings }, { clients: 0 });
-  scenario.request((native) => native.put('string', 'v'));
-  scenario.converge();
-  return scenario;
+  const settings = { featureLevel };
+  return startWritten(3, { settings }, 'string', 'v');
 }
 
 /** Creates the hash, and returns what a node that knows its level answers. */
@@ -55,8 +47,7 @@ function askWithoutLeader(scenario: Scenario, id: number, commands: readonly str
 }
 
 function snapshot(scenario: Scenario, id: number): void {
-  scenario.snapshot(id);
-  scenario.until(() => scenario.snapshotIndex(id) > 0);
+  scenario.takeFirstSnapshot(id);
   scenario.pass(1_000);
 }
 

@@ -2,15 +2,14 @@
 
 import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { decodeRecord, RECORDS_MAX } from '../../../src/core/commands/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
 import { logicalBytes } from '../../../src/core/store/state.ts';
-import { OPERATION, type Settings } from '../../../src/core/types.ts';
+import type { Settings } from '../../../src/core/types.ts';
 import { offeredLevel } from '../../../src/node/replication/feature-level.ts';
 import { bytesOf } from '../../check/reference/commands.ts';
 import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -20,7 +19,7 @@ const ADDRESS = '127.0.0.1:7';
 const LOAD = ['FUNCTION', 'LOAD', 'REPLACE', LIBRARIES[0]!.source];
 
 function start(settings: Partial<Settings> = {}): Scenario {
-  const scenario = startWithTrail(3, { settings: { ...DEFAULT_SETTINGS, ...settings } });
+  const scenario = startWithTrail(3, { settings });
   scenario.converge({ stepUs: 5_000 });
   return scenario;
 }
@@ -109,8 +108,7 @@ test('each kind keeps its latest records, outside the quota, and a new disk gets
   const trail = trailOf(client);
   expect(trail.map(({ kind }) => kind)).toEqual(['users', ...Array(RECORDS_MAX).fill('flush')]);
   expect(trail.at(-1)!.revision).toBe(scenario.replica(leader)!.store.revision);
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.replaceDisk(follower);
   scenario.converge({ stepUs: 5_000 });
   scenario.transfer(leader, follower);
@@ -145,8 +143,7 @@ test('at level 4 a node without a leader still flushes, and the trail begins wit
   scenario.pass(5);
   scenario.heal();
   expect(client.texts(2)).toEqual([OK, ':0\r\n']);
-  const value = encodeChanges([{ name: 'featureLevel', value: 5 }]);
-  scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+  scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 5 })]);
   scenario.until(() => scenario.replica(follower)!.store.settings!.featureLevel === 5);
   client.ask('SET a 1', 'FLUSHDB');
   expect(changesIn(client)).toEqual(['FLUSHDB']);

@@ -6,17 +6,16 @@ import { ListReader } from '../../../src/core/commands/payload-reader.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startSettled } from '../directed.ts';
-import { bulk, LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
+import { LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
+import { bulk } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 
 /** `connect` goes to a follower, if there is one. */
-function start(nodes = 1, given: Partial<Settings> = {}) {
-  const settings = { ...DEFAULT_SETTINGS, ...given };
+function start(nodes = 1, settings: Partial<Settings> = {}) {
   const scenario = startSettled(nodes, { settings });
   const node = nodes === 1 ? 1 : scenario.follower();
   const connect = (at: number = node) => new LentClient(scenario, at);

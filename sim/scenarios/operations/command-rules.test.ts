@@ -1,10 +1,9 @@
 /** Rules about single commands at a follower: in scripts, transactions and streams, and ACL LOG. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY, NAMING_RIGHTS } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -12,9 +11,7 @@ const lacks = (name: string) =>
   `-NOPERM User app has no permissions to run the '${name}' command\r\n`;
 
 function start(own: Partial<Settings> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...own } }, { clients: 0 });
-  scenario.request((native) => native.put('string', 'v'));
-  scenario.converge();
+  const scenario = startWritten(3, { settings: own }, 'string', 'v');
   const connect = () => new ScriptedRedisClient(scenario, scenario.follower()!);
   const admin = connect();
   /** The reference needs the rules in the order of ACL LIST. */

@@ -1,14 +1,14 @@
 /** What a Redis client learns of the other nodes: SENTINEL, CLUSTER, and CLIENT LIST and KILL. */
 import { describe, expect, test } from 'vitest';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges, type SettingChange } from '../../../src/core/settings.ts';
-import { OPERATION, type Settings } from '../../../src/core/types.ts';
+import type { SettingChange } from '../../../src/core/settings.ts';
+import type { Settings } from '../../../src/core/types.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startSettled } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
@@ -31,7 +31,7 @@ const column = (list: Plain, name: string): Plain[] =>
   (list as Plain[][]).map((fields) => fields[fields.indexOf(name) + 1]!);
 
 function start(given: Partial<Settings> = {}) {
-  const scenario = startSettled(3, { settings: { ...DEFAULT_SETTINGS, ...given } });
+  const scenario = startSettled(3, { settings: given });
   scenario.pass(200);
   const leader = scenario.awaitLeader();
   const [one, other] = scenario.others(leader) as number[] as [number, number];
@@ -42,8 +42,7 @@ function start(given: Partial<Settings> = {}) {
       .roster.addresses.get(id as never)!
       .split(':');
   const set = (change: SettingChange): void => {
-    const value = encodeChanges([change]);
-    scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+    scenario.proposeAtLeader([encodeSetting(change)]);
     scenario.pass(scenario.timeouts(2));
   };
   return { scenario, leader, one, other, connect, addressOf, set };

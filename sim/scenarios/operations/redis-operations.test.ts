@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Client } from '../client.ts';
 import { startSettled } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -11,7 +10,7 @@ import { ScriptedRedisClient } from '../redis-client.ts';
 const OK = '+OK\r\n';
 
 function start(featureLevel = 3) {
-  const settings = { ...DEFAULT_SETTINGS, featureLevel };
+  const settings = { featureLevel };
   const scenario = startSettled(3, { settings });
   const node = scenario.follower();
   const connect = (at = node) => new ScriptedRedisClient(scenario, at);

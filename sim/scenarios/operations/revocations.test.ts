@@ -1,14 +1,14 @@
 /** The record of revoked certificates. The reference checks each reply and the audit trail. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
+import type { Settings } from '../../../src/core/types.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const [A, B] = ['a'.repeat(64), 'b'.repeat(64)];
 const [DONE, NOTHING] = [':1\r\n', ':0\r\n'];
 
-function start(settings: Partial<typeof DEFAULT_SETTINGS> = {}) {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, ...settings } });
+function start(settings: Partial<Settings> = {}) {
+  const scenario = startScenario(3, { settings });
   scenario.until(() => scenario.replica(3)?.store.settings != null);
   scenario.pass(500);
   for (const client of scenario.workload) client.isStopped = true;
@@ -47,8 +47,7 @@ test.each(['restarted', 'was cut off'])(
   (how) => {
     const { scenario, ask } = start();
     const [leader, id] = [scenario.awaitLeader(), scenario.follower()];
-    scenario.snapshot(id);
-    scenario.until(() => scenario.snapshotIndex(id) > 0);
+    scenario.takeFirstSnapshot(id);
     scenario.pass(500);
     scenario.isolate(id);
     expect(ask(`REVOKE ${A} ann`, leader)).toBe(DONE);

@@ -7,7 +7,6 @@ import {
   readPeerFrame,
 } from '../../../src/core/protocol/peer-frame.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { hashOf } from '../../world/passwords.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -87,7 +86,7 @@ test.each<[string, (it: Setting) => void, (it: Setting) => void]>([
 });
 
 test.each([1, 4])('an emptied node admits nobody before a peer reaches it (%i groups)', (count) => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: count };
+  const settings = { groupCount: count };
   const { scenario, follower, at, close } = start({ settings });
   close();
   scenario.converge();
@@ -142,8 +141,7 @@ test.each(['restarted', 'was cut off'])('a node that %s drops the requests that 
   const { scenario, follower, at, admin, close } = start();
   admin.ask('SET other v');
   scenario.converge();
-  scenario.snapshot(follower);
-  scenario.until(() => scenario.snapshotIndex(follower) > 0);
+  scenario.takeFirstSnapshot(follower);
   scenario.pass(500);
   scenario.isolate(follower);
   close();
@@ -221,8 +219,7 @@ test('a node takes the users of a snapshot that it installs', () => {
   scenario.isolate(follower);
   expect(admin.ask('ACL SETUSER app reset on >pw ~app:* &* +@all')).toEqual([OK]);
   const leader = scenario.awaitLeader();
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.pass(500);
   scenario.heal();
   scenario.converge();
@@ -264,8 +261,7 @@ test('a restarted node without a leader trusts its snapshot, unless its log chan
   expect(restartAlone()).toEqual([NO_VERDICT]);
   scenario.heal();
   scenario.converge();
-  scenario.snapshot(follower);
-  scenario.until(() => scenario.snapshotIndex(follower) > 0);
+  scenario.takeFirstSnapshot(follower);
   scenario.pass(500);
   expect(restartAlone()).toEqual([OK]);
 });

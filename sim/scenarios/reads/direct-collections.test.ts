@@ -1,7 +1,8 @@
 /** The reader answers reads of small hashes and sets, and leaves the others to the core. */
 import { describe, expect, test } from 'vitest';
 import { NARROW_LOANS } from '../../../src/node/clients/loans.ts';
-import { bulk, LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
+import { LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
+import { bulk } from '../redis-client.ts';
 
 const FILL = ['HSET h b 1 a 2', 'SADD words 2 1 01', 'SADD numbers 10 -3 9'];
 const READS = [

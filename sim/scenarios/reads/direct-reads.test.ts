@@ -1,8 +1,8 @@
 /** What clients get from the reader, and what operators see of it. */
 import { describe, expect, test } from 'vitest';
 import { STATUS } from '../../../src/core/types.ts';
-import { bulk, LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { LentClient, MISSING, PLACES, startLent } from '../lent-client.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 const OLD = bulk('old');

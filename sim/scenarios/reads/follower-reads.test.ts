@@ -1,15 +1,11 @@
 /** A follower answers linearizable reads from its own state, and forwards them when it cannot. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { STATUS } from '../../../src/core/types.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { type Knobs, startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
-function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, knobs, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+function start(knobs: Knobs = {}) {
+  const scenario = startWritten(3, knobs);
   const leader = scenario.awaitLeader();
   const follower = scenario.follower();
   const { counters } = scenario.state(follower);
@@ -20,7 +16,7 @@ test.each([
   [4, 1],
   [3, 0],
 ])('at level %i a follower answers %i of one read itself', (featureLevel, own) => {
-  const { scenario, counters, reader } = start({ settings: { ...DEFAULT_SETTINGS, featureLevel } });
+  const { scenario, counters, reader } = start({ settings: { featureLevel } });
   scenario.request((client) => client.put('k', 'new'));
   reader.get('k');
   expect(reader.answer({ ms: 10 })?.value).toBe('new');
@@ -87,9 +83,7 @@ test('with three voters a follower’s question needs no read round', () => {
 });
 
 test('a deposed leader of five and one follower serve no read together', () => {
-  const scenario = startScenario(5, { electionTimeoutMs: 2_000 }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+  const scenario = startWritten(5, { electionTimeoutMs: 2_000 });
   const leader = scenario.awaitLeader();
   const [near, target, ...rest] = scenario.others(leader);
   const reader = scenario.client(near!);
@@ -98,8 +92,7 @@ test('a deposed leader of five and one follower serve no read together', () => {
   scenario.pass(50);
   for (const far of [target!, ...rest]) for (const id of [leader, near!]) scenario.cut(id, far);
   scenario.resume(target!);
-  const writer = scenario.client(scenario.awaitNewLeader(leader));
-  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
+  scenario.writeAtNewLeader(leader);
   reader.get('k');
   expect(reader.answer()?.outcome).toBe('not-applied');
   scenario.finish();

@@ -3,11 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
 import { configurationIndex, currentConfiguration } from '../../../src/core/raft/state.ts';
 import { CONFIRM_TYPE, decodeConfirmFrame } from '../../../src/node/direct/frames.ts';
-import type { NodeKnobs } from '../../run/config.ts';
 import type { Message } from '../../world/net-peers.ts';
-import { startScenario } from '../directed.ts';
-import { bulk, LentClient, MISSING } from '../lent-client.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import { type Knobs, startScenario, startWritten } from '../directed.ts';
+import { LentClient, MISSING } from '../lent-client.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
 
 const OLD = bulk('old');
@@ -39,22 +38,13 @@ function awaitRounds(scenario: Scenario, node: number, reader = new LentClient(s
   return reader;
 }
 
-function start(role: 'leader' | 'follower', nodes = 3, knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(nodes, knobs, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+function start(role: 'leader' | 'follower', nodes = 3, knobs: Knobs = {}) {
+  const scenario = startWritten(nodes, knobs);
   const leader = scenario.awaitLeader();
   const node = role === 'leader' ? leader : scenario.follower();
   const writer = new ScriptedRedisClient(scenario, leader);
   const reader = awaitRounds(scenario, node);
   return { scenario, net: scenario.world.net, leader, node, writer, reader };
-}
-
-function writeAtNewLeader(scenario: Scenario, old: number): number {
-  const leader = scenario.awaitNewLeader(old);
-  const writer = scenario.client(leader);
-  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
-  return leader;
 }
 
 describe.each(PLACES)('at a %s of %i', (role, nodes) => {
@@ -130,7 +120,7 @@ describe.each(PLACES)('at a %s of %i', (role, nodes) => {
 test('voters of a later term confirm nothing for a stalled leader', () => {
   const { scenario, leader, reader } = start('leader');
   scenario.stall(leader);
-  writeAtNewLeader(scenario, leader);
+  scenario.writeAtNewLeader(leader);
   const { end } = scenario.state(leader).direct.mandate.published;
   expect(reader.askWithin('GET k', 20)).toEqual([]);
   expect(scenario.world.clock(nodeId(leader)).monotonicMs()).toBeLessThan(end);
@@ -141,7 +131,7 @@ test('voters of a later term confirm nothing for a stalled leader', () => {
 test('a leader and one follower of five are no quorum', () => {
   const { scenario, leader, node, reader } = start('follower', 5);
   for (const id of [leader, node]) scenario.stall(id);
-  writeAtNewLeader(scenario, leader);
+  scenario.writeAtNewLeader(leader);
   expect(reader.askWithin('GET k', 20)).toEqual([]);
   scenario.finish();
 });

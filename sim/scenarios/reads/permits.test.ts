@@ -1,23 +1,17 @@
 /** The reader answers only while its table is the answer. Each test would get an old value otherwise. */
 import { expect, test } from 'vitest';
 import { isInsideEntry } from '../../../src/node/direct/state.ts';
-import { bulk, PLACES, startLent } from '../lent-client.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
-import type { Scenario } from '../scenario.ts';
+import { PLACES, startLent } from '../lent-client.ts';
+import { bulk, ScriptedRedisClient } from '../redis-client.ts';
 
 const OLD = bulk('old');
 const NEW = bulk('new');
-
-function writeAtNewLeader(scenario: Scenario, old: number): void {
-  const writer = scenario.client(scenario.awaitNewLeader(old));
-  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
-}
 
 test.each(['stall', 'suspend'] as const)('a permit ends with its lease during a %s', (verb) => {
   const { scenario, leader, reader } = startLent('leader with a lease');
   scenario.isolate(leader);
   scenario[verb](leader);
-  writeAtNewLeader(scenario, leader);
+  scenario.writeAtNewLeader(leader);
   if (verb === 'suspend') scenario.resume(leader);
   expect(reader.askWithin('GET k', 20)).toEqual([]);
   scenario.finish();
@@ -33,7 +27,7 @@ test('a permit ends before the leader hands over', () => {
   scenario.transfer(leader, scenario.follower());
   scenario.until(() => leading.hasSentTimeoutNow, { stepUs: 5 });
   scenario.stall(leader);
-  writeAtNewLeader(scenario, leader);
+  scenario.writeAtNewLeader(leader);
   expect(reader.askWithin('GET k', 20)).toEqual([]);
   scenario.resume(leader);
   expect(reader.texts(1)[0]).not.toBe(OLD);

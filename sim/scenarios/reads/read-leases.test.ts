@@ -1,26 +1,20 @@
 /** A leader answers reads under a lease only while no other leader can have been elected. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { holdsLease } from '../../../src/core/raft/lease.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
-import { OPERATION } from '../../../src/core/types.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import type { Client } from '../client.ts';
-import { startScenario } from '../directed.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
+import { type Knobs, startScenario, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
-const LEASED = { ...DEFAULT_SETTINGS, readLeases: true };
+const LEASED = { readLeases: true };
 
 function isHolding(scenario: Scenario, id: number): boolean {
   const { wall, now } = scenario.state(id);
   return holdsLease(scenario.replica(id)!.raft, wall, now);
 }
 
-function start(knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(3, { settings: LEASED, ...knobs }, { clients: 0 });
-  scenario.request((client) => client.put('k', 'old'));
-  scenario.converge();
+function start(knobs: Knobs = {}) {
+  const scenario = startWritten(3, { settings: LEASED, ...knobs });
   const leader = scenario.awaitLeader();
   const [one, other] = scenario.others(leader) as [NodeId, NodeId];
   scenario.until(() => isHolding(scenario, leader) === scenario.knobs.settings.readLeases);
@@ -38,32 +32,19 @@ function startImpatient() {
   return parts;
 }
 
-/** Null: there is no value soon. */
-function readSoon(reader: Client): string | null {
-  reader.get('k');
-  const reply = reader.answer({ ms: 20 });
-  return reply?.code === null ? reply.value : null;
-}
-
-function writeAtNewLeader(scenario: Scenario, old: number): void {
-  const writer = scenario.client(scenario.awaitNewLeader(old));
-  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
-}
-
 test('a leader reads without its followers only while leases are on and it holds one', () => {
-  const { scenario, leader, reader } = start({ settings: DEFAULT_SETTINGS });
+  const { scenario, leader, reader } = start({ settings: { readLeases: false } });
   for (const value of [1, 0, 1]) {
     scenario.heal();
-    const changes = encodeChanges([{ name: 'readLeases', value }]);
-    scenario.propose(leader, encodeCommand({ operation: OPERATION.SETTINGS, value: changes }));
+    scenario.propose(leader, encodeSetting({ name: 'readLeases', value }));
     scenario.pass(100);
     scenario.isolate(leader);
-    expect(readSoon(reader)).toBe(value === 1 ? 'old' : null);
+    expect(reader.readSoon('k')).toBe(value === 1 ? 'old' : null);
   }
   scenario.pass(scenario.knobs.readLeaseMs);
   // The reader's replies are counted with a delay.
   expect(scenario.state(leader).counters.leaseReads).toBe(2);
-  expect(readSoon(reader)).toBe(null);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 });
 
@@ -85,8 +66,8 @@ test('a lease does not return after a transfer that may still happen', () => {
   expect(scenario.leaderState()!.leading!.transfer).toBe(null);
   scenario.isolate(leader);
   scenario.resume(one);
-  writeAtNewLeader(scenario, leader);
-  expect(readSoon(reader)).toBe(null);
+  scenario.writeAtNewLeader(leader);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 });
 
@@ -98,9 +79,9 @@ test('a lease ends in time with a slow clock against fast ones and shorter elect
   scenario.pass(100);
   scenario.isolate(leader);
   scenario.pass(800);
-  expect(readSoon(reader)).toBe('old');
-  writeAtNewLeader(scenario, leader);
-  expect(readSoon(reader)).toBe(null);
+  expect(reader.readSoon('k')).toBe('old');
+  scenario.writeAtNewLeader(leader);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 });
 
@@ -110,9 +91,9 @@ test('a voter that restarts withholds its vote for one lease', () => {
   scenario.pass(1_100);
   scenario.isolate(leader);
   scenario.powerCycle([other]);
-  expect(readSoon(reader)).toBe('old');
-  writeAtNewLeader(scenario, leader);
-  expect(readSoon(reader)).toBe(null);
+  expect(reader.readSoon('k')).toBe('old');
+  scenario.writeAtNewLeader(leader);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 });
 
@@ -120,9 +101,9 @@ test.each(['pause', 'suspend'] as const)('a lease runs out during a %s', (verb) 
   const { scenario, leader, reader } = start();
   scenario.isolate(leader);
   scenario[verb](leader);
-  writeAtNewLeader(scenario, leader);
+  scenario.writeAtNewLeader(leader);
   scenario.resume(leader);
-  expect(readSoon(reader)).toBe(null);
+  expect(reader.readSoon('k')).toBe(null);
   scenario.finish();
 });
 
@@ -147,5 +128,5 @@ test('the leaders of idle groups keep their leases', () => {
   const leader = scenario.leader(group)!;
   const reader = scenario.client(leader);
   scenario.isolate(leader);
-  expect(readSoon(reader)).toBe('old');
+  expect(reader.readSoon('k')).toBe('old');
 });

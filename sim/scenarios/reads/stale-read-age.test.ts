@@ -45,8 +45,7 @@ test('a restarted, isolated node reports an unknown age', () => {
   const scenario = written();
   const follower = scenario.follower();
   // At startup, its commit index comes from its snapshot.
-  scenario.snapshot(follower);
-  scenario.until(() => scenario.snapshotIndex(follower) > 0);
+  scenario.takeFirstSnapshot(follower);
   scenario.powerOff(follower);
   scenario.request((client) => client.put('k', 'new'));
   scenario.isolate(follower);
@@ -93,8 +92,7 @@ test('a state that was just replaced by an older one reports a greater age', () 
   scenario.request((client) => client.put('k', 'old'));
   scenario.pass(500);
   const leader = scenario.awaitLeader();
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.request((client) => client.put('k', 'new'));
   scenario.pass(10_000);
   const id = scenario.follower();

@@ -1,8 +1,6 @@
 /** The first attempt at a snapshot is abandoned, and then the cluster goes idle. */
 import { expect, test } from 'vitest';
-import { asciiBytes } from '../../../src/base/text.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { OPERATION } from '../../../src/core/types.ts';
+import { encodePut } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 
 /** Enough that the snapshot is still being written when the next entries are applied. */
@@ -22,9 +20,7 @@ test('a requested snapshot is taken even if too much changed during the first at
   const write = (keys: number): void => {
     const applied = group.store.appliedIndex;
     for (let n = 0; n < keys; n++) {
-      const value = new Uint8Array(200);
-      const key = asciiBytes(`k${n}`);
-      scenario.propose(leader, encodeCommand({ operation: OPERATION.PUT, key, value }));
+      scenario.propose(leader, encodePut(`k${n}`, new Uint8Array(200)));
     }
     scenario.until(() => group.store.appliedIndex > applied && scenario.hasConverged());
   };

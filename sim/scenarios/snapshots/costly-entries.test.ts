@@ -1,9 +1,8 @@
 /** Entries of few bytes and much work make a snapshot due, so a start does not run them all again. */
 import { expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
-import { startScenario } from '../directed.ts';
+import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
 const KEY = '{a}list';
@@ -14,11 +13,9 @@ const SCRIPT = ['EVAL', FAMILY.loop.source, '1', '{a}key', 'x'];
 const RUNS = 24;
 
 function start(nodes: number, changes: Partial<Settings> = {}, snapshotLogWork = 1_000_000) {
-  const settings = { ...DEFAULT_SETTINGS, scriptBudget: 200_000, ...changes };
+  const settings = { scriptBudget: 200_000, ...changes };
   const knobs = { settings, snapshotLogWork, turnWorkMax: 100_000 };
-  const scenario = startScenario(nodes, knobs, { clients: 0 });
-  scenario.request((client) => client.put('{a}first', ''));
-  scenario.converge();
+  const scenario = startWritten(nodes, knobs, '{a}first', '');
   const group = scenario.groupOf(KEY);
   const connect = () => new ScriptedRedisClient(scenario, scenario.leader(group)!);
   connect().ask(['RPUSH', KEY, ...ELEMENTS], ['SADD', '{a}set', ...ELEMENTS]);

@@ -277,8 +277,7 @@ test('with several groups, the node serves every key while one group loads', () 
     ({ source, target }) => source === leader && target === late,
   );
   expect(writer.ask(`SET ${cluster.tag} v`)).toEqual([OK]);
-  scenario.snapshot(leader, group);
-  scenario.until(() => scenario.snapshotIndex(leader, group) > 0);
+  scenario.takeFirstSnapshot(leader, group);
   scenario.release(rule);
   scenario.until(() => isCatchingUp(scenario.replica(late, group)!));
   const reader = cluster.connect(late);

@@ -11,8 +11,7 @@ function loadSlowly(scenario: Scenario, late: number, leader: number): void {
   const client = scenario.client(leader);
   for (let n = 0; n < 100; n++) client.put(`k${n}`, 'x'.repeat(1024));
   client.answer();
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.heal();
   const { store } = scenario.state(late).groups[0]!;
   scenario.until(() => store.loading !== null);
@@ -74,8 +73,7 @@ test("a node's own snapshot mark becomes durable while it loads the leader's of 
   scenario.pass(500);
   const leader = scenario.awaitLeader();
   const id = scenario.follower();
-  scenario.snapshot(leader);
-  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.takeFirstSnapshot(leader);
   scenario.pass(200);
   slowNames(scenario, id);
   scenario.snapshot(id);

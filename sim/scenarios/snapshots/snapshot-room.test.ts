@@ -1,22 +1,18 @@
 /** The memory and the disk space that snapshots share with each other, and with the log. */
 import { expect, test } from 'vitest';
-import { asciiBytes } from '../../../src/base/text.ts';
 import { type GroupId, nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
 import { storedBytes } from '../../../src/core/store/state.ts';
-import { OPERATION } from '../../../src/core/types.ts';
 import { footprintBytes } from '../../../src/core/wal/state.ts';
 import { logLimitBytes } from '../../../src/node/storage/log-limits.ts';
+import { encodePut } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 function put(scenario: Scenario, key: number, bytes: number, group?: GroupId): void {
-  const fields = { key: asciiBytes(`k${key}`), value: new Uint8Array(bytes) };
-  scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.PUT, ...fields })], group);
+  scenario.proposeAtLeader([encodePut(`k${key}`, new Uint8Array(bytes))], group);
 }
 
 /** The node's writes of snapshots reach its disk only when the result is called. */
@@ -37,7 +33,7 @@ function holdSnapshots(scenario: Scenario, id: number): () => void {
 
 test('groups that write their snapshots at once share the limit for old values', () => {
   const knobs = {
-    settings: { ...DEFAULT_SETTINGS, groupCount: groupCountFor(4) },
+    settings: { groupCount: groupCountFor(4) },
     preimageBytesMax: 40_000,
     snapshotSliceBytes: 1_000,
     snapshotSizes: { ...SNAPSHOT_SIZES, bufferBytesMax: 1_000 },

@@ -1,14 +1,11 @@
 /** The leader takes snapshots faster than it can send one to a new store. */
 import { expect, test } from 'vitest';
-import { asciiBytes } from '../../../src/base/text.ts';
 import { nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
-import { OPERATION } from '../../../src/core/types.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { encodePut } from '../../workloads/entries/raw-commands.ts';
+import { type Knobs, startScenario } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
 const KIB = 1024;
@@ -26,7 +23,7 @@ class Writing {
   readonly scenario: Scenario;
   written = 0;
 
-  constructor(knobs: Partial<NodeKnobs>) {
+  constructor(knobs: Knobs) {
     this.scenario = startScenario(3, knobs, { clients: 0 });
     this.scenario.request((client) => client.put('k', 'v'));
     while (this.written < KEYS) this.write(FAST);
@@ -35,12 +32,8 @@ class Writing {
   write({ count, everyMs }: Pace): void {
     const { scenario } = this;
     for (let n = 0; n < count; n++) {
-      const key = asciiBytes(`k${this.written++ % KEYS}`);
-      const value = new Uint8Array(KIB);
-      scenario.propose(
-        scenario.awaitLeader(),
-        encodeCommand({ operation: OPERATION.PUT, key, value }),
-      );
+      const put = encodePut(`k${this.written++ % KEYS}`, new Uint8Array(KIB));
+      scenario.propose(scenario.awaitLeader(), put);
     }
     scenario.pass(everyMs);
   }

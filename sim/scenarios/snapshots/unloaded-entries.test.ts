@@ -1,31 +1,23 @@
 /** Nodes keep hardly any entry in memory, and read the others from disks that are slow or damaged. */
 import { expect, test } from 'vitest';
-import { asciiBytes } from '../../../src/base/text.ts';
 import { logIndex, nodeId } from '../../../src/base/units.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
 import type { DiskOperation } from '../../../src/core/disk.ts';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/entry.ts';
 import { termAt } from '../../../src/core/raft/log.ts';
-import { OPERATION } from '../../../src/core/types.ts';
 import { entriesOf } from '../../check/online/whole-log.ts';
-import type { NodeKnobs } from '../../run/config.ts';
-import { startScenario } from '../directed.ts';
+import { encodePut } from '../../workloads/entries/raw-commands.ts';
+import { type Knobs, startWritten } from '../directed.ts';
 import type { Scenario } from '../scenario.ts';
 
-const PUT = encodeCommand({
-  operation: OPERATION.PUT,
-  key: asciiBytes('k'),
-  value: new Uint8Array(1_500).fill(120),
-});
+const PUT = encodePut('k', new Uint8Array(1_500).fill(120));
 
-function start(nodes = 3, knobs: Partial<NodeKnobs> = {}) {
-  const scenario = startScenario(
+function start(nodes = 3, knobs: Knobs = {}) {
+  const scenario = startWritten(
     nodes,
     { entryMemoryBytes: 1_000, segmentBytes: 32_768, ...knobs },
-    { clients: 0 },
+    'k',
+    'v',
   );
-  scenario.request((client) => client.put('k', 'v'));
-  scenario.converge();
   return { scenario, leader: scenario.awaitLeader(), follower: scenario.follower() };
 }
 
@@ -37,7 +29,7 @@ function write(scenario: Scenario, count: number): void {
 }
 
 /** A follower is down, and lacks 40 entries from `missed` on. */
-function withLag(knobs: Partial<NodeKnobs> = {}) {
+function withLag(knobs: Knobs = {}) {
   const started = start(3, knobs);
   const missed = started.scenario.log(started.follower).lastIndex + 1;
   started.scenario.kill(started.follower);

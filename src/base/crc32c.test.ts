@@ -81,7 +81,7 @@ describe('an accelerated implementation', () => {
     const own = lengths.map((length) => crc32c(bytes, 1, 1 + length, 5));
     accelerateCrc32c((source, from, to, seed) => {
       asked.push(to - from);
-      return bitByBit(source, from, to, seed);
+      return bitwise(source.subarray(from, to), seed);
     });
     asked.length = 0;
     expect(lengths.map((length) => crc32c(bytes, 1, 1 + length, 5))).toEqual(own);
@@ -95,16 +95,6 @@ describe('an accelerated implementation', () => {
     expect(crc32c(bytes, 0, 2_000)).toBe(own);
   });
 });
-
-/** Bit by bit, from the polynomial. */
-function bitByBit(bytes: Uint8Array, from: number, to: number, seed: number): number {
-  let crc = ~seed;
-  for (const byte of bytes.subarray(from, to)) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (0x82f6_3b78 & -(crc & 1));
-  }
-  return ~crc >>> 0;
-}
 
 test('a patched CRC is that of the overwritten message', () => {
   const lengths = fc.oneof(fc.nat(40), fc.nat(70_000), fc.constant(2 ** 23 - 1));

@@ -4,7 +4,6 @@ import { millis } from '../../base/units.ts';
 import { encodeCommand } from '../command.ts';
 import { KEY_BYTES_MAX, OPERATION, VALUE_BYTES_MAX } from '../types.ts';
 import { newFrame } from './frame.ts';
-import { PeerFrameWriter } from './peer-frame.ts';
 import { ProtocolOut } from './requests.ts';
 import { protocol } from './step.ts';
 import {
@@ -14,20 +13,13 @@ import {
   header,
   hex,
   newTranscript,
+  peerFrame,
   record,
   request,
   splitEvery,
   text,
 } from './testing/fixture.ts';
 import { FLAG, REQUEST } from './wire.ts';
-
-function peerFrame(bodyBytes: number): Uint8Array {
-  const writer = new PeerFrameWriter();
-  const id = new Uint8Array(16);
-  writer.begin({ from: 3, to: 1, cluster: id, fromStore: id, toStore: id });
-  writer.addMessage({ channel: 1, type: 2, group: 0 }, [new Uint8Array(bodyBytes)]);
-  return writer.finish();
-}
 
 describe('limits', () => {
   test('a key and a value of the maximum size are accepted', () => {
@@ -180,7 +172,7 @@ describe('a partial frame that exceeds the buffer budget', () => {
   });
 
   test('closes a peer connection, which has no error replies', () => {
-    const { out } = refuseAfter(peerFrame(5_000).subarray(0, 4_000), 'peer');
+    const { out } = refuseAfter(peerFrame(new Uint8Array(5_000)).subarray(0, 4_000), 'peer');
     expect(out.requests.count).toBe(0);
     expect(out.closes).toEqual([{ connection: 7, reason: 'OVERLOADED', isAsked: false }]);
   });

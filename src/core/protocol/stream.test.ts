@@ -9,7 +9,6 @@ import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION } from '../types.ts';
 import { newRequestView, writeHello, writeRequest } from './client.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { PeerFrameWriter } from './peer-frame.ts';
 import { ProtocolOut } from './requests.ts';
 import { protocol } from './step.ts';
 import {
@@ -20,6 +19,7 @@ import {
   hex,
   newTranscript,
   partsOf,
+  peerFrame,
   record,
   request,
   split,
@@ -40,14 +40,6 @@ function hello(role: number, features = 0): Uint8Array {
       : { role: ROLE.CLIENT, ...common, name: text('test') },
   );
   return writer.take();
-}
-
-function peerFrame(body: Uint8Array): Uint8Array {
-  const writer = new PeerFrameWriter();
-  const id = new Uint8Array(16);
-  writer.begin({ from: 3, to: 1, cluster: id, fromStore: id, toStore: id });
-  writer.addMessage({ channel: 1, type: 2, group: 0 }, [body]);
-  return writer.finish();
 }
 
 describe('the original frames, byte for byte', () => {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { fromHex, toHex } from '../../base/bytes.ts';
+import { toHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { ERROR_CODES, errorRow } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { STATUS } from '../types.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { NO_STATUS, ReplyReader, readMetrics, readRefusal, readWelcome } from './replies.ts';
-import { splitEvery } from './testing/fixture.ts';
+import { hex, splitEvery } from './testing/fixture.ts';
 import { FEATURE, FLAG, REPLY, REQUEST } from './wire.ts';
 import {
   newReplyView,
@@ -19,7 +19,6 @@ import {
   writeWelcome,
 } from './writer.ts';
 
-const hex = (text: string): Uint8Array => fromHex(text.replaceAll(/\s/g, ''));
 const GET = { seq: 7, command: REQUEST.GET, flags: 0 };
 const TYPED_GET = { ...GET, flags: FLAG.TYPED };
 

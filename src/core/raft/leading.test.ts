@@ -18,14 +18,11 @@ import {
   texts,
 } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 describe('leadership transfer', () => {
   test('E38: to an up-to-date follower takes one term and no timeout', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     const before = c.machine(2).now;
     expect(c.transfer(1, memberOf(2)).kind).toBe('accepted');
     c.deliver();
@@ -34,9 +31,7 @@ describe('leadership transfer', () => {
   });
 
   test('the target keeps the transfer flag when it resends lost vote requests', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.drop('vote');
     c.transfer(1, memberOf(2));
     c.deliver();
@@ -72,9 +67,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: to an unreachable target ends after an election timeout; proposals wait meanwhile', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(2);
     c.transfer(1, memberOf(2));
     expect(c.propose(1, 'x')).toEqual({ kind: 'refused', reason: 'transferring' });
@@ -86,9 +79,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: a second request replaces the first', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(2);
     c.transfer(1, memberOf(2));
     c.transfer(1, memberOf(3));
@@ -97,9 +88,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: ends if the target is removed', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(3);
     commit(c, 1, 'a');
     c.reconfigure(1, [memberOf(1), memberOf(2)]);
@@ -110,9 +99,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: ends if the target becomes a learner', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(3);
     commit(c, 1, 'a');
     c.reconfigure(1, [memberOf(1), memberOf(2)], [memberOf(3)]);
@@ -138,9 +125,7 @@ describe('log time', () => {
 
   test('does not jump when the leader’s clock is set, even before the next replies', () => {
     for (const step of [1_000_000, -1_000_000]) {
-      const c = scenario({ nodes: 3 });
-      c.elect(1);
-      c.run(40);
+      const c = ledScenario({ nodes: 3 });
       c.propose(1, 'x');
       const before = stampAt(c, 1);
       c.machine(1).wallOffset += step;
@@ -238,9 +223,7 @@ describe('durability', () => {
   });
 
   test('only locally durable entries are applied (A02)', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.autoSync = false;
     c.propose(1, 'x');
     c.deliver();

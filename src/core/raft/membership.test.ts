@@ -7,8 +7,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { commit, logTerms, progressOf, roles, settle, terms, texts } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 const members = (...ids: number[]): Member[] => ids.map((id) => memberOf(id));
 const ids = (list: readonly Member[]): number[] => list.map(({ id }) => id);
@@ -164,9 +163,7 @@ describe('the active configuration', () => {
   });
 
   test('E42: after a shrink the new quorum commits the pending entries', () => {
-    const c = scenario({ nodes: 2 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 2 });
     c.hold('append-reply');
     c.reconfigure(1, members(1));
     c.propose(1, 'x');
@@ -195,9 +192,7 @@ describe('the active configuration', () => {
     ['a reachable one', 4],
     ['one that is cut off', 3],
   ] as const)('H63: with two of four cut off %s cannot be removed', (_, removed) => {
-    const c = scenario({ nodes: 4 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4 });
     c.isolate(2);
     c.isolate(3);
     c.reconfigure(1, members(...[1, 2, 3, 4].filter((id) => id !== removed)));
@@ -224,9 +219,7 @@ describe('the active configuration', () => {
   });
 
   test('A09: learners do not count towards a commit', () => {
-    const c = scenario({ nodes: 5, learners: [4, 5] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 5, learners: [4, 5] });
     c.isolate(2);
     c.isolate(3);
     commit(c, 1, 'x');
@@ -235,9 +228,7 @@ describe('the active configuration', () => {
   });
 
   test('a learner never campaigns, not even when it is told to', () => {
-    const c = scenario({ nodes: 4, learners: [4] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4, learners: [4] });
     c.isolate(4);
     c.run(1000);
     c.force(4);
@@ -247,9 +238,7 @@ describe('the active configuration', () => {
 
 describe('leaving', () => {
   test('I45: a leader that removes itself serves until that is committed, uncounted', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(3);
     c.reconfigure(1, members(2, 3));
     c.deliver();
@@ -266,9 +255,7 @@ describe('leaving', () => {
   });
 
   test('a node removed by an entry that the others lack still campaigns (§4.2.2)', () => {
-    const c = scenario({ nodes: 3, voters: [1, 3], learners: [2] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3, voters: [1, 3], learners: [2] });
     c.reconfigure(1, members(2, 3));
     c.deliverOne();
     c.deliverOne();
@@ -286,9 +273,7 @@ describe('leaving', () => {
   });
 
   test('a member that does not know it was removed does not disrupt the cluster', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(3);
     c.reconfigure(1, members(1, 2));
     c.run(60);
@@ -299,9 +284,7 @@ describe('leaving', () => {
   });
 
   test('M14, E27: acknowledgements of a wiped store do not count for its replacement', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.hold('append-reply', { from: 3, to: 1 });
     c.isolate(2);
     c.propose(1, 'x');
@@ -336,9 +319,7 @@ describe('leaving', () => {
   });
 
   test('O76: a member whose connection hangs blocks no other, and can be removed', () => {
-    const c = scenario({ nodes: 4 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4 });
     c.hold('append', { from: 1, to: 4 });
     for (let n = 0; n < 100; n++) commit(c, 1, `x${n}`);
     // No time has passed, so no node waited for a heartbeat either.
@@ -364,9 +345,7 @@ describe('formation', () => {
   });
 
   test('M10: a configuration that is only in the snapshot is active after a restart', () => {
-    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4, voters: [1, 2, 3] });
     c.reconfigure(1, members(1, 2, 3, 4));
     c.run(100);
     for (const id of [1, 2, 3, 4]) c.compact(id);
@@ -380,9 +359,7 @@ describe('formation', () => {
 });
 
 test('a node stops campaigning when a snapshot shows that it has no vote', () => {
-  const c = scenario({ nodes: 4 });
-  c.elect(1);
-  c.run(40);
+  const c = ledScenario({ nodes: 4 });
   c.isolate(4);
   c.reconfigure(1, [memberOf(1), memberOf(2), memberOf(3)]);
   c.run(60);

@@ -10,8 +10,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS } from './testing/fixture.ts';
 import { commit, settle } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario } = newScenarios(afterEach);
 
 /** Node 1 leads three, with some entries committed everywhere. */
 function settled(): Cluster {

@@ -5,8 +5,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { commit, replyOf } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 describe('reads', () => {
   test('E25, C02: a fresh leader’s read waits for its first entry, and sees it', () => {
@@ -25,9 +24,7 @@ describe('reads', () => {
   });
 
   test('followers with busy disks confirm reads and keep the leader from stepping down', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.autoSync = false;
     c.propose(1, 'slow');
     c.deliver();
@@ -125,9 +122,7 @@ describe('reads', () => {
   });
 
   test('only reads that wait for an uncommitted index can be ended', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(1);
     c.propose(1, 'held up');
     const { commitIndex } = c.state(1);
@@ -137,9 +132,7 @@ describe('reads', () => {
   });
 
   test('a learner’s answer confirms no read', () => {
-    const c = scenario({ nodes: 4, learners: [4] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4, learners: [4] });
     c.cut(1, 2);
     c.cut(1, 3);
     const read = c.read(1, 1);

@@ -9,8 +9,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { logTerms, roles, settle, terms } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 describe('elections', () => {
   test('E01: an append of an older term only makes its sender step down', () => {
@@ -199,9 +198,7 @@ describe('elections', () => {
   });
 
   test('E20: a follower on a slow link causes no disruption; without pre-vote it would', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.elapse(ELECTION_TIMEOUT_MS, [3]);
     c.campaign(3);
     c.deliver();
@@ -238,9 +235,7 @@ describe('elections', () => {
   });
 
   test('I23: a node whose log is behind never becomes a candidate', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.isolate(3);
     c.propose(1, 'x');
     c.deliver();
@@ -258,9 +253,7 @@ describe('elections', () => {
   });
 
   test('I24: pre-votes are denied while a leader is fresh, and granted after', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.campaign(3);
     c.deliver();
     expect(roles(c)[2]).toBe('follower');
@@ -272,9 +265,7 @@ describe('elections', () => {
   });
 
   test('I24: a pre-candidate has forgotten its leader, so two of them can agree', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.crash(1);
     c.campaign(2);
     c.deliver();

@@ -5,8 +5,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS } from './testing/fixture.ts';
 import { commit, heldBytes, logTerms, settle, terms, texts } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 describe('leader changes', () => {
   test('M47: three nodes elect one leader, and keep it', () => {
@@ -52,9 +51,7 @@ describe('leader changes', () => {
   });
 
   test('H64: both of two nodes forget the leader within two leases', () => {
-    const c = scenario({ nodes: 2 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 2 });
     c.cut(1, 2);
     c.run(2 * 2 * ELECTION_TIMEOUT_MS);
     expect(c.leaders()).toEqual([]);

@@ -6,8 +6,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { commit, logTerms, progressOf, replyOf, texts } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 describe('replication', () => {
   test('E07: the logs of figure 7 converge on the leader’s in less than one append per entry', () => {
@@ -75,9 +74,7 @@ describe('replication', () => {
   });
 
   test('I37: a full window pauses only that follower, and a reply resumes it', () => {
-    const c = scenario({ nodes: 3, config: { inflightEntriesMax: 4, appendEntriesMax: 1 } });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3, config: { inflightEntriesMax: 4, appendEntriesMax: 1 } });
     c.hold('append-reply', { from: 3 });
     for (let n = 0; n < 10; n++) commit(c, 1, `x${n}`);
     const sent = (): number => progressOf(c, 1, 3).nextIndex;
@@ -90,9 +87,7 @@ describe('replication', () => {
   });
 
   test('I37: in-flight entries that get compacted do not fill the window forever (A34)', () => {
-    const c = scenario({ nodes: 3, config: { inflightBytesMax: 400 } });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3, config: { inflightBytesMax: 400 } });
     for (let round = 0; round < 8; round++) {
       c.hold('append-reply', { from: 3 });
       for (let n = 0; n < 3; n++) commit(c, 1, 'x');
@@ -107,9 +102,7 @@ describe('replication', () => {
   });
 
   test('A34: a rejection releases the window', () => {
-    const c = scenario({ nodes: 3, config: { inflightBytesMax: 200 } });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3, config: { inflightBytesMax: 200 } });
     for (let round = 0; round < 5; round++) {
       c.cut(1, 3);
       for (let n = 0; n < 4; n++) commit(c, 1, 'x');
@@ -120,9 +113,7 @@ describe('replication', () => {
   });
 
   test('A35: a silently lost append is resent after the next heartbeat', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.propose(1, 'x');
     c.discard('append', { from: 1, to: 3 });
     c.deliver();
@@ -243,9 +234,7 @@ describe('replication', () => {
   });
 
   test('A30: the completion for a replaced entry does not make the new one durable', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.autoSync = false;
     c.cut(1, 2);
     c.propose(1, 'old');

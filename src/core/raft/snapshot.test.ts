@@ -11,17 +11,14 @@ import type { Snapshot } from './testing/disk.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { commit, logTerms, progressOf, settle, texts } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 /** Three nodes; node 3 is away while node 1 commits `count` commands and compacts. */
 function leftBehind(
   count: number,
   config: ConstructorParameters<typeof Cluster>[0]['config'] = {},
 ) {
-  const c = scenario({ nodes: 3, config });
-  c.elect(1);
-  c.run(40);
+  const c = ledScenario({ nodes: 3, config });
   c.isolate(3);
   for (let n = 0; n < count; n++) commit(c, 1, `x${n}`);
   c.compact(1);
@@ -108,9 +105,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('M11: configurations in the log after a late snapshot stay active', () => {
-    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 4, voters: [1, 2, 3] });
     commit(c, 1, 'a');
     const before = lastIndex(c.state(1).log);
     c.reconfigure(1, [memberOf(1), memberOf(2), memberOf(3), memberOf(4)]);
@@ -151,9 +146,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('replaced entries stay until the snapshot mark is written: a crash may keep half a step', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.compact(1);
     const { snapshot } = c.machine(1).disk;
     c.propose(1, 'a');
@@ -173,9 +166,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('M11, M12: the configuration of the snapshot replaces all older ones', () => {
-    const c = scenario({ nodes: 5, voters: [1, 2, 3], learners: [4] });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 5, voters: [1, 2, 3], learners: [4] });
     c.isolate(3);
     const voters = [1, 2, 3, 4].map((id) => memberOf(id));
     c.reconfigure(1, voters, [memberOf(5)]);
@@ -231,9 +222,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('a snapshot may overtake the first append of its leader’s term', () => {
-    const c = scenario({ nodes: 5 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 5 });
     c.isolate(3);
     commit(c, 1, 'a');
     c.crash(1);

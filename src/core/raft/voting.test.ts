@@ -10,8 +10,7 @@ import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import { roles, settle, terms } from './testing/inspect.ts';
 
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario, ledScenario } = newScenarios(afterEach);
 
 const ANY = { type: null, from: null, to: null };
 
@@ -237,9 +236,7 @@ describe('a pre-vote', () => {
   });
 
   test('E22: from the former leader is granted, because it has stepped down', () => {
-    const c = scenario({ nodes: 3 });
-    c.elect(1);
-    c.run(40);
+    const c = ledScenario({ nodes: 3 });
     c.crash(1);
     c.restart(1);
     c.campaign(1);

@@ -3,21 +3,15 @@ import { expect, test } from 'vitest';
 import { ROLES_MAX } from '../access/etcd-rules.ts';
 import { GRANTS_MAX } from '../access/rules.ts';
 import { AUTH_ERROR } from '../commands/etcd-auth/errors.ts';
-import { encodeCommandList } from '../commands/payload.ts';
-import { RESULT_HEAD_BYTES } from '../commands/result-reader.ts';
-import { OPERATION } from '../types.ts';
 import { Replica } from './testing/fixture.ts';
+import { reply } from './testing/fixture-words.ts';
 
 function start(settings = {}) {
   const replica = Replica.formed(settings);
-  return (line: string, ...more: string[]): string => {
-    const value = encodeCommandList([{ words: [...line.split(' '), ...more] }]);
-    const result = replica.one({ operation: OPERATION.COMMANDS, value });
-    return result.value
-      .slice(RESULT_HEAD_BYTES)
+  return (line: string, ...more: string[]): string =>
+    reply(replica, [...line.split(' '), ...more])
       .replace(/^-ERR /, '')
       .trimEnd();
-  };
 }
 
 const rules = (length: number, ruleOf: (n: number) => string) =>

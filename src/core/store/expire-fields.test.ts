@@ -7,7 +7,7 @@ import { checkWholeStore } from './check.ts';
 import { countExpired } from './databases.ts';
 import { contentDigest, earliestDeadline, logicalBytes, storedBytes } from './state.ts';
 import { bytesOf, Replica, readBatch, rowsOf } from './testing/fixture.ts';
-import { call, reply, runInSlices, type Words } from './testing/fixture-words.ts';
+import { call, readCall, reply, runInSlices, type Words } from './testing/fixture-words.ts';
 
 const names = (count: number, prefix = 'f'): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}${at}`);
@@ -17,14 +17,9 @@ const expiring = (key: string, ms: number, fields: readonly string[]): Words => 
   ...fields.flatMap((field) => [field, 'v']),
 ];
 
-const reading = (...commands: Words[]) => ({
-  ...call(...commands),
-  operation: OPERATION.READ_COMMANDS,
-});
-
 /** The replies, without their line ends and the lengths of strings. */
 function read(replica: Replica, ...commands: Words[]): string {
-  const { value } = replica.read([reading(...commands)])[0]!;
+  const { value } = replica.read([readCall(...commands)])[0]!;
   return value
     .slice(RESULT_HEAD_BYTES)
     .replace(/\$\d+\r\n/g, '')
@@ -114,7 +109,7 @@ test('a read waits for the log if a field is due by the clocks', () => {
   reply(replica, expiring('h', 10, ['f']), 'HSET h a 1');
   const statusAt = (sentAt: number): number => {
     const times = { stampNow: sentAt, logTime: 0, term: 0, sentAt };
-    const out = replica.step({ kind: 'read', batch: readBatch([reading('HLEN h')]), times });
+    const out = replica.step({ kind: 'read', batch: readBatch([readCall('HLEN h')]), times });
     return rowsOf(out.reads)[0]!.status;
   };
   expect(statusAt(replica.state.logTime + 10)).toBe(STATUS.VALUE);

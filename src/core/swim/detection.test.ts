@@ -10,9 +10,9 @@ import {
   feed,
   idsSent,
   type Lone,
-  newLone,
   runAlone,
   say,
+  startedLone,
   stateOf,
   untilPing,
 } from './testing/member.ts';
@@ -21,8 +21,7 @@ const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } =
 
 /** A machine that has heard from all members and has just pinged member 2. */
 function probing(size: number, over: Partial<SwimConfig> = {}): { lone: Lone; sequence: number } {
-  const lone = newLone(configOf(1, size, over));
-  feed(lone, { kind: 'tick' });
+  const lone = startedLone(configOf(1, size, over));
   for (let id = 2; id <= size; id++) say(lone, { from: id, kind: 'table' });
   const ping = untilPing(lone, 2);
   return { lone, sequence: ping.sequence };
@@ -72,8 +71,7 @@ describe('probing', () => {
   });
 
   test('S03: a helper pings with its own sequence number and forwards the ack', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     say(lone, {
       from: 2,
       kind: 'ping-request',
@@ -94,8 +92,7 @@ describe('probing', () => {
   });
 
   test('S13: a helper probes the address that the requester holds, not its own', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     say(lone, { from: 3, kind: 'table' });
     const updates = [claim(3, 'alive', 1, '10.5.5.5:1')];
     say(lone, { from: 2, kind: 'ping-request', sequence: 77, subject: 3, updates });
@@ -109,8 +106,7 @@ describe('probing', () => {
   });
 
   test('S03: a helper carries a bounded number of probes, each for two periods at most', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     for (let sequence = 0; sequence < RELAYS_MAX + 5; sequence++) {
       const updates = [claim(3, 'alive', 1)];
       say(lone, { from: 2, kind: 'ping-request', sequence, subject: 3, updates });

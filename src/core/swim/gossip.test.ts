@@ -4,7 +4,16 @@ import { decimalDigits, transmissionsMax } from './gossip.ts';
 import { encodeMessage } from './message.ts';
 import { swim } from './step.ts';
 import { bitLength } from './suspicion.ts';
-import { claim, configOf, feed, type Lone, newLone, say, stateOf } from './testing/member.ts';
+import {
+  claim,
+  configOf,
+  feed,
+  type Lone,
+  newLone,
+  say,
+  startedLone,
+  stateOf,
+} from './testing/member.ts';
 
 /** Each ack piggybacks updates. Member 2 pings as often as the test needs. */
 function ackOf(lone: Lone) {
@@ -15,8 +24,7 @@ function ackOf(lone: Lone) {
 }
 
 function listening(size: number, datagramBytesMax = 1400): Lone {
-  const lone = newLone(configOf(1, size, { datagramBytesMax }));
-  feed(lone, { kind: 'tick' });
+  const lone = startedLone(configOf(1, size, { datagramBytesMax }));
   say(lone, { from: 2, kind: 'table' });
   // "2 is alive" is an update too. Use up its transmissions.
   while (lone.state.broadcasts.size > 0) ackOf(lone);
@@ -101,8 +109,7 @@ describe('full table sync', () => {
   });
 
   test('members known only from an address list are not sent', () => {
-    const lone = newLone(configOf(1, 5));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 5));
     say(lone, { from: 2, kind: 'sync' });
     const records = lone.sent.flatMap((piece) => piece.updates);
     expect(records).toEqual([claim(2, 'alive', 1)]);

@@ -13,6 +13,7 @@ import {
   newLone,
   own,
   say,
+  startedLone,
   stateOf,
 } from './testing/member.ts';
 
@@ -20,8 +21,7 @@ const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } =
 
 /** A machine that has heard from all members. */
 function settled(size: number, over: Partial<SwimConfig> = {}): Lone {
-  const lone = newLone(configOf(1, size, over));
-  feed(lone, { kind: 'tick' });
+  const lone = startedLone(configOf(1, size, over));
   for (let id = 2; id <= size; id++) say(lone, { from: id, kind: 'table' });
   return lone;
 }

@@ -1,14 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { MemberState, Update } from './state.ts';
-import { claim, configOf, feed, newLone, runAlone, say, stateOf } from './testing/member.ts';
+import { claim, configOf, newLone, runAlone, say, startedLone, stateOf } from './testing/member.ts';
 
 const STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 
 /** A machine with the given record of member 2. Member 3 sends the messages. */
 function holding(held: Update) {
-  const lone = newLone(configOf(1, 3));
-  feed(lone, { kind: 'tick' });
+  const lone = startedLone(configOf(1, 3));
   say(lone, { from: 2, sender: claim(2, 'alive', 1) });
   say(lone, { from: 3, updates: [held] });
   return lone;
@@ -85,8 +84,7 @@ describe('the merge table (S08)', () => {
 
 describe('unknown members', () => {
   test('G20: a suspect, dead or left claim does not add an unknown member', () => {
-    const lone = newLone(configOf(1, 2));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 2));
     for (const state of ['suspect', 'dead', 'left'] as const) {
       say(lone, { from: 2, updates: [claim(9, state, 3)] });
       expect(stateOf(lone, 9)).toBe('unknown');
@@ -98,8 +96,7 @@ describe('unknown members', () => {
   });
 
   test('a full table refuses new members unless it can evict its oldest tombstone', () => {
-    const lone = newLone(configOf(1, 2, { membersMax: 4 }));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 2, { membersMax: 4 }));
     say(lone, { from: 2, updates: [3, 4, 5, 6].map((id) => claim(id, 'alive', 1)) });
     expect([stateOf(lone, 5), stateOf(lone, 6)]).toEqual(['alive@1', 'unknown']);
     expect(lone.state.counters.tableFull).toBe(1);
@@ -172,8 +169,7 @@ describe('the address of an id (S13)', () => {
   });
 
   test('from an address list is replaced by the member’s own record', () => {
-    const lone = newLone(configOf(1, 2));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 2));
     say(lone, { from: 2, kind: 'ping', sender: claim(2, 'alive', 1, elsewhere) });
     expect(lone.state.members.get(claim(2, 'alive', 0).id)?.address).toBe(elsewhere);
   });

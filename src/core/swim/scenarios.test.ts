@@ -16,6 +16,7 @@ import {
   own,
   runAlone,
   say,
+  startedLone,
   stateOf,
 } from './testing/member.ts';
 
@@ -23,8 +24,7 @@ const { probePeriodMs } = SWIM_DEFAULTS;
 
 describe('claims about this member', () => {
   const listening = (): Lone => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     return lone;
   };
 
@@ -72,8 +72,7 @@ describe('claims about this member', () => {
 
 describe('dead members', () => {
   test('S11: a sender that is considered dead is notified once per message', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     say(lone, { from: 3, updates: [claim(2, 'dead', 5)] });
     for (const kind of ['ping', 'ack', 'table', 'sync'] as const) {
       say(lone, { from: 2, kind });
@@ -89,8 +88,7 @@ describe('dead members', () => {
   });
 
   test('a dead record in a full table makes a live member suspect, and revives no tombstone', () => {
-    const lone = newLone(configOf(1, 4));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 4));
     say(lone, { from: 2, updates: [claim(3, 'alive', 5), claim(4, 'dead', 5)] });
     say(lone, { from: 2, kind: 'table', updates: [claim(3, 'dead', 5), claim(4, 'dead', 6)] });
     expect(stateOf(lone, 3)).toBe('suspect@5');
@@ -98,8 +96,7 @@ describe('dead members', () => {
   });
 
   test('G23: dead members still get a periodic sync; members that left do not', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     say(lone, { from: 2, kind: 'table', sender: claim(2, 'left', 1) });
     say(lone, { from: 2, updates: [claim(3, 'dead', 1)], sender: claim(2, 'left', 1) });
     const sent = runAlone(lone, 20 * probePeriodMs);
@@ -110,8 +107,7 @@ describe('dead members', () => {
   });
 
   test('a configured peer is tried again even when its tombstone is gone', () => {
-    const lone = newLone(configOf(1, 2, { forgetAfterMs: 5000 }));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 2, { forgetAfterMs: 5000 }));
     say(lone, { from: 2, kind: 'table' });
     runAlone(lone, 40 * probePeriodMs);
     expect(stateOf(lone, 2)).toBe('unknown');
@@ -122,8 +118,7 @@ describe('dead members', () => {
 
 describe('leaving (S12)', () => {
   function leaving(): Lone {
-    const lone = newLone(configOf(1, 5));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 5));
     say(lone, { from: 2, kind: 'table', updates: [claim(1, 'suspect', 3)] });
     feed(lone, { kind: 'leave' });
     return lone;
@@ -153,8 +148,7 @@ describe('leaving (S12)', () => {
   });
 
   test('others mark the member as left, and neither probe nor suspect it', () => {
-    const lone = newLone(configOf(1, 2));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 2));
     say(lone, { from: 2, kind: 'table' });
     say(lone, { from: 2, sender: claim(2, 'left', 1) });
     expect(lone.sent).toEqual([]);
@@ -176,8 +170,7 @@ describe('leaving (S12)', () => {
 
 describe('accepted senders', () => {
   test('datagrams of another cluster, for another member or from our own id are dropped', () => {
-    const lone = newLone(configOf(1, 3));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 3));
     const base = {
       kind: 'ping' as const,
       target: nodeId(1),
@@ -203,8 +196,7 @@ describe('accepted senders', () => {
   });
 
   test('an unknown node that pings becomes a member', () => {
-    const lone = newLone(configOf(1, 1));
-    feed(lone, { kind: 'tick' });
+    const lone = startedLone(configOf(1, 1));
     say(lone, { from: 8, kind: 'ping', sequence: 5 });
     expect(stateOf(lone, 8)).toBe('alive@1');
     expect(lone.sent[0]).toMatchObject({ kind: 'ack', target: 8, sequence: 5, subject: 1 });

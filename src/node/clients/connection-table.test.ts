@@ -3,12 +3,9 @@
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
-import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
-import { FrameWriter } from '../../core/protocol/frame-writer.ts';
-import { NO_SERVER } from '../../core/protocol/resp/server.ts';
+import { request } from '../../core/protocol/testing/fixture.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
-import { Connections } from './connection-table.ts';
-import { NO_ACCESS } from './logins.ts';
+import { newConnections } from './testing/connections.ts';
 
 const limits = {
   connectionsMax: 9,
@@ -19,38 +16,15 @@ const limits = {
   slowReaderMs: 1_000,
   openWorkMax: 1_000,
 };
-const BUDGET = { turnWorkMax: 1_000, estimate: () => 1 };
 const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
 
 /** `unsent`: each client's unsent bytes, as the port reports them. */
 function bench(...ids: number[]) {
   const unsent = new Map<number, number>();
   const closed: number[] = [];
-  const net = {
-    keepsBytes: true,
-    sendPeer: () => {},
-    sendGossip: () => {},
-    send: () => {},
-    unsentBytes: (id: number) => unsent.get(id) ?? 0,
-    pause: () => {},
-    resume: () => {},
-    close: (id: number) => void closed.push(id),
-  };
-  const local = {
-    ...NO_SERVER,
-    server: 'test',
-    metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
-    addressOf: () => null,
-    ring: () => ({}),
-    offeredLevel: () => 4,
-  };
-  const connections = new Connections({
-    nodeId: 1,
-    net,
-    limits,
-    local,
-    access: NO_ACCESS,
-    ...BUDGET,
+  const connections = newConnections(limits, {
+    unsentBytes: (id) => unsent.get(id) ?? 0,
+    close: (id) => void closed.push(id),
   });
   for (const id of ids) connections.open(id, millis(0));
   const ask = (id: number): number => connections.find(id)!.slots.push(1, REQUEST.GET, 0, 0);
@@ -108,10 +82,7 @@ test('above the total limit, the clients with the most unsent bytes are closed',
 
 test('the partial requests that have stalled longest are refused', () => {
   const { connections } = bench(1, 2, 3);
-  const writer = new FrameWriter(0);
-  const value = new Uint8Array(200_000);
-  writeRequest(writer, { ...newRequestView(), command: REQUEST.PUT, value });
-  const frame = writer.take();
+  const frame = request({ command: REQUEST.PUT, value: new Uint8Array(200_000) });
   const receive = (id: number, from: number, to: number, now: number): void =>
     connections.receive(id, frame.subarray(from, to), millis(now));
   receive(1, 0, 120_000, 1);

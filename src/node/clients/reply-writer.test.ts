@@ -7,13 +7,12 @@ import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../../core/protocol/replies.ts';
-import { NO_SERVER } from '../../core/protocol/resp/server.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { PLAIN_HEADROOM } from '../../core/protocol/writer.ts';
 import { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
-import { Connections } from './connection-table.ts';
-import { NO_ACCESS } from './logins.ts';
+import type { Connections } from './connection-table.ts';
+import { newConnections } from './testing/connections.ts';
 
 const NONE = new Uint8Array(0);
 const limits = {
@@ -35,34 +34,8 @@ class Fixture {
   #asked = 0;
 
   constructor(keepsBytes = true, unsentTotalBytesMax = limits.unsentTotalBytesMax) {
-    const net = {
-      keepsBytes,
-      sendPeer: () => {},
-      sendGossip: () => {},
-      send: (_: number, bytes: Uint8Array) => void this.sent.push(bytes),
-      unsentBytes: () => 0,
-      pause: () => {},
-      resume: () => {},
-      close: () => {},
-    };
-    const local = {
-      ...NO_SERVER,
-      server: 'test',
-      metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
-      addressOf: () => null,
-      ring: () => ({}),
-      status: () => expect.unreachable(),
-      offeredLevel: () => 4,
-    };
-    this.connections = new Connections({
-      access: NO_ACCESS,
-      nodeId: 1,
-      net,
-      limits: { ...limits, unsentTotalBytesMax },
-      local,
-      turnWorkMax: 1_000,
-      estimate: () => 1,
-    });
+    const send = (_: number, bytes: Uint8Array) => void this.sent.push(bytes);
+    this.connections = newConnections({ ...limits, unsentTotalBytesMax }, { keepsBytes, send });
     this.connections.open(1, millis(0));
   }
 

@@ -15,6 +15,7 @@ import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { luaEngine } from '../../lua/index.ts';
 import type { LifecycleState } from '../charts/lifecycle.ts';
 import { NO_ACCESS } from '../clients/logins.ts';
+import { SILENT_NET } from '../clients/testing/connections.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../config.ts';
 import type { NodePorts } from '../contract.ts';
 import { Node } from '../node.ts';
@@ -194,21 +195,11 @@ describe('a simulated node', () => {
 /** A node whose ports only record disk operations. */
 function newNode() {
   const tickets: number[] = [];
-  const nothing = (): void => {};
   const ports: NodePorts = {
     access: NO_ACCESS,
     scripts: { engine: luaEngine(), log() {} },
     disk: { submit: (ticket) => tickets.push(ticket), freeBytes: () => 1e9 },
-    net: {
-      keepsBytes: true,
-      sendPeer: nothing,
-      sendGossip: nothing,
-      send: nothing,
-      unsentBytes: () => 0,
-      pause: nothing,
-      resume: nothing,
-      close: nothing,
-    },
+    net: SILENT_NET,
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     entropy: { word: () => 5 },
   };

@@ -6,8 +6,7 @@ import { checkClock } from './clock-check.ts';
 
 const DAY_MS = 86_400_000;
 const LEVEL_3 = { settings: { featureLevel: 3 }, clockOffset: 0 };
-const { scenario, end } = newScenarios();
-afterEach(end);
+const { scenario } = newScenarios(afterEach);
 
 function clockOf(cluster: Cluster, id: number): string {
   const { now } = cluster.machine(id);

@@ -6,6 +6,7 @@ import { millis } from '../../../base/units.ts';
 import { newCommandView, readCommand } from '../../command.ts';
 import { newRequestView, type RequestView, writeRequest } from '../client.ts';
 import { FrameWriter } from '../frame-writer.ts';
+import { PeerFrameWriter } from '../peer-frame.ts';
 import { ProtocolOut } from '../requests.ts';
 import { protocol } from '../step.ts';
 
@@ -128,6 +129,15 @@ export function request(parts: Partial<RequestView>): Uint8Array {
   const writer = new FrameWriter(0);
   writeRequest(writer, { ...newRequestView(), ...parts });
   return writer.take();
+}
+
+/** A frame from node 3 to node 1 with one message. */
+export function peerFrame(body: Uint8Array): Uint8Array {
+  const writer = new PeerFrameWriter();
+  const id = new Uint8Array(16);
+  writer.begin({ from: 3, to: 1, cluster: id, fromStore: id, toStore: id });
+  writer.addMessage({ channel: 1, type: 2, group: 0 }, [body]);
+  return writer.finish();
 }
 
 /** A frame header. The test supplies the payload. */

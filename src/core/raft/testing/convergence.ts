@@ -14,26 +14,24 @@ const TIMEOUTS_MAX = 40;
 const STEP_MS = TICK_MS * 10;
 
 /** Creates the clusters of one test file, and checks after each test that they converge. */
-export interface Scenarios {
-  scenario(options: ClusterOptions): Cluster;
-  /** For `afterEach`. */
-  end(): void;
-}
-
-export function newScenarios(): Scenarios {
-  let open: Cluster[] = [];
-  return {
-    scenario(options) {
-      const cluster = new Cluster(options);
-      open.push(cluster);
-      return cluster;
-    },
-    end() {
-      const finished = open;
-      open = [];
-      for (const cluster of finished) assertConverges(cluster);
-    },
+export function newScenarios(afterEach: (check: () => void) => void) {
+  const open: Cluster[] = [];
+  afterEach(() => {
+    for (const cluster of open.splice(0)) assertConverges(cluster);
+  });
+  const scenario = (options: ClusterOptions): Cluster => {
+    const cluster = new Cluster(options);
+    open.push(cluster);
+    return cluster;
   };
+  /** Node 1 leads, and its heartbeats have told the others what it has committed. */
+  const ledScenario = (options: ClusterOptions): Cluster => {
+    const cluster = scenario(options);
+    cluster.elect(1);
+    cluster.run(40);
+    return cluster;
+  };
+  return { scenario, ledScenario };
 }
 
 function assertConverges(c: Cluster): void {

@@ -9,16 +9,12 @@ import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
-import { bytesOf, type Command, commandsEntry, Replica, rowsOf } from '../testing/fixture.ts';
-
-const request = (lines: readonly string[]): Command => ({
-  operation: OPERATION.COMMANDS,
-  value: encodeCommandList(lines.map((line) => ({ words: line.split(' ') }))),
-});
+import { bytesOf, commandsEntry, Replica, rowsOf } from '../testing/fixture.ts';
+import { call } from '../testing/fixture-words.ts';
 
 const textIn = ({ value }: { value: string }): string =>
   value.slice(12).replaceAll('\r\n', ' ').trimEnd();
-const run = (replica: Replica, ...lines: string[]): string => textIn(replica.one(request(lines)));
+const run = (replica: Replica, ...lines: string[]): string => textIn(replica.one(call(...lines)));
 const times = (count: number, line: (n: number) => string): string[] =>
   Array.from({ length: count }, (_, n) => line(n));
 
@@ -35,7 +31,7 @@ function filled(count: number): Replica {
 /** Runs a command with `limit` units for each turn. */
 function inTurns(replica: Replica, line: string, limit: number) {
   const { state, out } = replica;
-  const entry = commandsEntry(state.appliedIndex + 1, state.logTime, [request([line])]);
+  const entry = commandsEntry(state.appliedIndex + 1, state.logTime, [call(line)]);
   state.budget.limit = limit;
   state.budget.spent = 0;
   replica.step({ kind: 'apply', entry, reads: null });
@@ -130,8 +126,7 @@ describe('work', () => {
 describe('a stream', () => {
   test("takes its ids from the entry's stamp, and never goes back", () => {
     const replica = Replica.formed();
-    const add = (id: string, stamp: number) =>
-      textIn(replica.one(request([`XADD x ${id} f v`]), stamp));
+    const add = (id: string, stamp: number) => textIn(replica.one(call(`XADD x ${id} f v`), stamp));
     const ids = [
       add('*', 5e12),
       add('*', 5e12),
@@ -174,8 +169,8 @@ test('queues drain at a full quota', () => {
   const replica = Replica.formed({ quotaBytes: 20_000 });
   run(replica, 'XGROUP CREATE x g 0 MKSTREAM', 'ZADD z 1 a 2 b');
   let added = 0;
-  while (replica.one(request([`XADD x 1-${added + 1} f v`])).status === STATUS.VALUE) added++;
-  expect(replica.one(request(['ZADD z 3 c'])).status).toBe(STATUS.QUOTA_EXCEEDED);
+  while (replica.one(call(`XADD x 1-${added + 1} f v`)).status === STATUS.VALUE) added++;
+  expect(replica.one(call('ZADD z 3 c')).status).toBe(STATUS.QUOTA_EXCEEDED);
   for (let n = 1; n <= added; n++) {
     expect(run(replica, 'XREADGROUP GROUP g c COUNT 1 STREAMS x >')).toContain(` 1-${n} `);
     expect(run(replica, `XCLAIM x g d 0 1-${n} JUSTID`)).toContain(` 1-${n}`);

@@ -19,16 +19,11 @@ import {
   SETTINGS,
   textOf,
 } from '../testing/fixture.ts';
-import { call, reply, runInSlices, type Words } from '../testing/fixture-words.ts';
+import { call, readCall, reply, runInSlices, type Words } from '../testing/fixture-words.ts';
 
 const PLAIN = { flags: 0, database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const NONE = new Uint8Array(0);
 const CONFIG = { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, expiredPerEntryMax: 8 };
-
-const read = (...commands: Words[]): Command => ({
-  ...call(...commands),
-  operation: OPERATION.READ_COMMANDS,
-});
 
 const names = (count: number, prefix = 'k/'): string[] =>
   Array.from({ length: count }, (_, n) => `${prefix}${`${n}`.padStart(5, '0')}`);
@@ -96,7 +91,7 @@ test('ranges and scans agree with the reference while keys and indexes come and 
     const expected = reference.apply({ ...PLAIN, operation: command.operation, ...text });
     reference.endEntry();
     expect(replica.one(command, stamp), `step ${n}`).toEqual(expected);
-    const asked = read(query());
+    const asked = readCall(query());
     const page = replica.read([asked])[0]!.value.slice(RESULT_HEAD_BYTES);
     expect(page).toBe(reference.readCommands(textOf(asked.value!)).value!.slice(RESULT_HEAD_BYTES));
     pages += Number(page.includes('more\r\n:1'));
@@ -132,7 +127,7 @@ test('a snapshot in the middle of a build leads to the same index', () => {
 
 function workOf(replica: Replica, command: Words): number {
   replica.state.budget.spent = 0;
-  replica.read([read(command)]);
+  replica.read([readCall(command)]);
   return replica.state.budget.spent;
 }
 
@@ -171,7 +166,7 @@ test('a read waits only for a due key that it would show or count', () => {
   const replica = indexed(names(10));
   reply(replica, 'PEXPIRE k/00009 5', 'SET other v PX 5');
   const ranges = ['LIMIT 3', 'TO k/00008 WITHCOUNT', 'REV LIMIT 1', 'LIMIT 3 WITHCOUNT'];
-  const batch = readBatch(ranges.map((words) => read(`RANGE k/ ${words}`)));
+  const batch = readBatch(ranges.map((words) => readCall(`RANGE k/ ${words}`)));
   const { reads } = replica.step({
     kind: 'read',
     batch,

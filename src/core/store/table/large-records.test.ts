@@ -18,15 +18,11 @@ import {
   textOf,
   transaction,
 } from '../testing/fixture.ts';
+import { call } from '../testing/fixture-words.ts';
 
 const VALUE_BYTES = 1_000_000;
 /** Far less than the value. */
 const SMALL_WORK = 20_000;
-
-const words = (...lines: string[]): Command => ({
-  operation: OPERATION.COMMANDS,
-  value: encodeCommandList(lines.map((line) => ({ words: line.split(' ') }))),
-});
 
 const append = (key: string, count: number): Command =>
   keyed(OPERATION.APPEND, key, { value: new Uint8Array(count).fill(count) });
@@ -58,7 +54,7 @@ describe('a change of a large value costs what it changes', () => {
   ])('%s', (lines) => {
     const replica = withLargeValue();
     // BITFIELD charges each of its words.
-    expect(costOf(replica, words(...lines.split(', ')))).toBeLessThan(2 * SMALL_WORK);
+    expect(costOf(replica, call(...lines.split(', ')))).toBeLessThan(2 * SMALL_WORK);
     expect(replica.state.revision).toBe(3);
     checkWholeStore(replica.state);
   });
@@ -78,7 +74,7 @@ describe('a change of a large value costs what it changes', () => {
 
   test('also after a load', () => {
     const replica = withLargeValue().restored();
-    expect(costOf(replica, words('EXPIRE k 9', 'RENAME k longer'))).toBeLessThan(SMALL_WORK);
+    expect(costOf(replica, call('EXPIRE k 9', 'RENAME k longer'))).toBeLessThan(SMALL_WORK);
   });
 
   test('except that a running snapshot copies it once', () => {
@@ -86,7 +82,7 @@ describe('a change of a large value costs what it changes', () => {
     const digest = contentDigest(replica.state);
     replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
     expect(costOf(replica, append('k', 1))).toBeGreaterThan(VALUE_BYTES);
-    expect(costOf(replica, words('RENAME k n', 'SETBIT n 0 1'))).toBeLessThan(SMALL_WORK);
+    expect(costOf(replica, call('RENAME k n', 'SETBIT n 0 1'))).toBeLessThan(SMALL_WORK);
     const loaded = new Replica();
     loaded.load(replica.restOfSnapshot(VALUE_BYTES));
     expect(contentDigest(loaded.state)).toEqual(digest);
@@ -105,14 +101,14 @@ describe('a change of a large value costs what it changes', () => {
 
 test.each(['BITCOUNT k', 'BITPOS k 0', 'BITOP NOT n k', 'COPY k n'])(
   '%s is charged for the whole value',
-  (line) => expect(costOf(withLargeValue(), words(line))).toBeGreaterThan(VALUE_BYTES),
+  (line) => expect(costOf(withLargeValue(), call(line))).toBeGreaterThan(VALUE_BYTES),
 );
 
 test('a refused change leaves a large value as it was', () => {
   const replica = withLargeValue({ quotaBytes: VALUE_BYTES + 6_000 });
   const digest = contentDigest(replica.state);
   const refused = [
-    words('SETRANGE k 5 x', 'EXPIRE k 5', 'RENAME k n', `APPEND n ${'x'.repeat(2_000)}`),
+    call('SETRANGE k 5 x', 'EXPIRE k 5', 'RENAME k n', `APPEND n ${'x'.repeat(2_000)}`),
     append('k', 2_000),
   ];
   for (const { status } of replica.run(refused)) expect(status).toBe(STATUS.QUOTA_EXCEEDED);
@@ -125,14 +121,14 @@ test('an edit does not hide damage in memory', () => {
   const { table, slab } = replica.state;
   table.locate(bytesOf('k'), 0, 1);
   slab.bytesAt(table.address)[slab.offsetAt(table.address) + 500]! ^= 1;
-  replica.one(words('SETRANGE k 0 x', 'APPEND k y'));
+  replica.one(call('SETRANGE k 0 x', 'APPEND k y'));
   expect(() => checkWholeStore(replica.state)).toThrow('does not match its checksum');
 });
 
 test('a record gives back the room of a long key', () => {
   const replica = Replica.formed();
   const name = 'n'.repeat(60_000);
-  replica.run([put(name, 'x'.repeat(20_000)), words(`RENAME ${name} k`)]);
+  replica.run([put(name, 'x'.repeat(20_000)), call(`RENAME ${name} k`)]);
   expect(replica.state.slab.heldBytes).toBeLessThan(25_000);
 });
 

@@ -16,6 +16,12 @@ export const call = (...commands: Words[]): Command => ({
   ),
 });
 
+/** The same commands as a read, which is not logged. */
+export const readCall = (...commands: Words[]): Command => ({
+  ...call(...commands),
+  operation: OPERATION.READ_COMMANDS,
+});
+
 export const reply = (replica: Replica, ...commands: Words[]): string =>
   replica.one(call(...commands)).value.slice(RESULT_HEAD_BYTES);
 

@@ -73,6 +73,13 @@ export function newLone(config: SwimConfig): Lone {
   return { state: swim.init(config), now: 0, sent: [], changes: [], addresses: [] };
 }
 
+/** A member after its first tick. */
+export function startedLone(config: SwimConfig): Lone {
+  const lone = newLone(config);
+  feed(lone, { kind: 'tick' });
+  return lone;
+}
+
 export function feed(lone: Lone, event: SwimEvent): void {
   const out = newSwimOut();
   swim.step(lone.state, event, millis(lone.now), out);

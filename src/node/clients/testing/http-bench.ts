@@ -3,12 +3,12 @@ import { clearList } from '../../../base/lists.ts';
 import { millis } from '../../../base/units.ts';
 import { checkProtocol } from '../../../core/protocol/check.ts';
 import { type CallEvent, OK } from '../../../core/protocol/grpc/call.ts';
-import { NO_SERVER } from '../../../core/protocol/resp/server.ts';
 import type { CloseCause } from '../../../ports/access.ts';
 import type { NetPort } from '../../../ports/net.ts';
 import type { ConnectionLimits } from '../../config.ts';
 import { Connections } from '../connection-table.ts';
 import { NO_ACCESS } from '../logins.ts';
+import { LOCAL } from './connections.ts';
 
 const MIB = 1024 * 1024;
 
@@ -20,14 +20,6 @@ const LIMITS: ConnectionLimits = {
   unsentTotalBytesMax: 1024 * MIB,
   partialTotalBytesMax: 64 * MIB,
   slowReaderMs: 1000,
-};
-
-const LOCAL = {
-  ...NO_SERVER,
-  server: 'test',
-  metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
-  addressOf: () => null,
-  ring: () => ({}),
 };
 
 /** Sends each message back, and ends the call after its last. */

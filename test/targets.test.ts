@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { COMMANDS } from '../src/cli/command-table.ts';
 import { newProgram } from '../src/cli/program.ts';
-import { runToExit } from '../src/cli/testing/captured.ts';
+import { runCaptured } from '../src/cli/testing/captured.ts';
 import { HOST } from '../src/runtime/testing/ports.ts';
 import { stageOfAll } from '../src/runtime/testing/stage.ts';
 
@@ -49,7 +49,7 @@ test.each([
 const stage = stageOfAll(1, { hasUsualPorts: true });
 const addressOf = (name: 'port' | 'httpPort') =>
   `${HOST}:${stage.members[0]!.listeners.ports[name]}`;
-const kv = (line: string) => runToExit(FILES, line.split(' '));
+const kv = (line: string) => runCaptured(FILES, line.split(' '));
 
 test.each(['client PING', 'healthcheck', 'status', 'config get', 'member list', 'audit'])(
   'kv %s reaches the node that --to names',

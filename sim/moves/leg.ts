@@ -73,7 +73,10 @@ export class Leg {
     for (const key of keys) {
       assert(this.#write(pair.target, key, false), 'liveness', 'the new cluster refuses a write');
     }
-    network.probes.sometimes('went-back-after-promotion', knowsStandbys && oracle.hasPromotionBegun);
+    network.probes.sometimes(
+      'went-back-after-promotion',
+      knowsStandbys && oracle.hasPromotionBegun,
+    );
     if (knowsStandbys) this.#demand(swapped(pair), { kind: 'go-back' });
     return pair.target;
   }

@@ -15,15 +15,12 @@ async function archived(groups: number) {
   const node = await LoneNode.boot({ groupCount: groupCountFor(groups) });
   const folder = join(node.directory, 'archive');
   const following = await node.follow((await locate(folder, {})).place);
-  const api = `http://127.0.0.1:${node.members[0]!.listeners.ports.httpPort}/api/v1`;
+  const api = node.url('/api/v1');
   const trail = async () => ((await (await fetch(`${api}/audit`)).json()) as Trail).entries;
   const undo = async (command: string) => {
     const script = `kv() { printf '%s\\0' "$@"; }; ${command.replace(ARCHIVE, folder)}`;
     const args = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\0');
-    const { text } = await runCaptured([restore], args.slice(0, -1));
-    const status = process.exitCode ?? 0;
-    process.exitCode = undefined;
-    return { status, text };
+    return await runCaptured([restore], args.slice(0, -1));
   };
   return { node, following, api, trail, undo };
 }

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { until } from '../runtime/testing/cluster.ts';
 import { MAIN } from '../runtime/testing/main-file.ts';
-import { HOST } from '../runtime/testing/ports.ts';
 import { stageOfTest } from '../runtime/testing/stage.ts';
 import { archiveIn, LoneNode, Transcript } from './testing/backup-stage.ts';
 import { S3Mock } from './testing/s3-mock.ts';
@@ -27,7 +26,7 @@ test('list, verify and restore name an old backup in Glacier, and pass over it',
   await node.backUp(place, 'new.apexkv');
   s3.objects.get('old.apexkv')!.storedAt = Date.UTC(2020, 0);
   s3.cold.add('old.apexkv');
-  const nodes = `${HOST}:${target.members[0]!.listeners.ports.port}`;
+  const nodes = target.hostPort;
   const ok = (pattern: RegExp) => ({ status: 0, said: expect.stringMatching(pattern) });
   expect(await kv('backup', 'list', 's3://backups')).toEqual(
     ok(/\tcold\t2020-01-01T.*\told.apexkv\n.*\tfull\t/),

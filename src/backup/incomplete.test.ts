@@ -7,11 +7,10 @@ import * as backup from '../cli/backup.ts';
 import * as exporting from '../cli/export.ts';
 import * as recover from '../cli/recover.ts';
 import * as restore from '../cli/restore.ts';
-import { runToExit } from '../cli/testing/captured.ts';
+import { runCaptured } from '../cli/testing/captured.ts';
 import { FOLLOW_RECORD } from '../core/commands/follow/phases.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { HOST } from '../runtime/testing/ports.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import { writeFull } from './full.ts';
 import { Folder } from './places/folder.ts';
@@ -23,11 +22,8 @@ import { planLatest } from './timeline.ts';
 
 const FLAG = '--allow-incomplete';
 
-const kv = (...args: string[]) => runToExit([backup, exporting, recover, restore], args);
-const at = ({ members }: LoneNode): string[] => {
-  const { port, httpPort } = members[0]!.listeners.ports;
-  return ['--nodes', `${HOST}:${port}`, '--http', `${HOST}:${httpPort}`];
-};
+const kv = (...args: string[]) => runCaptured([backup, exporting, recover, restore], args);
+const at = (node: LoneNode): string[] => ['--nodes', node.hostPort, '--http', node.httpHostPort];
 const create = (node: LoneNode, ...words: string[]) =>
   kv('backup', 'create', ...words, ...at(node).slice(2));
 const saying = (status: number, text: RegExp) => ({ status, text: expect.stringMatching(text) });

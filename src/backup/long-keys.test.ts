@@ -23,7 +23,7 @@ const storeLongKey = (node: LoneNode) =>
   node.run(['EVAL', "return redis.call('set', ARGV[1], 'v')", 0, LONG], 'SET kept 1');
 
 async function raiseLevel(node: LoneNode): Promise<void> {
-  const url = `http://${HOST}:${node.members[0]!.listeners.ports.httpPort}/api/v1/config`;
+  const url = node.url('/api/v1/config');
   const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":6}' };
   expect((await fetch(url, raise)).status).toBe(200);
 }
@@ -54,11 +54,7 @@ test('a standby names such a key and goes on, and gets it once it is renamed', a
     /counts 3 keys in database 0, and .* counts 2/,
   );
 
-  const old = new ClusterConnection(
-    [{ host: HOST, port: source.members[0]!.listeners.ports.port }],
-    TIMEOUT_MS,
-    ANONYMOUS,
-  );
+  const old = new ClusterConnection([source.address()], TIMEOUT_MS, ANONYMOUS);
   onTestFinished(() => old.close());
   const replies = await old.send([
     ['GET', LONG],
@@ -74,10 +70,9 @@ test('an export goes on past a lease whose name is above the limit', async () =>
   const node = await LoneNode.boot({ featureLevel: 4 });
   const grant = "return redis.call('lease', 'grant', ARGV[1], '600000', 'value', 'v')";
   await node.run(['EVAL', grant, 0, LONG], 'SET kept 1');
-  const nodes = `${HOST}:${node.members[0]!.listeners.ports.port}`;
+  const nodes = node.hostPort;
   const file = join(node.directory, 'keys.jsonl');
   const { text } = await runCaptured([exporting], ['export', file, '--nodes', nodes]);
-  process.exitCode = undefined;
   expect(text).toContain('exported 1 key, skipped 1');
 });
 
@@ -85,7 +80,7 @@ test('a client that has cached such a key hears of its removal', async () => {
   const node = await LoneNode.boot({ featureLevel: 4 });
   await storeLongKey(node);
   await raiseLevel(node);
-  const socket = connect(node.members[0]!.listeners.ports.port, HOST);
+  const socket = connect(node.ports.port, HOST);
   let received = '';
   socket.on('data', (chunk) => {
     received += chunk;

@@ -18,7 +18,7 @@ async function loseWrite(node: LoneNode, untilRead: () => Promise<unknown>): Pro
   const { groups } = node.members[0]!.daemon.node.state;
   const indexes = groups.map(({ store }) => store.appliedIndex);
   // The library would also write its session to every group.
-  await putAndGet(node.members[0]!.listeners.ports.port, 1);
+  await putAndGet(node.ports.port, 1);
   await untilRead();
   const losers = groups.filter(({ store }, at) => store.appliedIndex !== indexes[at]);
   expect(losers.length).toBe(1);

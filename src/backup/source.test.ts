@@ -18,7 +18,7 @@ const stage = closedStageOfAll(1);
 const code = (name: string): unknown => expect.objectContaining({ code: name });
 
 const open = (access: Access): Promise<Source> =>
-  Source.open([{ host: HOST, port: stage.members[0]!.listeners.ports.httpPort }], access);
+  Source.open([stage.address(1, 'httpPort')], access);
 
 test('strangers, and users who may only read every key, are refused', async () => {
   await stage.run('ACL', 'SETUSER', 'reader', 'on', '~*', '+@read');

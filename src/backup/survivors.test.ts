@@ -4,21 +4,18 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import * as inspect from '../cli/inspect/command.ts';
 import * as recover from '../cli/recover.ts';
-import { runToExit } from '../cli/testing/captured.ts';
-import { RespConnection } from '../client/resp-connection.ts';
+import { runCaptured } from '../cli/testing/captured.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
-import { HOST } from '../runtime/testing/ports.ts';
 import { markSetBack } from '../runtime/testing/set-back.ts';
 import { LoneNode, QUICK_ELECTIONS } from './testing/backup-stage.ts';
 
-const kv = (...args: string[]) => runToExit([recover, inspect], args);
+const kv = (...args: string[]) => runCaptured([recover, inspect], args);
 
 /** It uses Redis' protocol, because the session of our library would write to every group. */
 async function stoppedAfter(groups: number, ...commands: string[]): Promise<LoneNode> {
   const node = await LoneNode.boot({ groupCount: groupCountFor(groups) });
-  const { port } = node.members[0]!.listeners.ports;
-  const redis = new RespConnection({ host: HOST, port }, { timeoutMs: 60_000 });
+  const redis = node.connect();
   for (const command of commands) {
     // Each write gets a later time than the one before it.
     const now = Date.now();

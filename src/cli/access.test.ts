@@ -20,8 +20,8 @@ import * as config from './config.ts';
 import * as healthcheck from './healthcheck.ts';
 import * as importing from './import.ts';
 import { accessOf } from './options/access-flags.ts';
-import { newProgram, runProgram } from './program.ts';
 import * as status from './status.ts';
+import { runCaptured } from './testing/captured.ts';
 import { closedStageOfAll, PASSWORD } from './testing/closed-stage.ts';
 
 const stage = closedStageOfAll(1);
@@ -39,24 +39,10 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-async function kv(...args: string[]): Promise<{ exit: number; text: string }> {
-  let text = '';
-  const take = (chunk: string | Uint8Array): boolean => {
-    text += Buffer.from(chunk);
-    return true;
-  };
-  const listeners = process.stdout.listeners('error');
-  const spies = [process.stdout, process.stderr].map((it) =>
-    vi.spyOn(it, 'write').mockImplementation(take),
-  );
-  const program = newProgram([client, config, status, healthcheck, bench, importing]);
-  const exit = (await runProgram(program, [...args, '--timeout', '1m'])) ?? process.exitCode ?? 0;
-  for (const spy of spies) spy.mockRestore();
-  for (const added of process.stdout.listeners('error').slice(listeners.length)) {
-    process.stdout.off('error', added as () => void);
-  }
-  process.exitCode = undefined;
-  return { exit: Number(exit), text };
+async function kv(...args: string[]) {
+  const files = [client, config, status, healthcheck, bench, importing];
+  const { status: exit, text } = await runCaptured(files, [...args, '--timeout', '1m']);
+  return { exit, text };
 }
 
 describe('the flags', () => {

@@ -1,13 +1,12 @@
 /** The completion scripts in the real shells, and the manual page in the real `man`. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { folderOfAll } from '../runtime/testing/folders.ts';
 import { MAIN } from '../runtime/testing/main-file.ts';
 
-const cwd = mkdtempSync(join(tmpdir(), 'apex-kv-completion-'));
-afterAll(() => rmSync(cwd, { recursive: true }));
+const cwd = folderOfAll();
 
 const output = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd, encoding: 'utf8', env: { ...process.env, HOME: cwd } });

@@ -2,10 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
-import { afterEach, expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '../base/units.ts';
-import { newRequestView, writeRequest } from '../core/protocol/client.ts';
-import { FrameWriter } from '../core/protocol/frame-writer.ts';
+import { request } from '../core/protocol/testing/fixture.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { peerGreeting } from '../runtime/peers/greeting.ts';
 import { removeDirectory, temporaryDirectory, until } from '../runtime/testing/cluster.ts';
@@ -15,10 +14,7 @@ import { freePort, HOST } from '../runtime/testing/ports.ts';
 const FEW = ['-c', 'ulimit -n 300; exec "$@"', 'sh'];
 const CLIENTS = 200;
 
-const toUndo: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const undo of toUndo.splice(0).reverse()) await undo();
-});
+const PING = request({ command: REQUEST.PING, seq: 1 });
 
 async function serve(port: number): Promise<void> {
   const directory = await temporaryDirectory();
@@ -26,7 +22,7 @@ async function serve(port: number): Promise<void> {
   const node = spawn('sh', [...FEW, process.execPath, MAIN, 'serve', ...flags], {
     stdio: 'ignore',
   });
-  toUndo.push(async () => {
+  onTestFinished(async () => {
     const exit = once(node, 'exit');
     node.kill('SIGKILL');
     await exit;
@@ -42,7 +38,7 @@ interface Caller {
 function call(port: number, greeting: Uint8Array): Caller {
   const socket = net.connect({ port, host: HOST });
   const caller = { socket, isAnswered: false };
-  toUndo.push(() => socket.destroy());
+  onTestFinished(() => void socket.destroy());
   socket
     .on('error', () => {})
     .once('data', () => {
@@ -58,22 +54,16 @@ async function hasPlace(caller: Caller): Promise<boolean> {
   return !caller.socket.destroyed;
 }
 
-function ping(): Uint8Array {
-  const writer = new FrameWriter(0);
-  writeRequest(writer, { ...newRequestView(), command: REQUEST.PING, seq: 1 });
-  return writer.take();
-}
-
 test('many clients cannot lock out peers', async () => {
   const port = await freePort(new Set());
   await serve(port);
-  await until(() => hasPlace(call(port, ping())));
-  const crowd = Array.from({ length: CLIENTS }, () => call(port, ping()));
+  await until(() => hasPlace(call(port, PING)));
+  const crowd = Array.from({ length: CLIENTS }, () => call(port, PING));
   const places = await Promise.all(crowd.map(hasPlace));
   expect(places).toContain(true);
   expect(places).toContain(false);
   const peer = call(port, peerGreeting(2 as NodeId));
   // The node handles connections in order, so it rejects this one after it has seen the peer.
-  expect(await hasPlace(call(port, ping()))).toBe(false);
+  expect(await hasPlace(call(port, PING))).toBe(false);
   expect(peer.socket.destroyed).toBe(false);
 });

@@ -117,7 +117,7 @@ test('status names --http when it is given a client port', async () => {
 });
 
 test('status and config take client addresses, but not beside --http', async () => {
-  const { httpPort } = stage.members[0]!.listeners.ports;
+  const { httpPort } = stage.ports;
   const client = `127.0.0.1:${httpPort - 2000}`;
   const [got, both] = await Promise.all([
     kv(['config', 'get', client]),

@@ -14,7 +14,6 @@ const NAME = 'cluster.test';
 const IPS = ['127.0.0.2', '127.0.0.1'].map((address) => ({ address, family: 4 }));
 
 const stage = stageOfAll(1);
-const ports = () => stage.members[0]!.listeners.ports;
 
 beforeEach(async () => {
   const real = dns.lookup as (...args: unknown[]) => void;
@@ -23,7 +22,7 @@ beforeEach(async () => {
     else real(host, ...rest);
   };
   vi.spyOn(dns, 'lookup').mockImplementation(lookup as typeof dns.lookup);
-  for (const port of [ports().port, ports().httpPort]) {
+  for (const port of [stage.ports.port, stage.ports.httpPort]) {
     const server = net.createServer((socket) => socket.destroy()).listen(port, IPS[0]!.address);
     onTestFinished(() => void server.close());
     await once(server, 'listening');
@@ -41,18 +40,18 @@ async function printedBy(...args: string[]): Promise<string> {
 }
 
 test('kv client reaches the node at the second address', async () => {
-  expect(await printedBy('client', `${NAME}:${ports().port}`, 'PING')).toBe('PONG\n');
+  expect(await printedBy('client', `${NAME}:${stage.ports.port}`, 'PING')).toBe('PONG\n');
 });
 
 test('kv config does', async () => {
-  const printed = await printedBy('config', 'get', '--http', `${NAME}:${ports().httpPort}`);
+  const printed = await printedBy('config', 'get', '--http', `${NAME}:${stage.ports.httpPort}`);
   expect(printed).toContain('durability\tdurable');
 });
 
 test('kv import does', async () => {
-  const target = await Target.open([{ host: NAME, port: ports().port }], 60_000, ANONYMOUS);
+  const target = await Target.open([{ host: NAME, port: stage.ports.port }], 60_000, ANONYMOUS);
   onTestFinished(() => target.close());
   const parts = [{ type: 'string', value: Buffer.from('v') }] as const;
   await target.write([{ key: Buffer.from('k'), parts, expiry: null }], () => {});
-  expect(await printedBy('client', `127.0.0.1:${ports().port}`, 'GET', 'k')).toBe('v\n');
+  expect(await printedBy('client', stage.hostPort, 'GET', 'k')).toBe('v\n');
 });

@@ -1,13 +1,13 @@
 /** `kv index`, `kv range` and their HTTP routes, in a cluster with TLS and users. */
 import { once } from 'node:events';
 import https from 'node:https';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { type Access, basicOf, pemsOf } from '../client/access.ts';
 import { addressText } from '../client/address.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import * as indexes from './indexes.ts';
-import { newProgram, runProgram } from './program.ts';
 import * as range from './range.ts';
+import { runCaptured } from './testing/captured.ts';
 import { closedStageOfAll, PASSWORD } from './testing/closed-stage.ts';
 
 const stage = closedStageOfAll(1);
@@ -23,13 +23,6 @@ beforeAll(async () => {
 });
 
 async function kv(user: 'admin' | 'app', line: string): Promise<string> {
-  let text = '';
-  const spies = [process.stdout, process.stderr].map((stream) =>
-    vi.spyOn(stream, 'write').mockImplementation((piece) => {
-      if (!`${piece}`.startsWith('building ')) text += piece;
-      return true;
-    }),
-  );
   const { caFile, certFile, keyFile } = admin.tls!;
   const login =
     user === 'admin'
@@ -44,10 +37,8 @@ async function kv(user: 'admin' | 'app', line: string): Promise<string> {
     caFile!,
   ];
   const args = [...line.split(' '), ...cluster, ...login];
-  const status = await runProgram(newProgram([indexes, range]), args).finally(() => {
-    for (const spy of spies) spy.mockRestore();
-  });
-  return `${status ?? 0} ${text}`;
+  const { status, text } = await runCaptured([indexes, range], args);
+  return `${status} ${text.replace(/^building .*\n/gm, '')}`;
 }
 
 async function http(user: 'admin' | 'app', line: string) {

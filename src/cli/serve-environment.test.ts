@@ -7,11 +7,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { Command } from 'commander';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
-import { addServeFlags, readServeFlags } from './serve/flags.ts';
+import { serveFlagsOf } from './testing/serve-flags.ts';
 
 const PATIENCE = { timeout: 60_000 };
 
@@ -143,8 +142,7 @@ test('a quota too large for the memory limit is a warning until it is lowered', 
 
 test('the variables of Kubernetes Services are ignored, but a mistyped port is not', () => {
   onTestFinished(() => void vi.unstubAllEnvs());
-  const flags = () =>
-    readServeFlags(addServeFlags(new Command().exitOverride()).parse([], { from: 'user' }));
+  const flags = () => serveFlagsOf();
   vi.stubEnv('APEX_PORT', 'tcp://192.0.2.1:80');
   vi.stubEnv('APEX_PEER_PORT', 'udp://[2001:db8::1]:8001');
   expect(flags()).toMatchObject({ port: 7001, peerPort: null });

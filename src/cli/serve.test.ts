@@ -4,14 +4,13 @@ import fs from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
 import { encodeUtf8 } from '../base/text.ts';
 import type { NodeId } from '../base/units.ts';
-import { newRequestView, type RequestView, writeRequest } from '../core/protocol/client.ts';
-import { FrameWriter } from '../core/protocol/frame-writer.ts';
+import type { RequestView } from '../core/protocol/client.ts';
 import { ReplyReader } from '../core/protocol/replies.ts';
+import { request } from '../core/protocol/testing/fixture.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { traceProblems } from '../node/raft-trace/testing/schema.ts';
 import { LOCK_FILE, openDataDirectory } from '../runtime/disk/data-directory.ts';
@@ -26,7 +25,6 @@ import {
 import { MAIN } from '../runtime/testing/main-file.ts';
 import { freePort } from '../runtime/testing/ports.ts';
 import { newProgram, runProgram } from './program.ts';
-import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import {
   endpointsOf,
   exposureOf,
@@ -35,26 +33,15 @@ import {
   warningsOf,
 } from './serve/node-config.ts';
 import * as serve from './serve.ts';
+import { serveFlagsOf } from './testing/serve-flags.ts';
 import { VERSION } from './version.ts';
 
 const SOURCE_MAIN = join(import.meta.dirname, '../main.ts');
 
-function requestBytes(requests: readonly Partial<RequestView>[]): Uint8Array {
-  const writer = new FrameWriter(0);
-  for (const [at, parts] of requests.entries()) {
-    writeRequest(writer, { ...newRequestView(), ...parts, seq: at + 1 });
-  }
-  return writer.take();
-}
+const requestBytes = (requests: readonly Partial<RequestView>[]): Uint8Array =>
+  Buffer.concat(requests.map((parts, at) => request({ ...parts, seq: at + 1 })));
 
-function flagsOf(line: string): ServeFlags {
-  const command = addServeFlags(new Command('serve').exitOverride());
-  command.parse(
-    line.split(' ').filter((word) => word !== ''),
-    { from: 'user' },
-  );
-  return readServeFlags(command);
-}
+const flagsOf = (line: string) => serveFlagsOf(...line.split(' ').filter((word) => word !== ''));
 
 describe('flags', () => {
   afterEach(() => vi.unstubAllEnvs());

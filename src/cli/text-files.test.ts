@@ -1,22 +1,21 @@
 /** Every small text file works as people save it, or its refusal names the encoding. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Identities, Recipients } from '../backup/encryption/keys.ts';
 import { passwordOf, pemsOf } from '../client/access.ts';
 import { TestAuthority } from '../runtime/testing/certificates.ts';
+import { folderOfAll } from '../runtime/testing/folders.ts';
 import { certificatesIn, readTlsFile } from '../runtime/tls/pem.ts';
 import { readManifest } from '../transfer/aof/manifest.ts';
 import * as config from './config.ts';
 import { entriesIn, readTextFile } from './configuration/entries.ts';
 import { tlsOptionsOf } from './import/tls.ts';
-import { runToExit } from './testing/captured.ts';
+import { runCaptured } from './testing/captured.ts';
 import { newPassword } from './user/secrets.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-text-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = folderOfAll();
 
 let files = 0;
 function saved(content: string | Buffer): string {
@@ -83,7 +82,10 @@ test.each([
   "the check of a node's password file %# ends as its start would",
   async (content, status, said) => {
     const args = ['config', 'check', '--requirepass-file', saved(content)];
-    expect(await runToExit([config], args)).toEqual({ status, text: expect.stringMatching(said) });
+    expect(await runCaptured([config], args)).toEqual({
+      status,
+      text: expect.stringMatching(said),
+    });
   },
 );
 

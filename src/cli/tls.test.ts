@@ -1,12 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
 import { openTestTls } from '../runtime/testing/cluster.ts';
-import { testFolder } from '../runtime/testing/tls.ts';
+import { folderOfTest } from '../runtime/testing/folders.ts';
 import { newProgram, runProgram } from './program.ts';
-import { addServeFlags, readServeFlags } from './serve/flags.ts';
+import { serveFlagsOf } from './testing/serve-flags.ts';
 import * as tls from './tls.ts';
 
 afterEach(() => {
@@ -33,7 +32,7 @@ const certificateIn = (dir: string, name: string): X509Certificate =>
   new X509Certificate(readFileSync(join(dir, `${name}.crt`)));
 
 test('init makes certificates that a node takes, and never replaces an authority', async () => {
-  const dir = await testFolder();
+  const dir = folderOfTest();
   expect(await kvTls(dir, 'init --name prod --nodes kv1.example.com:7001,[fd00::5]:7001:5')).toBe(
     '0',
   );
@@ -48,7 +47,7 @@ test('init makes certificates that a node takes, and never replaces an authority
 });
 
 test('issue makes each kind, and renews only with --force', async () => {
-  const dir = await testFolder();
+  const dir = folderOfTest();
   expect(await kvTls(dir, 'issue user app')).toContain('Run `kv tls init`');
   await kvTls(dir, 'init --ca-days 100');
   for (const line of ['user app', 'node * --host *.kv.svc', 'server --host kv.example.com']) {
@@ -66,7 +65,7 @@ test('issue makes each kind, and renews only with --force', async () => {
 });
 
 test('a renewal keeps the names, and says which ones --host leaves out', async () => {
-  const dir = await testFolder();
+  const dir = folderOfTest();
   await kvTls(dir, 'init --nodes kv1.example.com');
   expect(await kvTls(dir, 'issue server')).toMatch(/^2 .*Give them with --host/);
   await kvTls(dir, 'issue server --host kv.example.com,*.kv.svc,10.0.0.1,fd00::5');
@@ -90,10 +89,7 @@ test('a renewal keeps the names, and says which ones --host leaves out', async (
   expect(await kvTls(dir, moved)).toBe('0');
 });
 
-function serveTls(line: string) {
-  const command = addServeFlags(new Command().exitOverride().configureOutput({ writeErr() {} }));
-  return readServeFlags(command.parse(line.split(' '), { from: 'user' })).tls;
-}
+const serveTls = (line: string) => serveFlagsOf(...line.split(' ')).tls;
 
 test.each([
   ['--tls require', 'needs --tls-cert'],

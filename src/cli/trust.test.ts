@@ -8,11 +8,11 @@ import tls from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
 import { httpAsk } from '../client/http.ts';
-import { removeDirectory, temporaryDirectory } from '../runtime/testing/cluster.ts';
+import { folderOfAll } from '../runtime/testing/folders.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { tlsOptionsOf as redisOptionsOf, type TlsFlags } from './import/tls.ts';
 
-let folder = '';
+const folder = folderOfAll();
 let server: tls.Server;
 const at = (name: string): string => join(folder, name);
 const read = (name: string): string => readFileSync(at(name), 'utf8');
@@ -34,7 +34,6 @@ async function dial(options: tls.ConnectionOptions): Promise<string | null> {
 
 describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('a tool', () => {
   beforeAll(async () => {
-    folder = await temporaryDirectory();
     for (const root of ['root', 'other']) make(root);
     make('middle', '-CA root.crt -CAkey root.key');
     make('leaf', `-CA middle.crt -CAkey middle.key -addext subjectAltName=IP:${HOST}`);
@@ -44,10 +43,9 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('a tool', () => 
     vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
   });
-  afterAll(async () => {
+  afterAll(() => {
     vi.unstubAllEnvs();
     server.close();
-    await removeDirectory(folder);
   });
 
   test('does not blame TLS when a node that has spoken it dies in a handshake', async () => {

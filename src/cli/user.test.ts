@@ -1,58 +1,27 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { ANONYMOUS } from '../client/access.ts';
+import { addressText } from '../client/address.ts';
 import { openResp } from '../client/resp-login.ts';
 import { textOf } from '../core/protocol/resp/client.ts';
-import {
-  bootCluster,
-  closeCluster,
-  isSettled,
-  type Member,
-  removeDirectory,
-  temporaryDirectory,
-  until,
-} from '../runtime/testing/cluster.ts';
-import { HOST } from '../runtime/testing/ports.ts';
-import { newProgram, runProgram } from './program.ts';
+import { stageOfAll } from '../runtime/testing/stage.ts';
+import { runCaptured } from './testing/captured.ts';
 import * as user from './user.ts';
 
-let directory: string;
-let members: Member[];
-
-beforeAll(async () => {
-  directory = await temporaryDirectory();
-  // No election may disturb a change.
-  members = await bootCluster(directory, 2, { knobs: { electionTimeoutMs: 5000 } });
-  await until(() => isSettled(members));
-});
-
-afterAll(async () => {
-  await closeCluster(members);
-  await removeDirectory(directory);
-});
-
-const addressOf = ({ listeners }: Member) => ({ host: HOST, port: listeners.ports.port });
+// No election may disturb a change.
+const stage = stageOfAll(2, { knobs: { electionTimeoutMs: 5000 } });
 
 async function kv(line: string) {
-  let text = '';
-  const spies = [process.stdout, process.stderr].map((stream) =>
-    vi.spyOn(stream, 'write').mockImplementation((piece) => {
-      text += piece;
-      return true;
-    }),
-  );
-  const nodes = members.map((member) => `${HOST}:${addressOf(member).port}`).join();
+  const nodes = [1, 2].map((id) => addressText(stage.address(id))).join();
   const args = ['user', ...line.split(' '), '--nodes', nodes, '--timeout', '1m'];
-  const status = await runProgram(newProgram([user]), args).finally(() => {
-    for (const spy of spies) spy.mockRestore();
-  });
-  return `${status ?? 0} ${text}`;
+  const { status, text } = await runCaptured([user], args);
+  return `${status} ${text}`;
 }
 
 /** The reply of the last node. */
 async function ask(login: { user: string; password: string } | null, ...words: string[]) {
-  const connection = await openResp(addressOf(members[1]!), { ...ANONYMOUS, login }, 60_000);
+  const connection = await openResp(stage.address(2), { ...ANONYMOUS, login }, 60_000);
   return textOf(await connection.call(...words).finally(() => connection.close()));
 }
 
@@ -113,7 +82,7 @@ test('single commands are given, taken and listed', async () => {
 });
 
 test('a password file that ends in spaces is pointed out, when it is set and when it is used', async () => {
-  const file = join(directory, 'padded');
+  const file = join(stage.directory, 'padded');
   writeFileSync(file, 'secret  \n');
   const note = `note: the password in ${file} ends in spaces, which are a part of it\n`;
   expect(await kv(`list --user probe --password-file ${file}`)).toContain(`7 ${note}AUTH_FAILED`);
@@ -121,7 +90,7 @@ test('a password file that ends in spaces is pointed out, when it is set and whe
 });
 
 test('an operator closes a cluster, changes rights and passwords, and recovers a lost one', async () => {
-  const file = join(directory, 'password');
+  const file = join(stage.directory, 'password');
   writeFileSync(file, '\ufeffp\u00e4ss word\r\n');
   const admin = `--user admin --password-file ${file}`;
   expect(await kv('disable default')).toMatch(/^2 BAD_FLAG default is the only admin/);
@@ -150,8 +119,10 @@ test('an operator closes a cluster, changes rights and passwords, and recovers a
   expect(await kv(`remove app ${admin}`)).toBe('0 removed user app\n');
   expect(await kv(`remove admin ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
 
-  expect(await kv(`list --local ${directory}`)).toMatch(/^2 BAD_FLAG --local: name one of these/);
-  const reset = await kv(`passwd admin --generate --local ${members[1]!.directory.path}`);
+  expect(await kv(`list --local ${stage.directory}`)).toMatch(
+    /^2 BAD_FLAG --local: name one of these/,
+  );
+  const reset = await kv(`passwd admin --generate --local ${stage.members[1]!.directory.path}`);
   const password = /^0 (\S{32})\nset the password of user admin\n$/.exec(reset)![1]!;
   expect(await ask({ user: 'admin', password }, 'ACL', 'WHOAMI')).toBe('admin');
 });

@@ -1,14 +1,9 @@
 import { existsSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
-import { putAndGet, removeDirectory, temporaryDirectory } from '../runtime/testing/cluster.ts';
+import { expect, test } from 'vitest';
+import { putAndGet } from '../runtime/testing/cluster.ts';
+import { folderOfTest } from '../runtime/testing/folders.ts';
 import { markSetBack } from '../runtime/testing/set-back.ts';
 import { startNode } from './node.ts';
-
-async function folder(): Promise<string> {
-  const path = await temporaryDirectory();
-  onTestFinished(() => removeDirectory(path));
-  return path;
-}
 
 test('a node is ready when it is returned, and stopping it leaves no port and no data', async () => {
   const lines: string[] = [];
@@ -23,7 +18,7 @@ test('a node is ready when it is returned, and stopping it leaves no port and no
 });
 
 test('a node restarts from its folder', async () => {
-  const walDir = await folder();
+  const walDir = folderOfTest();
   const first = await startNode({ walDir });
   await putAndGet(first.port, 3);
   await first.stop();
@@ -33,7 +28,7 @@ test('a node restarts from its folder', async () => {
 });
 
 test('a start that fails names the cause and releases its folder', async () => {
-  const [walDir, other] = [await folder(), await folder()];
+  const [walDir, other] = [folderOfTest(), folderOfTest()];
   await using node = await startNode({ walDir });
   await expect(startNode({ walDir })).rejects.toMatchObject({ code: 'DATA_DIR_LOCKED' });
   await expect(startNode({ walDir: other, port: node.port })).rejects.toMatchObject({
@@ -43,7 +38,7 @@ test('a start that fails names the cause and releases its folder', async () => {
 });
 
 test('a folder that is marked as an older copy is refused', async () => {
-  const walDir = await folder();
+  const walDir = folderOfTest();
   const node = await startNode({ walDir });
   await node.stop();
   markSetBack(node.dataDir);

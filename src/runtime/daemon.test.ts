@@ -1,10 +1,9 @@
-import { request as httpRequest } from 'node:http';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../base/assert.ts';
-import { RespConnection } from '../client/resp-connection.ts';
 import { textOf } from '../core/protocol/resp/client.ts';
 import { isSettled, type Member, putAndGet, until } from './testing/cluster.ts';
 import { exposition } from './testing/exposition.ts';
+import { askHttp } from './testing/http.ts';
 import { stageOfTest } from './testing/stage.ts';
 
 const stage = stageOfTest();
@@ -16,16 +15,8 @@ async function ask(member: Member, path: string): Promise<{ status: number; body
 }
 
 /** The status of a GET of exactly this path. */
-function statusOf({ listeners }: Member, path: string): Promise<number> {
-  const options = { host: '127.0.0.1', port: listeners.ports.httpPort, path, agent: false };
-  return new Promise((resolve, reject) => {
-    const request = httpRequest(options, (response) => {
-      response.resume();
-      resolve(response.statusCode ?? 0);
-    });
-    request.on('error', reject).end();
-  });
-}
+const statusOf = async (member: Member, path: string) =>
+  (await askHttp(member, `GET ${path}`)).status;
 
 const isReady = async (member: Member): Promise<boolean> =>
   (await ask(member, '/readyz')).status === 200;
@@ -54,12 +45,11 @@ describe('a cluster of one', () => {
   });
 
   test('tells INFO the facts of its process', async () => {
-    const { port } = stage.members[0]!.listeners.ports;
-    const connection = new RespConnection({ host: '127.0.0.1', port }, { timeoutMs: 60_000 });
+    const connection = stage.connect();
     const before = process.cpuUsage().user / 1e6;
-    const text = textOf(await connection.call('INFO').finally(() => connection.close()))!;
+    const text = textOf(await connection.call('INFO'))!;
     const info = Object.fromEntries(text.split('\r\n').map((line) => line.split(':')));
-    expect(info).toMatchObject({ process_id: `${process.pid}`, tcp_port: `${port}` });
+    expect(info).toMatchObject({ process_id: `${process.pid}`, tcp_port: `${stage.ports.port}` });
     expect(info.run_id).toMatch(/^[0-9a-f]{40}$/);
     expect(Number(info.used_cpu_user)).toBeGreaterThanOrEqual(before);
     expect(Number(info.used_memory_rss)).toBeGreaterThan(2 ** 24);

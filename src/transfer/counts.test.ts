@@ -7,7 +7,6 @@ import { Target } from '../backup/restore/target.ts';
 import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
 import * as importing from '../cli/import.ts';
 import { newProgram, runProgram } from '../cli/program.ts';
-import { HOST } from '../runtime/testing/ports.ts';
 
 const quotaBytes = 60_000;
 /** Small values still fit after a large one has been refused. */
@@ -15,7 +14,6 @@ const PAIRS = Array.from({ length: 2500 }, (_, at) => [
   `key:${at}`,
   'x'.repeat(at % 50 ? 9 : 5000),
 ]);
-const addressOf = ({ members }: LoneNode): string => `${HOST}:${members[0]!.listeners.ports.port}`;
 
 async function filledNode(): Promise<LoneNode> {
   const node = await LoneNode.boot();
@@ -29,7 +27,7 @@ function fileOf(target: LoneNode, name: string, lines: string[]): string {
 }
 
 const SOURCES = {
-  Redis: async () => `redis://${addressOf(await filledNode())}`,
+  Redis: async () => `redis://${(await filledNode()).hostPort}`,
   CSV: (target: LoneNode) => fileOf(target, 'keys.csv', ['key,value', ...PAIRS.map(String)]),
   JSON: (target: LoneNode) =>
     fileOf(
@@ -45,7 +43,7 @@ test.each([
   ['JSON', 1],
 ] as const)('an import from %s into %d groups', async (source, groupCount) => {
   const target = await LoneNode.boot({ quotaBytes, groupCount });
-  const words = ['import', await SOURCES[source](target), '--nodes', addressOf(target)];
+  const words = ['import', await SOURCES[source](target), '--nodes', target.hostPort];
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => {
     write.mockRestore();

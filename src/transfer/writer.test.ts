@@ -67,7 +67,7 @@ test.each(['~* -lease', '~* -rename', '~large'])('a user with %s can write one',
   const node = await LoneNode.boot();
   await node.run(`ACL SETUSER ann on nopass +@read +@write ${rules}`);
   const login = { user: 'ann', password: 'any', environment: false };
-  const client = new ApexClient(HOST, node.members[0]!.listeners.ports.port, login);
+  const client = new ApexClient(HOST, node.ports.port, login);
   onTestFinished(() => client.close());
   await (await begin(node, client)).upload.finish({});
   expect([await node.run('KEYS *'), await node.run('LLEN large')]).toEqual([['large'], 8]);

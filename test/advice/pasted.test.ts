@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Folder } from '../../src/backup/places/folder.ts';
 import { LoneNode } from '../../src/backup/testing/backup-stage.ts';
 import { COMMANDS } from '../../src/cli/command-table.ts';
-import { runToExit } from '../../src/cli/testing/captured.ts';
+import { runCaptured } from '../../src/cli/testing/captured.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { standbyOf } from '../../src/runtime/standby/own-view.ts';
@@ -22,7 +22,7 @@ const KV = `${shellWord(process.execPath)} ${shellWord(MAIN)}`;
 const AWKWARD = "Ann's $HOME (1)";
 
 /** Gets a message. It runs in this process, which saves the start of another. */
-const kv = async (...words: string[]): Promise<string> => (await runToExit(FILES, words)).text;
+const kv = async (...words: string[]): Promise<string> => (await runCaptured(FILES, words)).text;
 
 function paste(line: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve) => {

@@ -1,7 +1,6 @@
 /** The check `backup-encrypted` has the commands, S3 and the real `age`. */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import {
@@ -9,7 +8,8 @@ import {
   generateX25519Identity,
   identityToRecipient,
 } from 'age-encryption';
-import { afterAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { folderOfAll } from '../../runtime/testing/folders.ts';
 import { BackupError } from '../failure.ts';
 import { findArchives } from '../finding.ts';
 import { writeFull } from '../full.ts';
@@ -25,8 +25,7 @@ import { decryptablePlan } from './plan.ts';
 
 const PACE = { intervalMs: 1000, snapshotEveryMs: 16_000, keepMs: 1e9 };
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-kv-keys-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = folderOfAll();
 
 function fileWith(name: string, text: string): string {
   writeFileSync(join(folder, name), text);

@@ -5,14 +5,13 @@ import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import * as inspect from '../../cli/inspect/command.ts';
 import * as recover from '../../cli/recover.ts';
 import * as restore from '../../cli/restore.ts';
-import { runToExit } from '../../cli/testing/captured.ts';
+import { runCaptured } from '../../cli/testing/captured.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { locate } from '../places/place.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
 
-const kv = (...args: string[]) => runToExit([recover, restore, inspect], args);
+const kv = (...args: string[]) => runCaptured([recover, restore, inspect], args);
 
 /** Finds the request whose line in `kv inspect` starts so. */
 async function find(node: LoneNode, start: string) {
@@ -30,16 +29,14 @@ async function stop(node: LoneNode): Promise<void> {
   await node.stop();
 }
 
-const addressOf = (node: LoneNode): string => `${HOST}:${node.members[0]!.listeners.ports.port}`;
-
 async function restored(place: string, ...flags: string[]): Promise<LoneNode> {
   const target = await LoneNode.boot();
-  const http = `${HOST}:${target.members[0]!.listeners.ports.httpPort}`;
+  const http = target.httpHostPort;
   const { status, text } = await kv(
     'restore',
     place,
     '--nodes',
-    addressOf(target),
+    target.hostPort,
     '--http',
     http,
     ...flags,
@@ -95,7 +92,7 @@ test.each([4, 5])(
     const node = await LoneNode.boot({ featureLevel });
     await node.run('RPUSH list a', 'LPOP list');
     const { entry } = await find(node, 'LPOP');
-    const later = new ApexClient(addressOf(node), { environment: false });
+    const later = new ApexClient(node.hostPort, { environment: false });
     await later.callAll([
       ['LEASE', 'GUARD', 'lock', await node.lease('lock')],
       ['RPUSH', 'list', 'b'],
@@ -128,7 +125,7 @@ test('restore leaves out an entry that a later snapshot of the archive has', asy
     'restore',
     join(folder, 'full.apexkv'),
     '--nodes',
-    addressOf(some),
+    some.hostPort,
     '--skip-entry',
     entry,
   );
@@ -192,7 +189,7 @@ test('restore does not claim that a recovered file has the entry that it lacks',
   await stop(node);
   const file = join(node.directory, 'recovered.apexkv');
   await kv('recover', node.path, ...skip, '--to', file);
-  expect(await kv('restore', file, ...skip, '--nodes', addressOf(target))).toEqual({
+  expect(await kv('restore', file, ...skip, '--nodes', target.hostPort)).toEqual({
     status: 2,
     text: expect.stringContaining('Give the flag only to `kv recover`'),
   });

@@ -4,37 +4,26 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as backingUp from '../../cli/backup.ts';
-import { newProgram, runProgram } from '../../cli/program.ts';
 import * as restoring from '../../cli/restore.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { runQuietly } from '../../cli/testing/captured.ts';
 import { Changes } from '../../transfer/etcd/changes.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import { parseEtcdUrl } from '../../transfer/etcd/url.ts';
 import { Folder } from '../places/folder.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
-import { ALL, addressOf, ask, list, pairsIn, put } from '../testing/etcd-keys.ts';
+import { ALL, ask, list, pairsIn, put } from '../testing/etcd-keys.ts';
 import { EtcdTarget } from './etcd-target.ts';
 
 const CONFIG = { key: btoa('/c/'), range_end: btoa('/c0') };
 
-async function kv(...args: string[]) {
-  const spies = [process.stdout, process.stderr].map((it) =>
-    vi.spyOn(it, 'write').mockReturnValue(true),
-  );
-  const showing = vi.spyOn(Progress.prototype, 'show').mockReturnValue();
-  const exit = (await runProgram(newProgram([restoring, backingUp]), args)) ?? process.exitCode;
-  const [listed, said] = spies.map(({ mock }) => mock.calls.map(([chunk]) => chunk).join(''));
-  for (const spy of [...spies, showing]) spy.mockRestore();
-  process.exitCode = undefined;
-  return { exit, listed: listed!, said: said! };
-}
+const kv = (...args: string[]) => runQuietly([restoring, backingUp], args);
 
 async function start(groupCount = 1) {
   const node = await LoneNode.boot({ groupCount });
   const folder = join(node.directory, 'backups');
   for (const key of ['/c/a', '/c/b', '/other']) await put(node, key, 'old');
   const restore = (flags: string) =>
-    kv('restore', folder, `--nodes=${addressOf(node)}`, ...flags.split(' '));
+    kv('restore', folder, `--nodes=${node.hostPort}`, ...flags.split(' '));
   return { node, folder, restore, backUp: () => node.backUp(new Folder(folder)) };
 }
 
@@ -50,7 +39,7 @@ test.each([1, 3])(
     await node.run('FLUSHALL');
     const after = await revisionOf(node);
     const client = new EtcdClient({
-      ...parseEtcdUrl(`etcd://${addressOf(node)}`)!,
+      ...parseEtcdUrl(`etcd://${node.hostPort}`)!,
       tls: null,
       timeoutMs: 30_000,
     });
@@ -231,10 +220,10 @@ test("another tool's file is named with the command that loads it, and is not ca
   ] as const) {
     const path = join(node.directory, name);
     writeFileSync(path, bytes);
-    const { said } = await kv('restore', path, `--nodes=${addressOf(node)}`);
+    const { said } = await kv('restore', path, `--nodes=${node.hostPort}`);
     expect(said).toContain(`${path} is ${kind}. Run \`kv import ${path} `);
     expect(said).not.toContain('DAMAGED');
   }
-  const { said } = await kv('restore', node.directory, `--nodes=${addressOf(node)}`);
+  const { said } = await kv('restore', node.directory, `--nodes=${node.hostPort}`);
   expect(said).toContain('nightly.db.gz is a snapshot of etcd');
 });

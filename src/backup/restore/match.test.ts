@@ -3,7 +3,6 @@ import { expect, test, vi } from 'vitest';
 import { newProgram, runProgram } from '../../cli/program.ts';
 import * as restoring from '../../cli/restore.ts';
 import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { Folder } from '../places/folder.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
@@ -49,7 +48,7 @@ test('keys go under another prefix or database, and the present ones stay', asyn
   const { '0 Ã©[1]a': a, '0 Ã©[1]b': b, '0 Ã©1c': c } = await dump(node.client);
   await node.run('SET é[1]a new', 'DEL é[1]b');
   const present = await dump(node.client);
-  const nodes = `--nodes=${HOST}:${node.members[0]!.listeners.ports.port}`;
+  const nodes = `--nodes=${node.hostPort}`;
   const quiet = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   for (const flags of [
     '--prefix é[1] --to-prefix old:',

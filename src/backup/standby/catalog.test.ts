@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest';
 import { ANONYMOUS } from '../../client/access.ts';
 import { HASH_START } from '../../core/access/rules.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { Overtaken } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
@@ -64,7 +63,7 @@ test.each([5, 6])(
       new Transcript(),
     ];
     await node.run(...add('early', 'late'));
-    const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
+    const address = node.address();
     const fence = await Fence.open([address], TIMEOUT_MS, ANONYMOUS);
     const sink = await CommandSink.begin(fence);
     await removeUsers(sink, ['early'], progress);
@@ -88,8 +87,7 @@ test.each([
     await node.run(`ACL SETUSER admin on ${OWN} ~* +@all`, `ACL SETUSER app on ${OWN} ~* +@read`);
     const listed = async () => ((await node.run('ACL LIST')) as string[]).join('\n');
     const theirs = (await listed()).replaceAll(OWN!, THEIRS!).replace(/^user (\S+)/gm, '$1 0');
-    const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
-    const fence = await Fence.open([address], TIMEOUT_MS, ANONYMOUS);
+    const fence = await Fence.open([node.address()], TIMEOUT_MS, ANONYMOUS);
     const sink = await CommandSink.begin(fence);
     sink.write(0, ['FOLLOW', 'USERS', theirs], 0);
     await sink.drain();

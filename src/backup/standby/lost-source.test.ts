@@ -1,7 +1,6 @@
 /** An interrupted copy has no marks that name its source, so only the counts of keys protect it. */
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import { cutOverFromEtcd } from '../../transfer/etcd/cut-over.ts';
 import { EtcdFeed } from '../../transfer/etcd/feed.ts';
@@ -41,7 +40,7 @@ test("a forced copy removes etcd's keys, also if its source has never had any", 
 
 test('an importer keeps the keys that an etcd has lost, and its advice opens the cluster', async () => {
   const { source, target, sides, progress } = await interrupted();
-  const url = parseEtcdUrl(`etcd://${HOST}:${source.members[0]!.listeners.ports.port}`)!;
+  const url = parseEtcdUrl(`etcd://${source.hostPort}`)!;
   const client = new EtcdClient({ ...url, tls: null, timeoutMs: TIMEOUT_MS });
   onTestFinished(() => client.close());
   const feed = new EtcdFeed(client, sides.fence, false, progress);

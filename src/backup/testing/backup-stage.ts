@@ -178,8 +178,7 @@ export class LoneNode extends Stage {
   }
 
   source(): Promise<Source> {
-    const address = { host: HOST, port: this.members[0]!.listeners.ports.httpPort };
-    return Source.open([address], { tls: null, login: null });
+    return Source.open([this.address(1, 'httpPort')], { tls: null, login: null });
   }
 
   async backUp(place: Place = new MemoryPlace(), name = 'full.apexkv'): Promise<Plan> {

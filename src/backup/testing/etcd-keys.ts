@@ -1,5 +1,4 @@
 /** Reads and writes etcd's keys at a lone node, through its JSON gateway. */
-import { HOST } from '../../runtime/testing/ports.ts';
 import type { LoneNode } from './backup-stage.ts';
 
 interface Reply {
@@ -14,11 +13,8 @@ interface Reply {
 
 export const ALL = { key: btoa('\0'), range_end: btoa('\0') };
 
-export const addressOf = ({ members }: LoneNode): string =>
-  `${HOST}:${members[0]!.listeners.ports.port}`;
-
 export async function ask(node: LoneNode, path: string, body: object): Promise<Reply> {
-  const url = `http://${addressOf(node)}/v3/${path}`;
+  const url = `http://${node.hostPort}/v3/${path}`;
   const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
   return (await response.json()) as Reply;
 }

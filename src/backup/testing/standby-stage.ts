@@ -20,16 +20,13 @@ export const TIMEOUT_MS = 30_000;
 export async function start(from: number | LoneNode, to: number | LoneNode) {
   const source = from instanceof LoneNode ? from : await LoneNode.boot({ groupCount: from });
   const target = to instanceof LoneNode ? to : await LoneNode.boot({ groupCount: to });
-  const addressOf = ({ members }: LoneNode, port: 'port' | 'httpPort') => [
-    { host: HOST, port: members[0]!.listeners.ports[port] },
-  ];
   const progress = new Transcript();
-  const [nodes, http] = [addressOf(source, 'port'), addressOf(source, 'httpPort')];
+  const [nodes, http] = [[source.address()], [source.address(1, 'httpPort')]];
   const cluster = { nodes, http, access: ANONYMOUS, timeoutMs: TIMEOUT_MS };
   const origin = await ClusterOrigin.open(cluster, progress);
   const old = await origin.fence();
-  const fence = await Fence.open(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
-  const connection = new ClusterConnection(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
+  const fence = await Fence.open([target.address()], TIMEOUT_MS, ANONYMOUS);
+  const connection = new ClusterConnection([target.address()], TIMEOUT_MS, ANONYMOUS);
   onTestFinished(async () => {
     connection.close();
     await Promise.all([old.close(), fence.close()]);

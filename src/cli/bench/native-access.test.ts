@@ -1,22 +1,20 @@
 /** The native load with TLS and a login, against `node:tls` in front of a small server. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import tls from 'node:tls';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Access } from '../../client/access.ts';
 import { tinyServers } from '../../client/testing/open-servers.ts';
 import { loadAddonWithTls } from '../../runtime/native/load.ts';
 import { TestAuthority } from '../../runtime/testing/certificates.ts';
+import { folderOfAll } from '../../runtime/testing/folders.ts';
 import { runNativeShares } from './native-run.ts';
 import { type Plan, sharesOf } from './plan.ts';
 import { PLAN } from './testing/plan-fixture.ts';
 
 const { addon, reason } = loadAddonWithTls();
 const serve = tinyServers();
-const folder = mkdtempSync(join(tmpdir(), 'apex-native-access-'));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = folderOfAll();
 const authority = await TestAuthority.create(folder);
 const [shown, user] = [await authority.server(['127.0.0.1']), await authority.user('app')];
 const TLS = { caFile: user.ca, certFile: user.cert, keyFile: user.key, serverName: null };

@@ -15,11 +15,10 @@ import { runRepl } from './repl.ts';
 import { runScript } from './script.ts';
 
 const stage = stageOfAll(1);
-const port = (): number => stage.members[0]!.listeners.ports.port;
 let connector: ClusterConnector;
 
 beforeEach(async () => {
-  connector = new ClusterConnector([{ host: '127.0.0.1', port: port() }], 60_000);
+  connector = new ClusterConnector([stage.address()], 60_000);
   await connector.client.callAll([
     ['FLUSHALL'],
     ['HSET', 'h', 'f', 'v'],
@@ -120,9 +119,9 @@ test('Ctrl-C ends a wait, and the prompt goes on', async () => {
 test('APEX_NODES names the cluster, an argument overrides it, and -inf is no option', async () => {
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   const kv = (...words: string[]) => runProgram(newProgram([clientCommand]), ['client', ...words]);
-  vi.stubEnv('APEX_NODES', `127.0.0.1:${port()}`);
+  vi.stubEnv('APEX_NODES', stage.hostPort);
   await kv('ZRANGEBYSCORE', 'z', '-inf', '+inf');
   vi.stubEnv('APEX_NODES', 'no address');
-  await kv(`127.0.0.1:${port()}`, 'HGET', 'h', 'f');
+  await kv(stage.hostPort, 'HGET', 'h', 'f');
   expect(write.mock.calls.map(([bytes]) => `${bytes}`)).toEqual(['m\n', 'v\n']);
 });

@@ -19,10 +19,9 @@ import { runScript } from './script.ts';
 import { valueSource } from './value-files.ts';
 
 const stage = stageOfAll(1);
-const port = (): number => stage.members[0]!.listeners.ports.port;
 
 function open(form: Form = 'text', input: 'prompt' | 'script' = 'script', isTTY = false) {
-  const connector = new ClusterConnector([{ host: '127.0.0.1', port: port() }], 60_000);
+  const connector = new ClusterConnector([stage.address()], 60_000);
   onTestFinished(() => connector.client.close());
   const said = { out: '', err: '' };
   const [stdout, stderr] = (['out', 'err'] as const).map((name) =>
@@ -153,16 +152,7 @@ describe('a subscription', () => {
   });
 
   test('as a single command, SIGINT closes the JSON array', async () => {
-    const words = [
-      'client',
-      `127.0.0.1:${port()}`,
-      '-o',
-      'json',
-      '--timeout',
-      '1m',
-      'SUBSCRIBE',
-      'ch',
-    ];
+    const words = ['client', stage.hostPort, '-o', 'json', '--timeout', '1m', 'SUBSCRIBE', 'ch'];
     const child = spawn(process.execPath, [MAIN, ...words]);
     onTestFinished(() => void child.kill('SIGKILL'));
     let printed = '';

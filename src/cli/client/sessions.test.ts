@@ -1,9 +1,9 @@
 /** The prompt, the script and the console, each against a real node. */
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { folderOfTest } from '../../runtime/testing/folders.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
 import { isBasicCommand } from './commands/table.ts';
@@ -18,22 +18,14 @@ import { runScript } from './script.ts';
 import type { Shell } from './shell.ts';
 import { firstDifference, TRANSCRIPT_COMMANDS } from './testing/transcript.ts';
 
-const toClose: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const close of toClose.splice(0).reverse()) await close();
-});
-
 const stage = stageOfAll(1);
 let connector: ClusterConnector;
 let client: Client;
 
 beforeEach(async () => {
-  connector = new ClusterConnector(
-    [{ host: '127.0.0.1', port: stage.members[0]!.listeners.ports.port }],
-    60_000,
-  );
+  connector = new ClusterConnector([stage.address()], 60_000);
   client = connector.client;
-  toClose.push(() => client.close());
+  onTestFinished(() => client.close());
   await client.call(['FLUSHALL']);
 });
 
@@ -64,12 +56,6 @@ function textOf(stream: PassThrough): string {
   let text = '';
   for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) text += chunk.toString();
   return text;
-}
-
-function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-'));
-  toClose.push(() => rmSync(folder, { recursive: true }));
-  return folder;
 }
 
 describe('a script', () => {
@@ -174,7 +160,7 @@ describe('the prompt', () => {
   }
 
   test('answers line by line and saves the history', async () => {
-    const file = join(temporaryFolder(), 'state', 'history');
+    const file = join(folderOfTest(), 'state', 'history');
     expect(await type('put k v\rGET k\r secret\rquit\r', file)).toBe(
       'OK\nv\nUNKNOWN_COMMAND "secret"; HELP lists the commands\n',
     );
@@ -185,13 +171,13 @@ describe('the prompt', () => {
   });
 
   test('Ctrl-C clears the line, and quits on an empty one', async () => {
-    const file = join(temporaryFolder(), 'history');
+    const file = join(folderOfTest(), 'history');
     expect(await type('PUT k wrong\x03PING\r', file)).toBe('PONG\n');
     expect(await type('\x03', file)).toBe('');
   });
 
   test('a pasted Unicode separator does not end the line', async () => {
-    const file = join(temporaryFolder(), 'history');
+    const file = join(folderOfTest(), 'history');
     const said = await type('PUT k a\u2028b\u2029c\rGET k\r', file);
     expect(said).toBe('OK\na\u2028b\u2029c\n');
   });
@@ -199,7 +185,7 @@ describe('the prompt', () => {
   test.each(['{\n\t"a": "\\"}é",\n\n  "b": [1]\n}', '[1,\n2]', '[{"a":\n1}]'])(
     'pasted JSON is one value: %j',
     async (json) => {
-      const file = join(temporaryFolder(), 'history');
+      const file = join(folderOfTest(), 'history');
       const keys = `PUT k ${json}\nGET k\n`.replaceAll('\n', '\r');
       expect(await type(keys, file)).toBe(`OK\n${json}\n`);
       expect(loadHistory(file)).toHaveLength(2);
@@ -211,16 +197,16 @@ describe('the prompt', () => {
     ['PUT k {\r\x03GET k\r', /^MALFORMED .* not closed.*\n\(nil\)\n$/],
     ['PUT k {\r', /^MALFORMED .* not closed.*\n$/],
   ])('broken JSON stores nothing: %j', async (keys, answers) => {
-    expect(await type(keys, join(temporaryFolder(), 'history'))).toMatch(answers);
+    expect(await type(keys, join(folderOfTest(), 'history'))).toMatch(answers);
   });
 
   test('other values with brackets end with their line', async () => {
     const keys = ['"{"', '{"a":1}', '[draft', 'a {'].map((value) => `PUT k ${value}\r`).join('');
-    expect(await type(keys, join(temporaryFolder(), 'history'))).toBe('OK\n'.repeat(4));
+    expect(await type(keys, join(folderOfTest(), 'history'))).toBe('OK\n'.repeat(4));
   });
 
   test('a transaction that is left open is reported', async () => {
-    const said = await type('MULTI\rPUT k v\r', join(temporaryFolder(), 'history'));
+    const said = await type('MULTI\rPUT k v\r', join(folderOfTest(), 'history'));
     expect(said).toMatch(/^OK\nQUEUED\nMALFORMED MULTI without EXEC/);
   });
 });

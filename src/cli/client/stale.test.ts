@@ -8,7 +8,7 @@ import { Console } from './console.ts';
 const stage = stageOfAll(3);
 
 test('keys, values and expiry can be read with STALE without a quorum', async () => {
-  const { port } = stage.members[0]!.listeners.ports;
+  const { port } = stage.ports;
   const connector = new ClusterConnector([{ host: '127.0.0.1', port }], 60_000);
   onTestFinished(() => connector.client.close());
   const console = new Console(connector);

@@ -20,7 +20,7 @@ beforeAll(() => {
 
 /** `kv` in the shell line is the client. Returns what the key `k` holds afterwards. */
 async function outcomeOf(line: string) {
-  const { port } = stage.members[0]!.listeners.ports;
+  const { port } = stage.ports;
   const client = openClient([{ host: '127.0.0.1', port }], 60_000);
   await client.put('k', 'old');
   const script = `kv() { "$0" "$MAIN" client 127.0.0.1:${port} "$@"; }; ${line}`;

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
+import { folderOfAll } from '../../runtime/testing/folders.ts';
 import { timeoutOption } from '../options/arguments.ts';
 import { addServeFlags, readServeFlags, serveOptions } from '../serve/flags.ts';
 import { runCaptured } from '../testing/captured.ts';
@@ -11,9 +11,8 @@ import { addFileCommands } from './commands.ts';
 import { explainForeignFlags } from './foreign-flags.ts';
 import { unknownVariables } from './variables.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-kv-'));
+const folder = folderOfAll();
 const path = join(folder, 'kv.yaml');
-afterAll(() => rmSync(folder, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 
 const quiet = () => new Command().exitOverride().configureOutput({ writeErr() {} });
@@ -29,9 +28,7 @@ async function check(content: string, ...words: string[]) {
     [{ register: addFileCommands }],
     ['check', path, ...words],
   );
-  const { exitCode = status } = process;
-  process.exitCode = undefined;
-  return { status: exitCode, text: text.replaceAll(path, 'FILE') };
+  return { status, text: text.replaceAll(path, 'FILE') };
 }
 
 const CLEAN = 'port: 7100\ndebug: true\ndirect-reads: off\npeers: a:1:2,b:1:3\nquota: 512MiB\n';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { folderOfTest } from '../../runtime/testing/folders.ts';
 import { entriesIn, type TextFile } from './entries.ts';
 import { translate } from './translate.ts';
 
@@ -140,8 +140,7 @@ test("a Sentinel's file is refused, and the message has its masters' names", () 
 
 /** Translates the first of these files. DIR stands for their folder. */
 function translatedAmong(files: Readonly<Record<string, string>>) {
-  const folder = mkdtempSync(join(tmpdir(), 'apex-translate-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = folderOfTest();
   const written = Object.entries(files).map(([name, content]) => {
     const file = { path: join(folder, name), text: content.replaceAll('DIR', folder) };
     mkdirSync(dirname(file.path), { recursive: true });

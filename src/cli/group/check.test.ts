@@ -2,7 +2,6 @@ import { expect, test, vi } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import * as groups from '../group.ts';
 import { newProgram, runProgram } from '../program.ts';
@@ -27,10 +26,8 @@ const REQUESTS: Readonly<Record<string, string | null>> = {
   'EVAL #!lua\tflags=no-cluster\nreturn(1) 1 a': 'no-cluster in a script',
 };
 
-const addressOf = (node: LoneNode) => ({ host: HOST, port: node.members[0]!.listeners.ports.port });
-
 async function isRefused(node: LoneNode, request: string): Promise<boolean> {
-  const connection = new ClusterConnection([addressOf(node)], 60_000, { tls: null, login: null });
+  const connection = new ClusterConnection([node.address()], 60_000, { tls: null, login: null });
   const wordsOf = (line: string) => line.split(' ').map((word) => word.replace('\t', ' '));
   const replies = await connection.send(request.split(';').map(wordsOf));
   connection.close();
@@ -61,10 +58,10 @@ test('kv group check sums requests that differ only in numbers, also those of a 
     vi.spyOn(it, 'write').mockReturnValue(true),
   );
   const others = process.listeners('SIGINT');
-  const args = ['group', 'check', '--for=1h', `--nodes=${HOST}:${addressOf(node).port}`];
+  const args = ['group', 'check', '--for=1h', `--nodes=${node.hostPort}`];
   const checking = runProgram(newProgram([groups]), args);
   await until(() => process.listenerCount('SIGINT') > others.length);
-  const connection = new ClusterConnection([addressOf(node)], 60_000, { tls: null, login: null });
+  const connection = new ClusterConnection([node.address()], 60_000, { tls: null, login: null });
   await connection.send([1, 2, 3].map((at) => ['MSET', `user:${at}`, '', `cart:${at}`, '']));
   connection.close();
   await node.client.getMany(['a', 'b']);

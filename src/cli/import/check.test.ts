@@ -4,23 +4,19 @@ import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { put } from '../../backup/testing/etcd-keys.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { adviseQuota } from '../../transfer/quota-advice.ts';
 import { entriesIn } from '../configuration/entries.ts';
 import { translate } from '../configuration/translate.ts';
 import * as importing from '../import.ts';
-import { runToExit } from '../testing/captured.ts';
+import { runCaptured } from '../testing/captured.ts';
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
-const addressOf = (node: LoneNode): string => `${HOST}:${node.members[0]!.listeners.ports.port}`;
-
 /** Sends the lines in Redis' protocol, and returns the texts of the last reply. */
 async function send(node: LoneNode, ...lines: string[]) {
-  const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
-  const connection = new ClusterConnection([address], 60_000, ANONYMOUS);
+  const connection = new ClusterConnection([node.address()], 60_000, ANONYMOUS);
   const texts: (string | null)[][] = [];
   for (const line of lines) {
     const [reply] = await connection.send([line.split(' ')]);
@@ -32,17 +28,17 @@ async function send(node: LoneNode, ...lines: string[]) {
 }
 
 const check = async (url: string, ...flags: string[]): Promise<string> =>
-  (await runToExit([importing], ['import', url, '--check', ...flags])).text;
+  (await runCaptured([importing], ['import', url, '--check', ...flags])).text;
 
 test('the check advises the settings that the translation has, and only ever a higher quota', async () => {
   const [source, target] = [await LoneNode.boot({ quotaBytes: 3 * GIB }), await LoneNode.boot()];
-  const url = `redis://${addressOf(source)}`;
+  const url = `redis://${source.hostPort}`;
   expect(await check(url)).toMatch(/^quota .*; the default quota of 1GiB is enough$/m);
 
   const lines = ['maxmemory 2gb', 'timeout 300', 'maxclients 500', 'notify-keyspace-events AK'];
   await send(source, ...lines.map((line) => `CONFIG SET ${line}`));
   expect(await check(url)).toMatch(/^quota .* 2048 MiB or more$/m);
-  const report = await check(url, '--to', addressOf(target));
+  const report = await check(url, '--to', target.hostPort);
   const [, quota] = /`kv config set quota (\S+) /.exec(report)!;
   await send(target, `CONFIG SET quota ${quota}`, ...report.match(/CONFIG SET .*/g)!);
   const { text } = translate({ path: 'redis.conf', text: lines.join('\n') }).finish();
@@ -54,11 +50,11 @@ test('the check advises the settings that the translation has, and only ever a h
   expect(await send(target, 'CONFIG GET *')).toEqual(advised);
 
   await send(target, 'CONFIG SET quota 4GiB');
-  for (const from of [url, `etcd://${addressOf(source)}`]) {
-    const enough = await check(from, '--to', addressOf(target));
+  for (const from of [url, `etcd://${source.hostPort}`]) {
+    const enough = await check(from, '--to', target.hostPort);
     expect(enough).toMatch(/^quota .* has a quota of 4GiB, which is enough$/m);
   }
-  expect(await check(`etcd://${addressOf(source)}`)).toMatch(/^quota .* 3072 MiB or more$/m);
+  expect(await check(`etcd://${source.hostPort}`)).toMatch(/^quota .* 3072 MiB or more$/m);
 });
 
 test.each([
@@ -76,13 +72,13 @@ test('the advised maxmemory holds the keys of both APIs, whichever moves second'
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
   await send(source, 'CONFIG SET maxmemory 2mb', 'SET cart book');
   for (const key of ['a', 'b', 'c']) await put(target, key, 'v'.repeat(MIB));
-  const to = ['--to', addressOf(target)];
+  const to = ['--to', target.hostPort];
   const advice = `CONFIG SET maxmemory ${4 * MIB}`;
-  expect(await check(`redis://${addressOf(source)}`, ...to)).toContain(advice);
+  expect(await check(`redis://${source.hostPort}`, ...to)).toContain(advice);
 
   await send(target, advice);
   await put(source, 'd', 'v'.repeat(MIB));
-  const url = `etcd://${addressOf(source)}`;
+  const url = `etcd://${source.hostPort}`;
   const [, size] = /`kv config set maxmemory (\S+) /.exec(await check(url, ...to))!;
   await send(target, `CONFIG SET maxmemory ${size}`);
   expect(await check(url, ...to)).not.toContain('maxmemory');
@@ -90,7 +86,7 @@ test('the advised maxmemory holds the keys of both APIs, whichever moves second'
 
 test("the check does not pass over etcd's quota of 2 GiB, which its file may name", async () => {
   const source = await LoneNode.boot({ quotaBytes: 2 * GIB });
-  expect(await check(`etcd://${addressOf(source)}`)).toContain('quota-backend-bytes, keep that');
+  expect(await check(`etcd://${source.hostPort}`)).toContain('quota-backend-bytes, keep that');
 });
 
 test("several groups divide the default quota, and etcd's keys get one share", () => {

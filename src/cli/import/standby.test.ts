@@ -5,15 +5,9 @@ import { expectReplaced, start, TIMEOUT_MS } from '../../backup/testing/standby-
 import { ANONYMOUS } from '../../client/access.ts';
 import { standbyOf } from '../../runtime/standby/own-view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { parseRedisUrl } from '../../transfer/redis/url.ts';
 import { type ClusterFlags, fromCluster } from './cluster.ts';
 import { runStep } from './live.ts';
-
-const addressOf = ({ members }: LoneNode, port: 'port' | 'httpPort') => ({
-  host: HOST,
-  port: members[0]!.listeners.ports[port],
-});
 
 function step(
   from: LoneNode,
@@ -21,8 +15,8 @@ function step(
   flags: Partial<ClusterFlags>,
   progress = new Transcript(),
 ) {
-  const places = { to: [addressOf(to, 'port')], http: [addressOf(from, 'httpPort')] };
-  const url = `apex://${HOST}:${addressOf(from, 'port').port}`;
+  const places = { to: [to.address()], http: [from.address(1, 'httpPort')] };
+  const url = `apex://${from.hostPort}`;
   return fromCluster(url, { ...places, ...flags, timeout: TIMEOUT_MS }, progress);
 }
 
@@ -31,11 +25,11 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
   await source.run('SET kept 1');
   await follow();
   await miss(async () => {});
-  const url = parseRedisUrl(`redis://${HOST}:${addressOf(source, 'port').port}`)!;
+  const url = parseRedisUrl(`redis://${source.hostPort}`)!;
   const redis = { url, tls: null, timeoutMs: TIMEOUT_MS, password: '' };
   const move = {
     redis,
-    to: [addressOf(target, 'port')],
+    to: [target.address()],
     access: ANONYMOUS,
     isTargetNamed: true,
     isForced: false,
@@ -53,25 +47,23 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
   expect(await target.run('INCR kept')).toBe(2);
 });
 
-const nameOf = (node: LoneNode): string => `${HOST}:${addressOf(node, 'port').port}`;
-
 test('a promotion asks both kinds of ports, and all steps give one advice for a rebuilt source', async () => {
   const { source, target, follow, miss } = await start(1, 1);
   await follow();
   await miss(async () => {});
   await expect(step(source, target, { promote: true })).rejects.toThrow(
-    `\`kv standby switch-over apex://${nameOf(source)} --to ${nameOf(target)}`,
+    `\`kv standby switch-over apex://${source.hostPort} --to ${target.hostPort}`,
   );
   await expect(step(source, target, { promote: true, http: [] })).rejects.toThrow(
-    `${nameOf(source)} still answers on its client port`,
+    `${source.hostPort} still answers on its client port`,
   );
 
   const rebuilt = await LoneNode.boot();
-  const advice = `\`kv standby promote apex://${nameOf(rebuilt)} --to ${nameOf(target)} --force`;
+  const advice = `\`kv standby promote apex://${rebuilt.hostPort} --to ${target.hostPort} --force`;
   for (const name of ['promote', 'cutOver', 'follow']) {
     await expect(step(rebuilt, target, { [name]: true })).rejects.toThrow(advice);
   }
-  const http = [addressOf(source, 'httpPort')];
+  const http = [source.address(1, 'httpPort')];
   await expect(step(rebuilt, target, { reopen: true, http })).rejects.toThrow(/HTTP ports belong/);
   await expect(target.run('SET a 1')).rejects.toThrow(/READ_ONLY/);
   await step(rebuilt, target, { promote: true, force: true });
@@ -83,7 +75,7 @@ test('a reopening of the wrong side fails, and names the command for the right o
   await follow();
   await step(source, target, { cutOver: true });
   await ended();
-  const advice = `\`kv standby reopen apex://${nameOf(source)} --to ${nameOf(target)} --force\``;
+  const advice = `\`kv standby reopen apex://${source.hostPort} --to ${target.hostPort} --force\``;
   for (const flags of [
     { follow: true },
     { reopen: true },
@@ -124,7 +116,7 @@ test('following into a former source advises going back, which saves its writes'
   const [old, active] = [await LoneNode.boot(), await LoneNode.boot()];
   await old.run('SET a 1');
   await expect(step(active, old, { follow: true })).rejects.toThrow(
-    `\`kv standby go-back apex://${nameOf(active)} --to ${nameOf(old)} --save FILE`,
+    `\`kv standby go-back apex://${active.hostPort} --to ${old.hostPort} --save FILE`,
   );
 });
 
@@ -134,11 +126,11 @@ test('a wrong address does not promote a standby whose importer reaches the sour
   const view = () => standbyOf(target.members[0]!.daemon.node.state)!;
   await until(() => view().lagMs !== null);
   const gone = await LoneNode.boot();
-  const [url, http] = [`apex://${nameOf(gone)}`, [addressOf(gone, 'httpPort')]];
+  const [url, http] = [`apex://${gone.hostPort}`, [gone.address(1, 'httpPort')]];
   await gone.client.close();
   await gone.stop();
   const flags = {
-    to: [addressOf(target, 'port')],
+    to: [target.address()],
     http,
     promote: true,
     timeout: TIMEOUT_MS,

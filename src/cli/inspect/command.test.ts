@@ -22,7 +22,6 @@ async function stopped() {
   await node.stop();
   const inspect = async (...flags: string[]): Promise<string> => {
     const { text } = await runCaptured([command], ['inspect', node.path, ...flags]);
-    process.exitCode = undefined;
     return text;
   };
   return { path: node.path, hash, inspect };

@@ -1,35 +1,31 @@
-import { Command } from 'commander';
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import { ignoredFlags } from '../../runtime/log/ignored-flags.ts';
-import { addServeFlags, readServeFlags } from './flags.ts';
+import { serveFlagsOf } from '../testing/serve-flags.ts';
 import { askedOf, nodeConfigOf } from './node-config.ts';
 
-function flagsOf(...words: string[]) {
-  const command = addServeFlags(new Command().exitOverride().configureOutput({ writeErr() {} }));
-  return readServeFlags(command.parse(words, { from: 'user' }));
-}
-
 const ignored = (groupCount: number, ...words: string[]): string[] =>
-  ignoredFlags(askedOf(flagsOf(...words)), {
+  ignoredFlags(askedOf(serveFlagsOf(...words)), {
     settings: { ...DEFAULT_SETTINGS, groupCount } as Settings,
     policy: groupCount > 1 ? DEFAULT_POLICY : null,
     notifications: null,
   });
 
 test('the flags of groups reach the node, which has one more group for the catalog', () => {
-  const flags = flagsOf(...'--groups 12 --zone eu-1a --replicas 5 --heal-after 1h30m'.split(' '));
+  const flags = serveFlagsOf(
+    ...'--groups 12 --zone eu-1a --replicas 5 --heal-after 1h30m'.split(' '),
+  );
   const config = nodeConfigOf(flags, '1');
   expect(config).toMatchObject({ zone: 'eu-1a', replicas: 5, healAfterMs: 5_400_000 });
   expect(config.settings.groupCount).toBe(13);
-  expect(nodeConfigOf(flagsOf('--groups', '1'), '1').settings).toEqual(DEFAULT_SETTINGS);
+  expect(nodeConfigOf(serveFlagsOf('--groups', '1'), '1').settings).toEqual(DEFAULT_SETTINGS);
 });
 
 test('groups share the default quota, and each has one that is named', () => {
   const mibOf = (...words: string[]): number =>
-    nodeConfigOf(flagsOf('--groups', '12', ...words), '1').settings.quotaBytes / 2 ** 20;
+    nodeConfigOf(serveFlagsOf('--groups', '12', ...words), '1').settings.quotaBytes / 2 ** 20;
   expect([mibOf(), mibOf('--quota', '1GiB')]).toEqual([85, 1024]);
 });
 
@@ -41,7 +37,7 @@ test.each([
   ['--heal-after', '10'],
   ['--zone', 'a b'],
 ])('%s %s is refused', (...words) => {
-  expect(() => flagsOf(...words)).toThrow(/Expected/);
+  expect(() => serveFlagsOf(...words)).toThrow(/Expected/);
 });
 
 test('a node says which of its flags the cluster has overruled', () => {
@@ -60,15 +56,15 @@ test('a node says which of its flags the cluster has overruled', () => {
 });
 
 test('--await-restore closes a new cluster, and is reported only where the cluster formed open', () => {
-  const asked = askedOf(flagsOf('--await-restore'));
-  const { settings } = nodeConfigOf(flagsOf('--await-restore'), '1');
+  const asked = askedOf(serveFlagsOf('--await-restore'));
+  const { settings } = nodeConfigOf(serveFlagsOf('--await-restore'), '1');
   expect(settings.awaitsRestore).toBe(true);
   expect(
     ignoredFlags(asked, { settings: settings as Settings, policy: null, notifications: null }),
   ).toEqual([]);
   expect(ignored(1, '--await-restore')).toEqual([expect.stringContaining('has no effect')]);
   vi.stubEnv('APEX_AWAIT_RESTORE', 'false');
-  const { awaitRestore } = flagsOf();
+  const { awaitRestore } = serveFlagsOf();
   vi.unstubAllEnvs();
   expect(awaitRestore).toBe(false);
 });

@@ -1,20 +1,23 @@
 /** Daemons that restart with flags which disagree with their directories, and what the tools say. */
-import { Command } from 'commander';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EXIT } from '../../base/exit.ts';
-import { SYSTEM_CLOCK } from '../../runtime/clock.ts';
 import { Daemon } from '../../runtime/daemon.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
-import { DaemonLog } from '../../runtime/log/log.ts';
-import { bestImplementation } from '../../runtime/native/choice.ts';
 import { openListeners } from '../../runtime/net/listeners.ts';
-import { good, removeDirectory, temporaryDirectory, until } from '../../runtime/testing/cluster.ts';
+import {
+  good,
+  removeDirectory,
+  temporaryDirectory,
+  until,
+  usualOptions,
+} from '../../runtime/testing/cluster.ts';
 import { freePort, HOST } from '../../runtime/testing/ports.ts';
 import * as doctor from '../doctor.ts';
 import * as member from '../member.ts';
-import { newProgram, runProgram } from '../program.ts';
 import * as status from '../status.ts';
-import { addServeFlags, readServeFlags, type ServeFlags } from './flags.ts';
+import { runCaptured } from '../testing/captured.ts';
+import { serveFlagsOf } from '../testing/serve-flags.ts';
+import type { ServeFlags } from './flags.ts';
 import { joinProblem } from './join-check.ts';
 import { endpointsOf, listenerPortsOf, nodeConfigOf } from './node-config.ts';
 
@@ -50,27 +53,18 @@ async function startWith(
   words: string[],
 ) {
   await stop(id);
-  const command = addServeFlags(new Command('serve').exitOverride());
-  command.parse(['--id', `${id}`, '--port', `${port}`, ...words], { from: 'user' });
-  const flags = { ...readServeFlags(command), ...unchecked };
+  const flags = { ...serveFlagsOf('--id', `${id}`, '--port', `${port}`, ...words), ...unchecked };
   const directory = good(openDataDirectory(folder, id));
   stops.set(id, async () => directory.release());
   const problem = await joinProblem(flags, directory.path, null);
   if (problem !== null) return problem;
   const daemon = new Daemon({
-    version: '0.0.0',
+    ...usualOptions(),
     config: { ...nodeConfigOf(flags, '0.0.0'), segmentBytes: 2 ** 20, regionBytes: 2 ** 20 },
     listeners: good(await openListeners(HOST, listenerPortsOf(flags))),
     directory: directory.path,
-    disk: bestImplementation(),
     peers: endpointsOf(flags),
     seeds: flags.join,
-    log: DaemonLog.silent(),
-    clock: SYSTEM_CLOCK,
-    warnings: [],
-    asked: {},
-    journal: null,
-    raftTrace: null,
   });
   stops.set(id, () => daemon.close().then(() => directory.release()));
   return daemon;
@@ -85,13 +79,7 @@ const untilSays = (port: number, text: string | RegExp): Promise<void> =>
 const untilReady = (port: number): Promise<void> => untilSays(port, /^ready$/m);
 
 async function kv(...words: string[]) {
-  const streams = [process.stdout, process.stderr];
-  const writes = streams.map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
-  await runProgram(newProgram([status, member, doctor]), words);
-  const said = writes.flatMap(({ mock }) => mock.calls.map(([text]) => `${text}`)).join('');
-  const exit = process.exitCode ?? EXIT.OK;
-  for (const write of writes) write.mockRestore();
-  process.exitCode = undefined;
+  const { status: exit, text: said } = await runCaptured([status, member, doctor], words);
   return { exit, said };
 }
 

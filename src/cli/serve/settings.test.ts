@@ -1,10 +1,8 @@
 /** Walks the table of settings through every entrance of real nodes. A new row needs no line here. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
-import { RespConnection } from '../../client/resp-connection.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import {
@@ -17,12 +15,11 @@ import {
   settingText,
   valuesFrom,
 } from '../../core/setting-table.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import * as config from '../config.ts';
 import * as status from '../status.ts';
 import { runCaptured } from '../testing/captured.ts';
+import { serveFlagsOf } from '../testing/serve-flags.ts';
 import { firstUsersOf } from './admin.ts';
-import { addServeFlags, readServeFlags } from './flags.ts';
 import { nodeConfigOf } from './node-config.ts';
 import { formationProblem } from './settings.ts';
 
@@ -42,22 +39,19 @@ function sampleOf(setting: Setting): Assignment {
 const SAMPLES = SETTING_TABLE.filter(({ key }) => key !== 'featureLevel').map(sampleOf);
 const CHANGEABLE = SAMPLES.filter(([{ isFixed }]) => !isFixed);
 
-const flagsOf = (...words: string[]) =>
-  readServeFlags(addServeFlags(new Command().exitOverride()).parse(words, { from: 'user' }));
-
 function boot(...words: string[]): Promise<LoneNode> {
-  const { settings, replicas, healAfterMs, isHealingPaused } = nodeConfigOf(flagsOf(...words), '1');
+  const { settings, replicas, healAfterMs, isHealingPaused } = nodeConfigOf(
+    serveFlagsOf(...words),
+    '1',
+  );
   return LoneNode.boot(settings, { replicas, healAfterMs, isHealingPaused });
 }
 
-const portsOf = (node: LoneNode) => node.members[0]!.listeners.ports;
-
 const kv = async (node: LoneNode, ...words: string[]): Promise<string> =>
-  (await runCaptured([config, status], [...words, '--http', `${HOST}:${portsOf(node).httpPort}`]))
-    .text;
+  (await runCaptured([config, status], [...words, '--http', node.httpHostPort])).text;
 
 async function http(node: LoneNode, path = 'config', init: RequestInit = {}) {
-  const url = `http://${HOST}:${portsOf(node).httpPort}/api/v1/${path}`;
+  const url = node.url(`/api/v1/${path}`);
   return (await (
     await fetch(url, { ...init, headers: { 'x-apex-kv': '1' } })
   ).json()) as SettingValues;
@@ -68,11 +62,7 @@ const post = (node: LoneNode, values: object) =>
 
 /** Each call returns the reply's text, or that of its last item. */
 function connect(node: LoneNode) {
-  const connection = new RespConnection(
-    { host: HOST, port: portsOf(node).port },
-    { timeoutMs: 60_000 },
-  );
-  onTestFinished(() => connection.close());
+  const connection = node.connect();
   return async (...words: string[]): Promise<string> => {
     const reply = await connection.call(...words.map((word) => Buffer.from(word)));
     return Buffer.from(textOf(reply.items.at(-1) ?? reply) ?? '', 'latin1').toString();
@@ -140,7 +130,7 @@ test('a flag or a variable gives each setting to a new cluster', async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   for (const [it, value] of SAMPLES)
     vi.stubEnv(`APEX_${it.name.replaceAll('-', '_').toUpperCase()}`, settingText(it, value));
-  expect(flagsOf().settings).toEqual(valuesFrom(SAMPLES));
+  expect(serveFlagsOf().settings).toEqual(valuesFrom(SAMPLES));
 });
 
 test('no cluster forms with settings that contradict each other', () => {
@@ -184,7 +174,6 @@ test('a node that restarts with a password warns while default needs none', asyn
   const node = await LoneNode.boot();
   await node.run('ACL SETUSER default -flushall');
   await node.start({}, { firstUsers: `${await firstUsersOf({}, { APEX_REQUIREPASS: 'late' })}` });
-  const health = async () =>
-    (await fetch(`http://${HOST}:${portsOf(node).httpPort}/readyz?verbose`)).text();
+  const health = async () => (await fetch(node.url('/readyz?verbose'))).text();
   await expect.poll(health, { timeout: 60_000 }).toContain('was given a password');
 });

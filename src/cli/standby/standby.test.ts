@@ -17,7 +17,6 @@ import {
 import { standbyOf } from '../../runtime/standby/own-view.ts';
 import { standbyTroubleOf } from '../../runtime/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { fromCluster } from '../import/cluster.ts';
 import type { LiveFlags } from '../import/live.ts';
 import { runCaptured } from '../testing/captured.ts';
@@ -26,29 +25,27 @@ import { type GoBackFlags, runGoBack } from './go-back.ts';
 
 const LIBRARY = "#!lua name=late\nredis.register_function('one', function() return 1 end)";
 
-const at = ({ members }: LoneNode, port: 'port' | 'httpPort') => [
-  { host: HOST, port: members[0]!.listeners.ports[port] },
-];
-const nameOf = (node: LoneNode, port: 'port' | 'httpPort' = 'port'): string =>
-  `${HOST}:${at(node, port)[0]!.port}`;
 const viewOf = ({ members }: LoneNode, laterMs = 0) =>
   standbyOf(members[0]!.daemon.node.state, Date.now() + laterMs);
 const page = async (node: LoneNode, path: string): Promise<string> =>
-  await (await fetch(`http://${HOST}:${at(node, 'httpPort')[0]!.port}${path}`)).text();
+  await (await fetch(node.url(path))).text();
 
 function direction(from: LoneNode, to: LoneNode) {
-  const url = `apex://${HOST}:${at(from, 'port')[0]!.port}`;
+  const url = `apex://${from.hostPort}`;
   const save = join(to.directory, 'lost.jsonl');
-  const ports = { to: at(to, 'port'), http: at(from, 'httpPort'), toHttp: at(to, 'httpPort') };
+  const ports = {
+    to: [to.address()],
+    http: [from.address(1, 'httpPort')],
+    toHttp: [to.address(1, 'httpPort')],
+  };
   const [flags, progress] = [{ ...ports, save, timeout: TIMEOUT_MS }, new Transcript()];
   const step = (own: LiveFlags) => fromCluster(url, { ...flags, ...own }, progress);
   return {
     save,
     step,
     async kv(verb: string, ...words: string[]): Promise<string> {
-      const sides = ['--to', nameOf(to), '--http', nameOf(from, 'httpPort')];
+      const sides = ['--to', to.hostPort, '--http', from.httpHostPort];
       const { text } = await runCaptured([standby], ['standby', verb, url, ...sides, ...words]);
-      process.exitCode = undefined;
       return text;
     },
     goBack: (own: Partial<GoBackFlags> = {}) =>
@@ -168,7 +165,9 @@ test('the old site keeps its keys until a file has them, and an interrupted run 
   const [forth, back] = [direction(east, west), direction(west, east)];
   await east.run('SET own 1');
   const force = true;
-  await expect(back.goBack({ force, toHttp: at(west, 'httpPort') })).rejects.toThrow(/--to-http/);
+  await expect(back.goBack({ force, toHttp: [west.address(1, 'httpPort')] })).rejects.toThrow(
+    /--to-http/,
+  );
   await expect(back.goBack({ force, save: east.directory })).rejects.toThrow(/a new file/);
   await expect(back.goBack({ force, save: join(back.save, 'below') })).rejects.toThrow(
     /cannot write/,
@@ -201,7 +200,7 @@ test('after a rehearsal, going back leaves the live site alone and advises the o
   said.push(await forth.kv('promote', '--force'), await forth.kv('follow'));
   expect(said.at(-1)).toContain('has taken over');
   said.push(
-    await back.kv('go-back', '--save', back.save, '--to-http', nameOf(east, 'httpPort'), '--force'),
+    await back.kv('go-back', '--save', back.save, '--to-http', east.httpHostPort, '--force'),
   );
   expect(said.at(-1)).toMatch(/may be in use.*has \d+ connections.*nothing has changed/s);
   expect([await east.run('INCR live'), existsSync(back.save)]).toEqual([1, false]);
@@ -214,7 +213,7 @@ test('after a rehearsal, going back leaves the live site alone and advises the o
   const messages = said.join('').match(/^(note|warning|error|compared|group|saved|BAD_).*/gm)!;
   expect(messages.at(-1)).toContain('BAD_CERTIFICATE');
   for (const site of [east, west])
-    expect(messages.filter((it) => !it.includes(nameOf(site)))).toEqual([]);
+    expect(messages.filter((it) => !it.includes(site.hostPort))).toEqual([]);
 });
 
 test.each([5, 6])(

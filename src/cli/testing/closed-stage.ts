@@ -3,14 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import type { Access } from '../../client/access.ts';
-import type { Address } from '../../client/address.ts';
 import { ConnectionLost } from '../../client/resp-connection.ts';
 import { openResp } from '../../client/resp-login.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
 import { TestAuthority } from '../../runtime/testing/certificates.ts';
 import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Console } from '../client/console.ts';
 import { COMMANDS, complete } from '../client/help.ts';
@@ -24,10 +22,6 @@ export class ClosedStage extends Stage {
 
   get passwordFile(): string {
     return join(this.directory, 'password');
-  }
-
-  address(node: number): Address {
-    return { host: HOST, port: this.members[node - 1]!.listeners.ports.port };
   }
 
   /** With the certificate of `user`. Null: with none. */

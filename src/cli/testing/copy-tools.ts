@@ -30,7 +30,7 @@ import * as importing from '../import.ts';
 import * as recover from '../recover.ts';
 import * as restore from '../restore.ts';
 import { runGoBack } from '../standby/go-back.ts';
-import { runToExit } from './captured.ts';
+import { runCaptured } from './captured.ts';
 import type { Server } from './copy-servers.ts';
 import { keysIn, keysOfBatch, type Site } from './copy-site.ts';
 
@@ -54,7 +54,7 @@ let commandsDone: Promise<unknown> = Promise.resolve();
 /** Commands run one at a time, because they share the process's streams and its exit status. */
 async function kv(...args: string[]): Promise<string> {
   const files = [backup, exporting, importing, recover, restore];
-  const running = commandsDone.then(() => runToExit(files, args));
+  const running = commandsDone.then(() => runCaptured(files, args));
   commandsDone = running.catch(() => {});
   const { status, text } = await running;
   if (status !== 0) throw new Refusal(text);

@@ -1,5 +1,4 @@
-import { expect, onTestFinished, test } from 'vitest';
-import { RespConnection } from '../../client/resp-connection.ts';
+import { expect, test } from 'vitest';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { HTTP_ADDRESS } from '../../node/config.ts';
 import { until } from '../testing/cluster.ts';
@@ -7,24 +6,14 @@ import { stageOfAll } from '../testing/stage.ts';
 import type { NodeActivity } from './types.ts';
 
 const stage = stageOfAll(1);
-const ports = () => stage.members[0]!.listeners.ports;
 
 async function activity(): Promise<NodeActivity> {
-  const response = await fetch(`http://127.0.0.1:${ports().httpPort}/api/v1/activity`);
+  const response = await fetch(stage.url('/api/v1/activity'));
   return (await response.json()) as NodeActivity;
 }
 
-function connect(): RespConnection {
-  const connection = new RespConnection(
-    { host: '127.0.0.1', port: ports().port },
-    { timeoutMs: 60_000 },
-  );
-  onTestFinished(() => connection.close());
-  return connection;
-}
-
 test('a client has the id that CLIENT KILL takes, and long names and commands are cut', async () => {
-  const connection = connect();
+  const connection = stage.connect();
   const long = '%'.repeat(5000);
   await connection.call('CLIENT', 'SETNAME', long);
   await connection.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
@@ -38,9 +27,9 @@ test('a client has the id that CLIENT KILL takes, and long names and commands ar
 });
 
 test("the slow log has the writes of the dashboard's pages, but not their reads", async () => {
-  const connection = connect();
+  const connection = stage.connect();
   const api = async (path: string, init: RequestInit = {}): Promise<void> => {
-    const url = `http://127.0.0.1:${ports().httpPort}/api/v1/${path}`;
+    const url = stage.url(`/api/v1/${path}`);
     const response = await fetch(url, { headers: { 'x-apex-kv': '1' }, ...init });
     expect(response.ok, `${path}: ${await response.text()}`).toBe(true);
   };
@@ -55,7 +44,7 @@ test("the slow log has the writes of the dashboard's pages, but not their reads"
 });
 
 test('a key with a tenth of the reads is the hottest', async () => {
-  const connection = connect();
+  const connection = stage.connect();
   const keys = Array.from({ length: 900 }, (_, at) => `cold:${at}`);
   await connection.call('MSET', ...['hot one', ...keys].flatMap((key) => [key, '']));
   const reads = keys.flatMap((key, at) => (at % 9 === 0 ? [key, 'hot one'] : [key]));
@@ -67,8 +56,10 @@ test('a key with a tenth of the reads is the hottest', async () => {
 });
 
 test('an admin who is denied the slow log does not get it here', async () => {
-  await connect().call('ACL', 'SETUSER', 'ops', 'on', 'nopass', '~*', '&*', '+@all', '-slowlog');
-  const url = `http://127.0.0.1:${ports().httpPort}/api/v1/cluster/activity`;
+  await stage
+    .connect()
+    .call('ACL', 'SETUSER', 'ops', 'on', 'nopass', '~*', '&*', '+@all', '-slowlog');
+  const url = stage.url('/api/v1/cluster/activity');
   const response = await fetch(url, { headers: { authorization: `Basic ${btoa('ops:x')}` } });
   expect(response.status).toBe(403);
   expect(await response.text()).toContain('slowlog|get');

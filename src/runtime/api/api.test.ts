@@ -1,80 +1,21 @@
-import http from 'node:http';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { gossipPortOf, httpPortOf, openListeners } from '../net/listeners.ts';
-import {
-  bootOn,
-  closeCluster,
-  good,
-  isSettled,
-  type Member,
-  removeDirectory,
-  temporaryDirectory,
-  until,
-} from '../testing/cluster.ts';
-import { freePort, HOST } from '../testing/ports.ts';
+import type { OutgoingHttpHeaders } from 'node:http';
+import { describe, expect, test } from 'vitest';
+import { type Member, until } from '../testing/cluster.ts';
+import { askHttp, beginHttp } from '../testing/http.ts';
+import { stageOfAll } from '../testing/stage.ts';
 import { STREAMS_MAX } from './events.ts';
 import { REQUESTS_MAX } from './keys.ts';
 import type { ClusterHistory, ClusterView, KeyPage } from './types.ts';
 
-let folder: string;
-let members: Member[];
+const stage = stageOfAll(3, { hasUsualPorts: true });
 
-beforeAll(async () => {
-  folder = await temporaryDirectory();
-  const taken = new Set<number>();
-  const listeners = [];
-  while (listeners.length < 3) {
-    const port = await freePort(taken);
-    const ports = {
-      port,
-      peerPort: null,
-      gossipPort: gossipPortOf(port),
-      httpPort: httpPortOf(port),
-    };
-    listeners.push(good(await openListeners(HOST, ports)));
-  }
-  members = await bootOn(folder, listeners);
-  await until(() => isSettled(members));
-});
-
-afterAll(async () => {
-  await closeCluster(members);
-  await removeDirectory(folder);
-});
-
-const portOf = (node: number): number => members[node - 1]!.listeners.ports.httpPort;
 const CHANGE = { 'x-apex-kv': '1' };
 /** What a browser sends from the page that a TLS proxy serves. */
 const BEHIND_TLS = { origin: 'https://example.test', 'sec-fetch-site': 'same-origin' };
 
-/** Not `fetch`, which rewrites paths and refuses some headers. */
-function begin(line: string, headers: http.OutgoingHttpHeaders = {}) {
-  const [method, path] = line.split(' ');
-  const request = http.request({
-    host: HOST,
-    port: portOf(2),
-    method,
-    path,
-    headers,
-    agent: false,
-  });
-  const response = new Promise<http.IncomingMessage>((resolve, reject) =>
-    request.on('response', resolve).on('error', reject),
-  );
-  return { request, response };
-}
-
-async function ask(
-  line: string,
-  headers: http.OutgoingHttpHeaders = {},
-  body: string | Buffer = '',
-) {
-  const { request, response } = begin(line, headers);
-  request.end(body);
-  const answer = await response;
-  const text = Buffer.concat(await answer.toArray()).toString();
-  return { status: answer.statusCode, headers: answer.headers, text };
-}
+const asked = (): Member => stage.members[1]!;
+const ask = (line: string, headers: OutgoingHttpHeaders = {}, body: string | Buffer = '') =>
+  askHttp(asked(), line, headers, body);
 
 describe('the cluster', () => {
   test('every node is listed with its role, and none has a problem', async () => {
@@ -93,7 +34,9 @@ describe('the cluster', () => {
   });
 
   test('event streams are bounded, and a closed one frees its place', async () => {
-    const streams = Array.from({ length: STREAMS_MAX }, () => begin('GET /api/v1/events'));
+    const streams = Array.from({ length: STREAMS_MAX }, () =>
+      beginHttp(asked(), 'GET /api/v1/events'),
+    );
     for (const { request } of streams) request.end();
     const [first] = await Promise.all(streams.map(({ response }) => response));
     expect((await ask('GET /api/v1/events')).status).toBe(503);
@@ -105,7 +48,7 @@ describe('the cluster', () => {
     await until(() => text.includes('event: cluster\ndata: {"self":2,'));
     for (const { request } of streams) request.destroy();
     await until(async () => {
-      const { request, response } = begin('GET /api/v1/events');
+      const { request, response } = beginHttp(asked(), 'GET /api/v1/events');
       request.end();
       const { statusCode } = await response;
       request.destroy();
@@ -207,7 +150,7 @@ describe('keys', () => {
   test('requests in progress are bounded, and an aborted upload stores nothing', async () => {
     const headers = { ...CHANGE, 'content-length': 10, expect: '100-continue' };
     const uploads = Array.from({ length: REQUESTS_MAX }, () =>
-      begin('PUT /api/v1/kv/half', headers),
+      beginHttp(asked(), 'PUT /api/v1/kv/half', headers),
     );
     for (const { response } of uploads) response.catch(() => {});
     await Promise.all(
@@ -263,7 +206,7 @@ describe('pages of other origins', () => {
   });
 
   test("another node's dashboard reads the logs, but no key", async () => {
-    const origin = `http://localhost:${portOf(1)}`;
+    const origin = `http://localhost:${stage.ports.httpPort}`;
     expect(await ask('GET /api/v1/cluster/logs', { origin })).toMatchObject({
       status: 200,
       headers: { 'access-control-allow-origin': origin },

@@ -1,33 +1,25 @@
 /** Bodies that are too long or stall, sent to a real node whose HTTP clock the test advances. */
 import { once } from 'node:events';
 import net from 'node:net';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../testing/cluster.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
 import { HOST } from '../testing/ports.ts';
-import { Stage } from '../testing/stage.ts';
+import { stageOfAll } from '../testing/stage.ts';
 import { REQUESTS_MAX } from './keys.ts';
 import { PROGRESS_BYTES, STALL_MS } from './transfer.ts';
 
 const MIB = 1024 * 1024;
 const EXPECT = 'expect: 100-continue';
 const clock = new ManualClock();
-const stage = new Stage();
+const stage = stageOfAll(1, { clock });
 
-beforeAll(async () => {
-  await stage.open();
-  await stage.boot(1, { clock });
-  await stage.settle();
-});
-afterAll(() => stage.close());
-
-const port = (): number => stage.members[0]!.listeners.ports.httpPort;
 const statusOf = async (key: string): Promise<number> =>
-  (await fetch(`http://${HOST}:${port()}/api/v1/kv/${key}`)).status;
+  (await fetch(stage.url(`/api/v1/kv/${key}`))).status;
 
 /** Sends the head of a request. */
 function begin(line: string, ...headers: string[]) {
-  const socket = net.connect(port(), HOST);
+  const socket = net.connect(stage.ports.httpPort, HOST);
   onTestFinished(() => void socket.destroy());
   const head = [`${line} HTTP/1.1`, 'host: localhost', 'x-apex-kv: 1', ...headers];
   socket.write(`${head.join('\r\n')}\r\n\r\n`);

@@ -1,12 +1,10 @@
 /** Server-sent changes from a real node. */
 import { expect, test } from 'vitest';
 import { until } from '../testing/cluster.ts';
-import { HOST } from '../testing/ports.ts';
 import { stageOfAll } from '../testing/stage.ts';
 
 const stage = stageOfAll(1);
-const urlOf = (path: string): string =>
-  `http://${HOST}:${stage.members[0]!.listeners.ports.httpPort}/api/v1/${path}`;
+const urlOf = (path: string): string => stage.url(`/api/v1/${path}`);
 
 async function put(key: string, body: string | Uint8Array<ArrayBuffer>): Promise<void> {
   const request = { method: 'PUT', headers: { 'x-apex-kv': '1' }, body };

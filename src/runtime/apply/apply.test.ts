@@ -2,11 +2,10 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { RespConnection } from '../../client/resp-connection.ts';
 import type { NodeState } from '../../node/state.ts';
-import { DaemonLog } from '../log/log.ts';
 import { until } from '../testing/cluster.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { TestLog } from '../testing/tls.ts';
 import { NOTE_FILE } from './entry-note.ts';
 import { recoverCommand } from './report.ts';
 
@@ -24,9 +23,7 @@ const readNote = (): string => fs.readFileSync(notePath(), 'utf8');
 async function start(note: string | null = null): Promise<object[]> {
   await stage.stop();
   if (note !== null) fs.writeFileSync(notePath(), note);
-  const lines: { event: string }[] = [];
-  const options = { format: 'json', debug: false, service: '', version: '', node: 1 } as const;
-  const log = DaemonLog.to({ write: (line) => lines.push(JSON.parse(line)) }, options);
+  const { lines, log } = new TestLog();
   await stage.boot(1, { daemon: () => ({ log, journal: null }) });
   return lines.filter(({ event }) => event === 'node.killed-in-entry');
 }
@@ -34,8 +31,7 @@ async function start(note: string | null = null): Promise<object[]> {
 /** Returns the index of the script's entry. */
 async function run(script: string): Promise<number> {
   await stage.settle();
-  const { port } = stage.members[0]!.listeners.ports;
-  const connection = new RespConnection({ host: '127.0.0.1', port }, { timeoutMs: 60_000 });
+  const connection = stage.connect();
   await Promise.allSettled([connection.call('EVAL', script, '0')]);
   connection.close();
   return node().groups[0]!.raft.commitIndex;

@@ -6,7 +6,7 @@ import type { BackupSource, ClusterFetches, LogPosition } from './types.ts';
 const stage = stageOfAll(1);
 
 function ask(path: string, method = 'GET'): Promise<Response> {
-  const url = `http://127.0.0.1:${stage.members[0]!.listeners.ports.httpPort}/api/v1/${path}`;
+  const url = stage.url(`/api/v1/${path}`);
   return fetch(url, { method, headers: { 'x-apex-kv': '1' } });
 }
 

@@ -6,13 +6,11 @@ import { until } from '../testing/cluster.ts';
 import { Stage } from '../testing/stage.ts';
 
 const stage = new Stage();
-const url = (path: string): string =>
-  `http://127.0.0.1:${stage.members[0]!.listeners.ports.httpPort}${path}`;
-const read = async (path: string) => JSON.parse(await (await fetch(url(path))).text());
+const read = async (path: string) => JSON.parse(await (await fetch(stage.url(path))).text());
 
 async function set(settings: object, route = 'config') {
   const request = { method: 'POST', headers: { 'x-apex-kv': '1' }, body: JSON.stringify(settings) };
-  const answer = await fetch(url(`/api/v1/${route}`), request);
+  const answer = await fetch(stage.url(`/api/v1/${route}`), request);
   return { status: answer.status, ...JSON.parse(await answer.text()) };
 }
 
@@ -20,7 +18,7 @@ beforeAll(async () => {
   await stage.open();
   const settings = { ...DEFAULT_SETTINGS, groupCount: 3, quotaBytes: 2 ** 20 };
   await stage.boot(1, { knobs: { settings, zone: 'a', replicas: 1 } });
-  await until(async () => (await fetch(url('/readyz'))).ok);
+  await until(async () => (await fetch(stage.url('/readyz'))).ok);
 });
 afterAll(() => stage.close());
 
@@ -29,7 +27,7 @@ test('a ready node names its groups with keys, and counts the quota of each', as
   expect(view.groups).toMatchObject([1, 2].map((id) => ({ id, voters: [1], isAvailable: true })));
   expect(view.nodes).toMatchObject([{ id: 1, zone: 'a', groups: [1, 2] }]);
   expect((await read('/api/v1/cluster')).settings.groups).toBe(2);
-  const metrics = await (await fetch(url('/metrics'))).text();
+  const metrics = await (await fetch(stage.url('/metrics'))).text();
   expect(metrics).toContain(`\napex_store_quota_bytes ${2 ** 21}\n`);
   expect(metrics).toContain('\napex_group_leader{group="2"} 1\n');
 });
@@ -57,7 +55,7 @@ test('groups that lack replicas are a problem of the cluster, and the node stays
 });
 
 test('an admin who is denied a command is told so, and not to try again', async () => {
-  const { port } = stage.members[0]!.listeners.ports;
+  const { port } = stage.ports;
   const client = new ApexClient(`127.0.0.1:${port}`, { timeoutMs: 60_000 });
   await client.call(['ACL', 'SETUSER', 'default', '-groups', '-member']);
   await client.close();

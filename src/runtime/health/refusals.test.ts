@@ -1,28 +1,22 @@
 /** A daemon that refuses writes says so in its log, its health and its metrics, and stays ready. */
-import { expect, onTestFinished, test } from 'vitest';
-import { RespConnection } from '../../client/resp-connection.ts';
+import { expect, test } from 'vitest';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { NodeConfig } from '../../node/config.ts';
-import { DaemonLog } from '../log/log.ts';
 import { RefusalWatch } from '../log/refused-writes.ts';
 import { until } from '../testing/cluster.ts';
-import { HOST } from '../testing/ports.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { TestLog } from '../testing/tls.ts';
 
 const stage = stageOfTest();
 
 async function start(knobs: Partial<NodeConfig>) {
-  const lines: { event: string }[] = [];
-  const options = { format: 'json', debug: false, service: '', version: '', node: 1 } as const;
-  const log = DaemonLog.to({ write: (line) => lines.push(JSON.parse(line)) }, options);
+  const { lines, log } = new TestLog();
   await stage.boot(1, { knobs, daemon: () => ({ log }) });
   await stage.settle();
-  const { port, httpPort } = stage.members[0]!.listeners.ports;
-  const connection = new RespConnection({ host: HOST, port }, { timeoutMs: 60_000 });
-  onTestFinished(() => connection.close());
+  const connection = stage.connect();
   const call = async (...words: string[]) => textOf(await connection.call(...words));
-  const get = (path: string) => fetch(`http://${HOST}:${httpPort}${path}`);
+  const get = (path: string) => fetch(stage.url(path));
   const logged = () => lines.filter(({ event }) => event === 'writes.refused');
   const expectRefusal = async (reason: string, code: string): Promise<void> => {
     await until(() => logged().length > 0);
@@ -39,7 +33,7 @@ async function start(knobs: Partial<NodeConfig>) {
   };
   const etcdErrors = async (): Promise<string[]> => {
     const request = { method: 'POST', body: '{}', headers: { connection: 'close' } };
-    const answer = await fetch(`http://${HOST}:${port}/v3/maintenance/status`, request);
+    const answer = await fetch(`http://${stage.hostPort}/v3/maintenance/status`, request);
     return ((await answer.json()) as { errors?: string[] }).errors ?? [];
   };
   return { call, log, logged, expectRefusal, etcdErrors };

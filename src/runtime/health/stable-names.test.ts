@@ -1,9 +1,9 @@
 /** Routes and logs keep the names that programs rely on, beside the plain ones. */
 import { beforeEach, expect, test } from 'vitest';
-import { DaemonLog } from '../log/log.ts';
 import { Watch } from '../log/state-changes.ts';
 import { NO_PROBLEMS } from '../peers/diagnosis.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { TestLog } from '../testing/tls.ts';
 
 const stage = stageOfTest();
 
@@ -12,10 +12,7 @@ beforeEach(async () => {
   await stage.settle();
 });
 
-async function get(path: string): Promise<string> {
-  const { httpPort } = stage.members[0]!.listeners.ports;
-  return (await fetch(`http://127.0.0.1:${httpPort}${path}`)).text();
-}
+const get = async (path: string): Promise<string> => (await fetch(stage.url(path))).text();
 
 test.each([
   { names: ['seat', 'vote'], detail: 'this store has a vote' },
@@ -39,11 +36,7 @@ test('a repair is reported under both names in /health and in the log', async ()
   const names = { phase: 'mending', phaseName: 'repairing' };
   expect(JSON.parse(await get('/health'))).toMatchObject(names);
 
-  const lines: unknown[] = [];
-  const log = DaemonLog.to(
-    { write: (line) => lines.push(JSON.parse(line)) },
-    { format: 'json', debug: false, service: '', version: '', node: 1 },
-  );
+  const { lines, log } = new TestLog();
   new Watch({
     node,
     log,

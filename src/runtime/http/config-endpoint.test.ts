@@ -1,7 +1,7 @@
 /** Settings over HTTP: any node serves them, the leader changes them, web pages cannot. */
-import { request as httpRequest } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { type Member, until } from '../testing/cluster.ts';
+import { askHttp } from '../testing/http.ts';
 import { stageOfAll, stageOfTest } from '../testing/stage.ts';
 
 const stage = stageOfAll(3);
@@ -11,32 +11,13 @@ interface Answered {
   readonly body: { readonly quota?: number; readonly durability?: string };
 }
 
-function ask(
-  { listeners }: Member,
+async function ask(
+  member: Member,
   method: 'GET' | 'POST',
   { headers = {}, body = '' }: { headers?: Record<string, string>; body?: string } = {},
 ): Promise<Answered> {
-  const { httpPort: port } = listeners.ports;
-  const options = {
-    host: '127.0.0.1',
-    port,
-    path: '/api/v1/config',
-    method,
-    headers,
-    agent: false,
-  };
-  return new Promise((resolve, reject) => {
-    const request = httpRequest(options, (response) => {
-      let text = '';
-      response.on('data', (chunk) => {
-        text += chunk;
-      });
-      response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, body: JSON.parse(text) }),
-      );
-    });
-    request.on('error', reject).end(body);
-  });
+  const { status = 0, text } = await askHttp(member, `${method} /api/v1/config`, headers, body);
+  return { status, body: JSON.parse(text) };
 }
 
 const OURS = { 'x-apex-kv': 'config' };

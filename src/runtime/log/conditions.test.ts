@@ -1,13 +1,10 @@
 import { expect, test } from 'vitest';
+import { TestLog } from '../testing/tls.ts';
 import { ConditionLog } from './conditions.ts';
-import { DaemonLog } from './log.ts';
 
 test('a condition that flickers is logged once at its beginning, and once at its end', () => {
-  const lines: object[] = [];
-  const options = { format: 'json', debug: false, service: '', version: '', node: 1 } as const;
-  const log = new ConditionLog(
-    DaemonLog.to({ write: (line) => lines.push(JSON.parse(line)) }, options),
-  );
+  const { lines, log: daemonLog } = new TestLog();
+  const log = new ConditionLog(daemonLog);
   const full = { event: 'writes.refused', reason: 'disk', text: 'full', endText: 'free' };
   for (const [second, mark] of [...'x-x--xx-----'].entries()) {
     log.update(mark === 'x' ? [full] : [], 1000 * second);

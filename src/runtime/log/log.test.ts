@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { folderOfTest } from '../testing/folders.ts';
 import type { LogFormat } from './formats.ts';
 import { DaemonLog } from './log.ts';
 
@@ -103,8 +103,7 @@ test('datadog: its standard attributes, and ours beside them', () => {
 
 /** The output of a process that logs many lines at once, closes its log and exits. */
 function saidBy(format: LogFormat): string[] {
-  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-log-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = folderOfTest();
   const file = join(folder, 'stdout');
   const stdout = openSync(file, 'a');
   const program = `

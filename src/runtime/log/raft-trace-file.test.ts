@@ -6,6 +6,7 @@ import type { TraceEvent } from '../../node/raft-trace/event.ts';
 import { traceProblems } from '../../node/raft-trace/testing/schema.ts';
 import { good, putAndGet, until } from '../testing/cluster.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { TestLog } from '../testing/tls.ts';
 import { DaemonLog } from './log.ts';
 import { RaftTraceFile, type TraceSink } from './raft-trace-file.ts';
 
@@ -19,12 +20,6 @@ const EVENT: TraceEvent = {
   log: 0,
   conf: [[], []],
 };
-
-function newLog() {
-  const lines: { event: string; reason: string }[] = [];
-  const options = { format: 'json', debug: false, service: 's', version: '0', node: 1 } as const;
-  return { lines, log: DaemonLog.to({ write: (line) => lines.push(JSON.parse(line)) }, options) };
-}
 
 async function openAt(path: string): Promise<RaftTraceFile> {
   return good(await RaftTraceFile.open({ path, log: DaemonLog.silent() })) as RaftTraceFile;
@@ -71,7 +66,7 @@ test('an unwritable file is reported before the node starts', async () => {
 
 describe('a trace ends, and the log says so once', () => {
   test('when a write fails', async () => {
-    const { lines, log } = newLog();
+    const { lines, log } = new TestLog();
     const full = Object.assign(new Error('full'), { code: 'ENOSPC' });
     const sink: TraceSink = { appendFile: () => Promise.reject(full), close: async () => {} };
     const trace = new RaftTraceFile(sink, { path: 'x', log });
@@ -83,7 +78,7 @@ describe('a trace ends, and the log says so once', () => {
   });
 
   test('when its disk stalls and its queue is full; the written lines are complete', async () => {
-    const { lines, log } = newLog();
+    const { lines, log } = new TestLog();
     const path = join(stage.directory, 'slow.jsonl');
     let go = (): void => {};
     const stall = new Promise<void>((resolve) => {

@@ -7,11 +7,10 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { MembersView } from '../api/membership/types.ts';
-import { SYSTEM_CLOCK } from '../clock.ts';
 import { Daemon } from '../daemon.ts';
 import { openDataDirectory } from '../disk/data-directory.ts';
 import { DaemonLog } from '../log/log.ts';
-import { bestImplementation, chooseNet, type Implementation } from '../native/choice.ts';
+import { chooseNet, type Implementation } from '../native/choice.ts';
 import { loadAddonWithTls } from '../native/load.ts';
 import { openListenersFor } from '../net/open-listeners.ts';
 import { inquiriesOf } from '../peers/inquiry.ts';
@@ -22,6 +21,7 @@ import {
   removeDirectory,
   temporaryDirectory,
   until,
+  usualOptions,
 } from '../testing/cluster.ts';
 import { freePort, HOST } from '../testing/ports.ts';
 import { loadRoster, ROSTER_FILE } from './saved-roster.ts';
@@ -64,7 +64,7 @@ async function start(number: number, { net, seed, authority, ...rest }: Start): 
   const directory = good(openDataDirectory(folder, id));
   const tls = authority ? await openTestTls('require-peers', id, await authority.node(id)) : null;
   const daemon = new Daemon({
-    version: '0.0.0',
+    ...usualOptions(),
     config: {
       ...NODE_DEFAULTS,
       id,
@@ -78,15 +78,8 @@ async function start(number: number, { net, seed, authority, ...rest }: Start): 
     },
     listeners: good(await openListenersFor(choice, HOST, ports)),
     directory: directory.path,
-    disk: bestImplementation(),
     peers: [],
     seeds: seed === undefined ? [] : [{ host: HOST, port: seed.port }],
-    log: DaemonLog.silent(),
-    clock: SYSTEM_CLOCK,
-    warnings: [],
-    asked: {},
-    journal: null,
-    raftTrace: null,
     tls,
   });
   const stop = async (): Promise<void> => {

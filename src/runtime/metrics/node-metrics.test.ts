@@ -170,7 +170,7 @@ test('docs/reference/metrics.md has every series that a node has', async () => {
   await stage.boot(3, { tls: { mode: 'allow', authority: await testAuthority() } });
   await stage.settle();
   await (await callEtcd(stage.members[0]!, 'kv/put', KEY)).text();
-  const { httpPort } = stage.members[0]!.listeners.ports;
+  const { httpPort } = stage.ports;
   const answer = await fetch(`http://127.0.0.1:${httpPort}/metrics`);
   const page = INTRODUCTION + pageOf(await answer.text());
   await expect(page).toMatchFileSnapshot('../../../docs/reference/metrics.md');

@@ -5,10 +5,8 @@ import { describe, expect, type TestContext, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
-import { SYSTEM_CLOCK } from '../clock.ts';
 import { Daemon } from '../daemon.ts';
 import { DaemonLog } from '../log/log.ts';
-import { bestImplementation } from '../native/choice.ts';
 import { type NativeListeners, openNativeListeners } from '../native/listeners.ts';
 import { loadAddon } from '../native/load.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
@@ -19,6 +17,7 @@ import {
   removeDirectory,
   temporaryDirectory,
   until,
+  usualOptions,
 } from '../testing/cluster.ts';
 import { freePort } from '../testing/ports.ts';
 import { diagnosePeers, type PeerView } from './diagnosis.ts';
@@ -42,7 +41,7 @@ async function boot(context: TestContext, id: number, listeners: Opened, peers: 
   const lines: string[] = [];
   const logOptions = { format: 'json', debug: false, service: '', version: '', node: id } as const;
   const daemon = new Daemon({
-    version: '0.0.0',
+    ...usualOptions(),
     config: {
       ...NODE_DEFAULTS,
       id: nodeId(id),
@@ -55,14 +54,8 @@ async function boot(context: TestContext, id: number, listeners: Opened, peers: 
     },
     listeners,
     directory,
-    disk: bestImplementation(),
     peers,
     log: DaemonLog.to({ write: (line) => lines.push(line) }, logOptions),
-    clock: SYSTEM_CLOCK,
-    warnings: [],
-    asked: {},
-    journal: null,
-    raftTrace: null,
   });
   context.onTestFinished(async () => {
     await daemon.close();

@@ -1,6 +1,6 @@
 /** A running daemon restarts helpers that were closed. */
 import net from 'node:net';
-import { afterEach, describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Clock, SYSTEM_CLOCK } from '../clock.ts';
 import { listen } from '../net/listeners.ts';
 import { isSettled, type Member, putAndGet, until } from '../testing/cluster.ts';
@@ -19,10 +19,6 @@ const HASTY_CLOCK: Clock = {
 };
 
 const stage = stageOfTest();
-const strangers: net.Server[] = [];
-afterEach(() => {
-  for (const stranger of strangers.splice(0)) stranger.close();
-});
 
 async function boot(count: number, clock: Clock = SYSTEM_CLOCK): Promise<void> {
   await stage.boot(count, { clock });
@@ -120,7 +116,7 @@ describe('a helper that cannot be reopened', () => {
   async function take(server: net.Server, port: number): Promise<void> {
     server.close();
     const stranger = net.createServer();
-    strangers.push(stranger);
+    onTestFinished(() => void stranger.close());
     await listen(stranger, HOST, port);
   }
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
-import { DaemonLog } from '../log/log.ts';
 import { ManualClock } from '../testing/manual-clock.ts';
+import { TestLog } from '../testing/tls.ts';
 import type { Helper } from './contract.ts';
 import { Supervisor } from './supervisor.ts';
 
@@ -34,16 +34,13 @@ class FakeListener {
 function bench(policy = RESTARTS) {
   const listener = new FakeListener(policy);
   const clock = new ManualClock();
-  const lines: { event: string; reason: string }[] = [];
+  const { lines, log } = new TestLog();
   const given: string[] = [];
   const supervisor = new Supervisor({
     helpers: [listener.helper],
     clock,
     chance: () => 0,
-    log: DaemonLog.to(
-      { write: (line) => lines.push(JSON.parse(line)) },
-      { format: 'json', debug: false, service: 's', version: '0', node: 1 },
-    ),
+    log,
     abandoned: ({ name }, reason) => given.push(`${name}: ${reason}`),
   });
   const state = () => supervisor.statuses()[0]!.state;

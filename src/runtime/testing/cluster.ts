@@ -124,6 +124,18 @@ export async function openTestTls(
   return good(await NodeTls.open(mode, { files, holder, log }));
 }
 
+/** The options that most tests leave as they are. */
+export const usualOptions = () => ({
+  version: '0.0.0',
+  disk: bestImplementation(),
+  log: DaemonLog.silent(),
+  clock: SYSTEM_CLOCK,
+  warnings: [],
+  asked: {},
+  journal: null,
+  raftTrace: null,
+});
+
 /** Boots `count` nodes on plain Node's sockets below `walDirectory`, each with a journal. */
 export async function bootCluster(
   walDirectory: string,
@@ -168,16 +180,13 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
     const recorded: Uint8Array[] = [];
     const journal = new Journal((bytes) => recorded.push(bytes));
     const daemon = new Daemon({
-      version: '0.0.0',
+      ...usualOptions(),
       config: { ...configOf(id, ports), ...knobs },
       listeners: listeners[at]!,
       directory: directory.path,
       disk,
       peers,
-      log: DaemonLog.silent(),
       clock,
-      warnings: [],
-      asked: {},
       journal,
       raftTrace: traces[at] ?? null,
       tls: secured?.[at] ?? null,

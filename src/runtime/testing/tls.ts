@@ -15,7 +15,8 @@ import { type ListenerPorts, type Listeners, openListeners } from '../net/listen
 import { openNet } from '../net/open.ts';
 import { NodeTls, type TlsMode } from '../tls/node-tls.ts';
 import { TestAuthority, type TestFiles } from './certificates.ts';
-import { good, removeDirectory, temporaryDirectory, until } from './cluster.ts';
+import { good, until } from './cluster.ts';
+import { folderOfTest } from './folders.ts';
 import { HOST } from './ports.ts';
 
 export type Opened = Listeners | NativeListeners;
@@ -41,21 +42,14 @@ export const TLS_NETS: readonly TlsNet[] = [
   ...(addon === null ? [] : [nativeNet('native', false), nativeNet('native, threaded', true)]),
 ];
 
-/** A folder that is removed after the test. */
-export async function testFolder(): Promise<string> {
-  const folder = await temporaryDirectory();
-  onTestFinished(() => removeDirectory(folder));
-  return folder;
-}
-
 export const testAuthority = async (): Promise<TestAuthority> =>
-  TestAuthority.create(join(await testFolder(), 'tls'));
+  TestAuthority.create(join(folderOfTest(), 'tls'));
 
 export class TestLog {
-  readonly lines: { readonly event: string; readonly msg: string }[] = [];
+  readonly lines: { readonly event: string; readonly msg: string; readonly reason?: string }[] = [];
   readonly log = DaemonLog.to(
     { write: (line) => this.lines.push(JSON.parse(line)) },
-    { format: 'json', debug: false, service: '', version: '', node: 0 },
+    { format: 'json', debug: false, service: '', version: '', node: 1 },
   );
 
   /** Waits for such a line. */

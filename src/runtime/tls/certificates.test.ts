@@ -11,7 +11,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { TestFiles } from '../testing/certificates.ts';
 import { good, until } from '../testing/cluster.ts';
-import { TestLog, testAuthority, testFolder } from '../testing/tls.ts';
+import { folderOfTest } from '../testing/folders.ts';
+import { TestLog, testAuthority } from '../testing/tls.ts';
 import { Certificates } from './certificates.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] }));
@@ -33,7 +34,7 @@ const lookUntil = (isReached: () => boolean): Promise<void> =>
   });
 
 test('a swapped symbolic link is noticed without a signal', async () => {
-  const data = join(await testFolder(), '..data');
+  const data = join(folderOfTest(), '..data');
   const mount = async (): Promise<void> => {
     symlinkSync(dirname((await (await testAuthority()).node(1)).cert), `${data}.new`);
     renameSync(`${data}.new`, data);

@@ -3,20 +3,15 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, test } from 'vitest';
-import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
-import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { PREFACE } from '../../core/protocol/http/frames.ts';
+import { request } from '../../core/protocol/testing/fixture.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';
 import { ANY_PORTS, Caller, openStation, TLS_NETS, testAuthority } from '../testing/tls.ts';
 import { PEER_SERVER_NAME, type TlsMode } from './node-tls.ts';
 
-function ping(flags: number): Uint8Array {
-  const writer = new FrameWriter(0);
-  writeRequest(writer, { ...newRequestView(), command: REQUEST.PING, flags, seq: 77 });
-  return writer.take();
-}
+const ping = (flags: number): Uint8Array => request({ command: REQUEST.PING, flags, seq: 77 });
 
 describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
   async function boot(mode: TlsMode, peerPort: number | null = null, trustsCommonNames = false) {

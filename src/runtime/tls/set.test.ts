@@ -2,8 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { removeDirectory, temporaryDirectory, until } from '../testing/cluster.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../testing/cluster.ts';
+import { folderOfAll } from '../testing/folders.ts';
 import { ANY_PORTS, Caller, openStation, TLS_NETS } from '../testing/tls.ts';
 import { checkedSet, type Holder, readFiles } from './set.ts';
 
@@ -13,7 +14,7 @@ const LEAF = '-addext basicConstraints=CA:FALSE';
 const BY_MIDDLE = `-CA middle.crt -CAkey middle.key ${LEAF}`;
 const named = (uri: string): string => `-addext subjectAltName=IP:127.0.0.1,URI:apex-kv://${uri}`;
 
-let folder = '';
+const folder = folderOfAll();
 const at = (name: string): string => join(folder, name);
 const read = (name: string): string => readFileSync(at(name), 'utf8');
 
@@ -47,7 +48,6 @@ async function load(given: Case) {
 
 describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from openssl', () => {
   beforeAll(async () => {
-    folder = await temporaryDirectory();
     make('root', 20, P256);
     make('middle', 40, `${P256} -CA root.crt -CAkey root.key`);
     make('ec', 30, `${P256} ${BY_MIDDLE} ${named('prod/node/1')}`);
@@ -77,7 +77,6 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from open
       openssl(`req -x509 -key ${name}.key -subj /CN=${name} ${signed}`);
     }
   });
-  afterAll(() => removeDirectory(folder));
 
   test.each<[string, (pem: string) => string | Buffer]>([
     ['CRLF', (pem) => pem.replaceAll('\n', '\r\n')],

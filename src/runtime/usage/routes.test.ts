@@ -2,9 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
-import { gossipPortOf, httpPortOf, openListeners } from '../net/listeners.ts';
-import { bootOn, closeCluster, good, until } from '../testing/cluster.ts';
-import { freePort, HOST } from '../testing/ports.ts';
+import { closeCluster, until } from '../testing/cluster.ts';
 import { Stage } from '../testing/stage.ts';
 import { addedUp } from './sums.ts';
 import type { UsagePage } from './types.ts';
@@ -16,8 +14,7 @@ let client: ApexClient;
 
 async function ask(query: string, login = '') {
   const headers = login === '' ? {} : { authorization: `Basic ${btoa(login)}` };
-  const { httpPort } = stage.members[0]!.listeners.ports;
-  const response = await fetch(`http://${HOST}:${httpPort}/api/v1/${query}`, { headers });
+  const response = await fetch(stage.url(`/api/v1/${query}`), { headers });
   return { status: response.status, ...((await response.json()) as UsagePage) };
 }
 
@@ -26,17 +23,9 @@ const appKeys = async () => (await ask('memory?prefix=app:&db=0')).prefixes?.[0]
 
 beforeAll(async () => {
   await stage.open();
-  const [taken, listeners] = [new Set<number>(), []];
-  while (listeners.length < 3) {
-    const port = await freePort(taken);
-    const others = { peerPort: null, gossipPort: gossipPortOf(port), httpPort: httpPortOf(port) };
-    listeners.push(good(await openListeners(HOST, { port, ...others })) as never);
-  }
   const settings = { ...DEFAULT_SETTINGS, groupCount: 5, quotaBytes: 2 ** 22 };
-  stage.members = await bootOn(stage.directory, listeners, { knobs: { settings, replicas: 2 } });
-  client = new ApexClient(`${HOST}:${stage.members[0]!.listeners.ports.port}`, {
-    timeoutMs: 60_000,
-  });
+  await stage.boot(3, { hasUsualPorts: true, knobs: { settings, replicas: 2 } });
+  client = new ApexClient(stage.hostPort, { timeoutMs: 60_000 });
   await Promise.all(names.map((name) => client.put(name, 'x')));
   await client.call(['RPUSH', 'jobs:<b>', ...names]);
   await client.call(['SET', 'jobs:lock', 'x', 'EX', 3600]);

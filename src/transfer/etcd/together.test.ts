@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
-import { addressOf, ask, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
+import { ask, pairsIn, put } from '../../backup/testing/etcd-keys.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
@@ -20,7 +20,7 @@ async function start(settings: Partial<Settings>) {
   const [etcd, node] = [await LoneNode.boot(), await LoneNode.boot(settings)];
   await put(etcd, '/mode', 'on');
   writeFileSync(join(node.directory, 'a.aof'), encodeCommands([['SET', 'cart', 'book']]));
-  return { etcd, node, url: `etcd://${addressOf(etcd)}` };
+  return { etcd, node, url: `etcd://${etcd.hostPort}` };
 }
 
 test.each([1, 3])(
@@ -29,7 +29,7 @@ test.each([1, 3])(
     const { etcd, node, url } = await start({ groupCount });
     expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
     const client = new EtcdClient({ ...parseEtcdUrl(url)!, tls: null, timeoutMs: TIMEOUT_MS });
-    const to = parseEtcdUrl(`etcd://${addressOf(node)}`)!.members;
+    const to = parseEtcdUrl(`etcd://${node.hostPort}`)!.members;
     const [fence, progress] = [
       await Fence.openFor('etcd', to, TIMEOUT_MS, ANONYMOUS),
       new Transcript(),

@@ -1,9 +1,9 @@
 /** Files as people and programs save them. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { folderOfAll } from '../../runtime/testing/folders.ts';
 import { guarded, unguarded } from './cells.ts';
 import { readCsv } from './csv.ts';
 import { openInput } from './input-file.ts';
@@ -12,8 +12,7 @@ import { jsonLine } from './json-writer.ts';
 import { FileFault } from './records.ts';
 import { TextFile } from './text-file.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-kv-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = folderOfAll();
 
 /** The records as an export would write them, or the fault. */
 async function read(reader: typeof readCsv, content: string | Buffer, encoding = 'utf-8') {

@@ -1,11 +1,11 @@
 /** `kv export` and `kv import FILE` against a real node that has TLS and users. */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
 import * as exporting from '../../cli/export.ts';
 import * as importing from '../../cli/import.ts';
-import { newProgram, runProgram } from '../../cli/program.ts';
+import { runQuietly } from '../../cli/testing/captured.ts';
 import { closedStageOfAll } from '../../cli/testing/closed-stage.ts';
 import { clientOptionsOf } from '../../client/access.ts';
 import { addressText } from '../../client/address.ts';
@@ -31,17 +31,9 @@ async function kv(line: string, user = 'admin'): Promise<{ exit: unknown; text: 
   const [command, name, ...flags] = line.split(' ');
   const access = tlsFileFlags(await stage.authority.user(user));
   const cluster = ['--nodes', addressText(stage.address(1)), '--timeout', '1m', ...access];
-  const listeners = process.stdout.listeners('error');
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const args = [command!, pathOf(name!), ...flags, ...cluster];
-  const exit = (await runProgram(newProgram([exporting, importing]), args)) ?? process.exitCode;
-  const text = write.mock.calls.map(([chunk]) => chunk).join('');
-  write.mockRestore();
-  for (const added of process.stdout.listeners('error').slice(listeners.length)) {
-    process.stdout.off('error', added as () => void);
-  }
-  process.exitCode = undefined;
-  return { exit, text };
+  const { exit, said } = await runQuietly([exporting, importing], args);
+  return { exit, text: said };
 }
 
 const BINARY = Buffer.of(0xff, 0, 13, 10);

@@ -4,7 +4,6 @@ import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { restoreWarnings } from '../../runtime/backup/warnings.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
 import { CommandSink } from './sink.ts';
@@ -15,8 +14,7 @@ const streamOf = (...lines: string[]) => encodeCommands(lines.map((line) => line
 
 async function start(groupCount: number, featureLevel = FEATURE_LEVEL_MAX) {
   const node = await LoneNode.boot({ groupCount, featureLevel });
-  const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
-  const fence = await Fence.open([address], 30_000, { tls: null, login: null });
+  const fence = await Fence.open([node.address()], 30_000, { tls: null, login: null });
   onTestFinished(() => fence.close());
   /** As a new importer that starts at offset 0. */
   const replay = async (stream: Uint8Array): Promise<void> => {

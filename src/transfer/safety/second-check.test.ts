@@ -14,7 +14,6 @@ import * as restoring from '../../cli/restore.ts';
 import { runCaptured } from '../../cli/testing/captured.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
 import { ClusterConnection } from '../connection.ts';
 import { withOutput } from '../files/output-file.ts';
 import { CommandSink } from '../follow/sink.ts';
@@ -22,17 +21,13 @@ import { findMismatch, findShortfall } from './counts.ts';
 import { demandKeysInFile } from './read-back.ts';
 import { WrittenKeys } from './written-keys.ts';
 
-const addressOf = ({ members }: LoneNode): string => `${HOST}:${members[0]!.listeners.ports.port}`;
 const EVICTING = 'EVICTION SET maxmemory 300000 maxmemory-policy allkeys-lru';
 /** The names fill more than one page of WrittenKeys. */
 const SETS = numbers(1200).map((n) => ['SET', `${n}`.padEnd(1000, 'k'), 'v']);
 
 async function kv(node: LoneNode, ...words: string[]) {
-  const line = [...words, '--nodes', addressOf(node)];
-  const { text } = await runCaptured([exporting, importing, restoring], line);
-  const status = process.exitCode;
-  process.exitCode = undefined;
-  return { status, text };
+  const line = [...words, '--nodes', node.hostPort];
+  return await runCaptured([exporting, importing, restoring], line);
 }
 
 test('no import or restore is silent about a cluster that evicts its keys', async () => {
@@ -44,7 +39,7 @@ test('no import or restore is silent about a cluster that evicts its keys', asyn
   writeFileSync(pathOf('keys.aof'), encodeCommands(SETS));
   await target.run(EVICTING);
   for (const words of [
-    ['import', `redis://${addressOf(source)}`],
+    ['import', `redis://${source.hostPort}`],
     ['import', pathOf('keys.jsonl')],
     ['restore', pathOf('backups'), '--match', '*'],
     ['import', pathOf('keys.aof')],
@@ -60,8 +55,7 @@ test('no import or restore is silent about a cluster that evicts its keys', asyn
 
 test('neither a key that a client has removed nor a missing TMPDIR fails an import', async () => {
   const [node, progress, written] = [await LoneNode.boot(), new Transcript(), new WrittenKeys()];
-  const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
-  const connection = new ClusterConnection([address], TIMEOUT_MS, ANONYMOUS);
+  const connection = new ClusterConnection([node.address()], TIMEOUT_MS, ANONYMOUS);
   onTestFinished(() => {
     connection.close();
     vi.unstubAllEnvs();

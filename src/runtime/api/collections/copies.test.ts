@@ -5,7 +5,6 @@ import { DEFAULT_SETTINGS } from '../../../core/settings.ts';
 import { Stage } from '../../testing/stage.ts';
 
 const stage = new Stage();
-const ports = () => stage.members[0]!.listeners.ports;
 const db = 2;
 let client: ApexClient;
 /** A name in the other group than that of `{a}`. */
@@ -13,7 +12,7 @@ let far = '';
 
 async function post(op: string, key: string, to: string): Promise<number> {
   const query = new URLSearchParams({ key, to, db: `${db}` });
-  const url = `http://127.0.0.1:${ports().httpPort}/api/v1/${op}?${query}`;
+  const url = stage.url(`/api/v1/${op}?${query}`);
   return (await fetch(url, { method: 'POST', headers: { 'x-apex-kv': '1' } })).status;
 }
 
@@ -21,7 +20,7 @@ beforeAll(async () => {
   await stage.open();
   const settings = { ...DEFAULT_SETTINGS, groupCount: 3, quotaBytes: 2 ** 20 };
   await stage.boot(1, { knobs: { settings, replicas: 1 } });
-  client = new ApexClient(`127.0.0.1:${ports().port}`, { timeoutMs: 60_000 });
+  client = new ApexClient(stage.hostPort, { timeoutMs: 60_000 });
   await client.put('{a}', '');
   for (let tag = 0; far === ''; tag++) {
     const error = await client.call(['COPY', '{a}', `{${tag}}`]).catch(({ code }) => code);

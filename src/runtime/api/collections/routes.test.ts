@@ -4,11 +4,10 @@ import { stageOfAll } from '../../testing/stage.ts';
 import type { Element, ElementPage } from './types.ts';
 
 const stage = stageOfAll(1);
-const ports = () => stage.members[0]!.listeners.ports;
 let client: ApexClient;
 
 beforeEach(async () => {
-  const own = new ApexClient(`127.0.0.1:${ports().port}`, { timeoutMs: 60_000 });
+  const own = new ApexClient(stage.hostPort, { timeoutMs: 60_000 });
   onTestFinished(() => own.close());
   client = own;
   await client.call(['FLUSHALL']);
@@ -17,7 +16,7 @@ beforeEach(async () => {
 async function ask(path: string, change: unknown = null, login = '') {
   const headers = { 'x-apex-kv': '1', ...(login && { authorization: `Basic ${btoa(login)}` }) };
   const post = change === null ? {} : { method: 'POST', body: JSON.stringify(change) };
-  const url = `http://127.0.0.1:${ports().httpPort}/api/v1/${path}`;
+  const url = stage.url(`/api/v1/${path}`);
   const response = await fetch(url, { headers, ...post });
   return { status: response.status, body: (await response.json()) as ElementPage };
 }

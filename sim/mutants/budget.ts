@@ -1,4 +1,4 @@
-/** Bugs that let one client take more than its share of a turn. */
+/** Bugs that let one client take more than its share of a turn, or that leave work out of one. */
 import { mutantsOf } from './mutant.ts';
 
 export const BUDGET_MUTANTS = mutantsOf('cluster', [
@@ -30,5 +30,21 @@ export const BUDGET_MUTANTS = mutantsOf('cluster', [
     violates: ['LIVE'],
     note: 'a node sleeps although a job has paused',
     edits: [{ file: 'src/node/tick.ts', find: ' || hasStoreWork(node)', replace: '' }],
+  },
+  {
+    id: 'B4',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'changed settings and users wait for the next periodic housekeeping',
+    edits: [
+      { file: 'src/node/requests/store-jobs.ts', find: 'requestHousekeeping(node);', replace: ';' },
+    ],
+  },
+  {
+    id: 'B5',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a snapshot that is due waits for the next periodic housekeeping',
+    edits: [{ file: 'src/node/housekeeping.ts', find: '!areGroupsSteady(node) || ', replace: '' }],
   },
 ]);

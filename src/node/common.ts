@@ -85,6 +85,21 @@ export interface CommonView {
   /** Null until a stop is requested. */
   stopping: Stopping | null;
   readonly counters: Counters;
+  /** Whether this turn runs the steps of housekeeping (housekeeping.ts). */
+  isHousekeeping: boolean;
+  /** The first turn from this time on runs them. The node does not wake up for it. */
+  housekeepingAt: number;
+  /** The log has grown or a store has applied entries, since housekeeping.ts last looked. */
+  hasGrown: boolean;
+}
+
+/**
+ * Call it after a change that a step of housekeeping must act on. The rest of this turn runs those
+ * steps. If the turn has passed some of them, the next one runs them all.
+ */
+export function requestHousekeeping(node: CommonView): void {
+  node.isHousekeeping = true;
+  node.housekeepingAt = 0;
 }
 
 /** This node's replica of the group. */
@@ -108,6 +123,7 @@ export const hasSeveralGroups = ({ ring }: CommonView): boolean => ring?.isSplit
 /** Sends an event to the lifecycle chart and updates the phase. */
 export function advance(node: CommonView, event: LifecycleEvent): void {
   node.phase = phaseOf(node.lifecycle.send(event));
+  requestHousekeeping(node);
 }
 
 /** Records a fatal failure. The first one stays, and the driver stops the node. */

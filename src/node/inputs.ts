@@ -8,6 +8,7 @@
  * 3. Frames are dropped while the WAL's queue is full, counting this turn's records. Peers slow
  *    down and no data is lost.
  * 4. A store that is known to be set back takes no Raft message (repair/set-back.ts).
+ * 5. Every input requests housekeeping, except those on the path of a request.
  */
 
 import { unreachable } from '../base/assert.ts';
@@ -38,7 +39,7 @@ import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin/requests.ts';
 import { receiveReads } from './cache/shared-reads.ts';
-import { findGroup } from './common.ts';
+import { findGroup, requestHousekeeping } from './common.ts';
 import type { NodeEvent } from './contract.ts';
 import { tellCommit, wantMandate } from './direct/mandate.ts';
 import { noteWaitingReads } from './direct/tickets.ts';
@@ -77,7 +78,18 @@ export function takeInputs(node: NodeState): void {
   clearList(node.inputs);
 }
 
+/** Rule 5. The last two are on that path only for the log, for Raft and for forwarded requests. */
+const isOnRequestPath = ({ kind }: NodeEvent): boolean =>
+  kind === 'received' ||
+  kind === 'drained' ||
+  kind === 'reads-waiting' ||
+  kind === 'reads-returned' ||
+  kind === 'commit-wanted' ||
+  kind === 'disk' ||
+  kind === 'peer-frame';
+
 function takeInput(node: NodeState, event: NodeEvent): void {
+  if (!isOnRequestPath(event)) requestHousekeeping(node);
   switch (event.kind) {
     case 'disk':
       diskCompleted(node, event.completion);
@@ -132,6 +144,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       if (event.up) peerConnected(node, event.peer);
       noteLink(node, event.peer, event.up);
       node.pubsub.countSender.noteConnection(event.peer, event.up);
+      node.usesPubSub = true;
       break;
     case 'peer-gone':
       peerGone(node, event.peer);
@@ -152,6 +165,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
 
 function diskCompleted(node: NodeState, raw: DiskCompletion): void {
   const { user, group, completion } = node.diskRouter.route(raw);
+  if (user !== 'wal') requestHousekeeping(node);
   switch (user) {
     case 'identity':
       stepIdentity(node, { kind: 'disk', completion });
@@ -194,6 +208,7 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   const from: Member = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };
   if (node.roster.removedIds.length > 0 && refusesPeer(node, from.id)) {
     noteRefusedPeer(node, from.id);
+    requestHousekeeping(node);
     return;
   }
   noteCluster(node, from.id, cluster as ClusterId);
@@ -232,6 +247,7 @@ function receiveFormation(node: NodeState, view: PeerFrameView, from: Member): v
   const cluster = peerFrameCluster(view) as ClusterId;
   const isOurs = cluster === node.cluster;
   const named = cluster === NO_ID ? null : cluster;
+  requestHousekeeping(node);
   while (nextMessage(view)) {
     if (view.channel === CHANNEL.FORMATION) receiveStatus(node, view, from);
     else if (view.channel === CHANNEL.MEMBERS) receiveMembers(node, view, from, named);
@@ -256,6 +272,8 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       continue;
     }
     const group = findGroup(node, view.group as GroupId);
+    if (view.channel !== CHANNEL.RAFT && view.channel !== CHANNEL.FORWARD)
+      requestHousekeeping(node);
     switch (view.channel) {
       case CHANNEL.RAFT:
         receiveRaft(node, view, from);

@@ -153,9 +153,12 @@ export class Node implements NodeDriver {
       roster,
       memberWatch: newMemberWatch(),
       pubsub,
+      usesPubSub: false,
       directory: newDirectory(),
       waiters,
+      usesWaiters: false,
       watch: new WatchState(feeds.history, config, nonce),
+      usesWatch: false,
       feeds,
       etcd: null,
       compactsEtcd: false,
@@ -200,6 +203,10 @@ export class Node implements NodeDriver {
       diskProgress: newDiskProgress(),
       space: newDiskSpace(),
       counters: newCounters(),
+      isHousekeeping: true,
+      housekeepingAt: 0,
+      hasGrown: false,
+      timersAt: 0,
       timings: newTimings([...roster.links.keys()], stopwatch),
     };
     this.state = state;

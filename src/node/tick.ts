@@ -12,7 +12,6 @@ import { isLeading } from './group.ts';
 import { stoppingDeadline } from './lifecycle/stopping.ts';
 import { stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
-import { noteLeaderContact } from './metrics/leader-contact.ts';
 import { expiryDeadline, tickExpiry } from './proposals/expiry.ts';
 import { throttleDeadline } from './proposals/throttle.ts';
 import { pubSubDeadline } from './pubsub/step.ts';
@@ -41,7 +40,6 @@ export function tickMachines(node: NodeState): void {
     if (now >= formation.deadline(node.formation!)) stepFormation(node, TICK);
     if (now >= wal.deadline(node.wal!)) stepWal(node, TICK);
     tickGroups(node);
-    noteLeaderContact(node);
     answerDiscardRequests(node);
     tickSnapshots(node);
     tickRebuilds(node);
@@ -61,41 +59,53 @@ export function nodeDeadline(node: NodeState): Millis {
   return Math.min(
     phase === 'repairing' ? repairDeadline(node) : NEVER,
     phase === 'serving' ? servingDeadline(node) : NEVER,
-    pubSubDeadline(node),
-    watchDeadline(node),
+    node.usesPubSub ? pubSubDeadline(node) : NEVER,
+    node.usesWatch ? watchDeadline(node) : NEVER,
     node.etcd === null ? NEVER : etcdDeadline(node),
     node.stopping === null ? NEVER : stoppingDeadline(node),
     node.connections.sender.deadline,
   ) as Millis;
 }
 
+/** Steps that run in every turn do the work of these, except for the first. */
 function servingDeadline(node: NodeState): number {
   let earliest = Math.min(
-    formation.deadline(node.formation!),
-    wal.deadline(node.wal!),
-    node.gossipAt,
-    node.sleepers.wakeAt,
+    node.timersAt,
     node.cache.dueAt,
-    // Later steps of the turn do the work of these.
     forwardDeadline(node),
-    sweepDeadline(node),
-    throttleDeadline(node),
-    waitersDeadline(node),
+    node.usesWaiters ? waitersDeadline(node) : NEVER,
     feedsDeadline(node),
   );
+  for (const { batch, proposals } of node.awake) {
+    if (batch.writes.keptRows > 0) earliest = Math.min(earliest, proposals.gatherUntil);
+  }
+  return earliest;
+}
+
+/** The earliest timer of those that housekeeping serves, and that a steady node has too. */
+export function steadyTimersDeadline(node: NodeState): number {
+  const { gossipAt, sleepers } = node;
+  let earliest = Math.min(wal.deadline(node.wal!), gossipAt, sleepers.wakeAt, sweepDeadline(node));
+  for (const group of node.awake) {
+    earliest = Math.min(earliest, raft.deadline(group.raft));
+    if (!isLeading(group)) continue;
+    const askAt = Math.max(node.now + 1, group.hashes.askAt);
+    earliest = Math.min(earliest, askAt, expiryDeadline(node, group));
+  }
+  return earliest;
+}
+
+/** The earliest of its other timers. A steady node has none of them. */
+export function unsteadyTimersDeadline(node: NodeState): number {
+  let earliest = Math.min(formation.deadline(node.formation!), throttleDeadline(node));
   for (const group of node.awake) {
     earliest = Math.min(
       earliest,
-      raft.deadline(group.raft),
-      group.batch.writes.keptRows > 0 ? group.proposals.gatherUntil : NEVER,
       snapshotsDeadline(node, group),
       group.rebuild?.requestAt ?? NEVER,
       // An idle node has nothing to compact. Scrubbing waits for turns that happen anyway.
       isReclaimUrgent(node, group) ? node.now : NEVER,
     );
-    if (!isLeading(group)) continue;
-    const askAt = Math.max(node.now + 1, group.hashes.askAt);
-    earliest = Math.min(earliest, askAt, expiryDeadline(node, group));
   }
   return earliest;
 }

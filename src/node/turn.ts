@@ -4,7 +4,7 @@
  *   take in → keep up → propose → apply → follow → send → rest
  *
  * This file has only the order of the steps. It never branches on a role or a command: the machines
- * decide.
+ * decide. The steps under `isHousekeeping` run only when they may have work (housekeeping.ts).
  */
 
 import type { Millis } from '../base/units.ts';
@@ -17,6 +17,7 @@ import { moveEntries, takeReads } from './entries/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
+import { beginHousekeeping, checkGrowth, planHousekeeping } from './housekeeping.ts';
 import { takeInputs } from './inputs.ts';
 import { transferIfDiskShort } from './leadership/short-disk.ts';
 import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
@@ -26,9 +27,10 @@ import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
 import { updateMembership } from './membership/update.ts';
+import { noteLeaderContact } from './metrics/leader-contact.ts';
 import { updatePlacement } from './placement/step.ts';
 import { proposeBatches } from './proposals/propose.ts';
-import { throttleWriters } from './proposals/throttle.ts';
+import { forgetWriters, throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { applySettings } from './replicas/settings.ts';
 import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
@@ -54,23 +56,27 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   node.now = now;
   node.wall = wall;
   node.connections.micros = micros;
-  wakeDueGroups(node); // the steps below visit only groups that are awake
+  if (hasSeveralGroups(node)) wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
   if (node.entries.results.length > 0) takeReads(node); // entries that were read from the log
 
   // Keep up: what must be current before a request is routed.
-  if (node.phase !== 'serving') continueBoot(node);
-  continueBootstrap(node); // bootstrap or join a cluster once its id is durable
-  tickMachines(node); // run the timers that are due
+  beginHousekeeping(node); // if a timer is due, or an input has requested it
+  if (node.isHousekeeping) {
+    if (node.phase !== 'serving') continueBoot(node);
+    continueBootstrap(node); // bootstrap or join a cluster once its id is durable
+    tickMachines(node); // run the timers that are due
+    watchDiskSpace(node); // poll free disk space
+    if (node.space.level !== 'ample') transferIfDiskShort(node);
+  }
+  noteLeaderContact(node);
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
-  watchDiskSpace(node); // poll free disk space
-  if (node.space.level !== 'ample') transferIfDiskShort(node);
   invalidateStaleUsers(node); // admit nobody if the users may have changed unseen
 
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
-  serveWaiters(node); // try blocking commands again, or end them
+  if (node.usesWaiters) serveWaiters(node); // try blocking commands again, or end them
   const hasCalls = node.connections.out.calls.length > 0;
   if (node.etcd !== null || node.compactsEtcd || hasCalls) takeCalls(node); // etcd's API
   askForReader(node); // reads that wait in the reader need a round too
@@ -80,18 +86,24 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
 
   // Apply what is committed.
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
-  applySettings(node); // put changed settings into effect
-  followUsers(node); // put changed users into effect
-  followMembers(node); // and changed members
+  if (!node.isHousekeeping) checkGrowth(node); // a longer log may need a snapshot, or slower writers
+  if (node.isHousekeeping) {
+    applySettings(node); // put changed settings into effect
+    followUsers(node); // put changed users into effect
+    followMembers(node); // and changed members
+  }
   permitReads(node); // tell the reader what it may answer
 
   // Follow: work that depends on the new state.
-  takeSnapshots(node); // save one slice of each running snapshot
   if (node.cache.isOn) serveCache(node); // share which keys were read, evict what is too much
-  throttleWriters(node); // slow clients that write faster than snapshots are taken
-  expireRequests(node); // time out requests, close slow readers
-  continueTransfers(node); // give up leadership once the accepted requests are answered
-  updateMembership(node); // work towards the wanted members, replace lost stores
+  if (node.isHousekeeping) {
+    takeSnapshots(node); // save one slice of each running snapshot
+    throttleWriters(node); // slow clients that write faster than snapshots are taken
+    expireRequests(node); // time out requests, close slow readers
+    continueTransfers(node); // give up leadership once the accepted requests are answered
+    updateMembership(node); // work towards the wanted members, replace lost stores
+  }
+  forgetWriters(node);
   const isSplit = hasSeveralGroups(node);
   if (isSplit) updatePlacement(node); // announce, move, heal and balance the groups
   if (node.stopping !== null) continueStopping(node);
@@ -102,14 +114,15 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
-  serveWatchers(node); // send changes to watchers, and invalidations to caches
-  servePubSub(node); // send messages to subscribers, and their counts to peers
+  if (node.usesWatch) serveWatchers(node); // send changes to watchers, and invalidations to caches
+  if (node.usesPubSub) servePubSub(node); // send messages to subscribers, and their counts to peers
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.
   moveEntries(node); // free old entries, read those that members and stores wait for
-  reclaimMemory(node); // compact memory, now that no result points into it
+  if (node.isHousekeeping) reclaimMemory(node); // compact memory, now that no result points into it
   reopenGate(node); // let the reader at the tables again
   if (node.direct.mandate.isWanted) renewMandate(node); // and let it confirm reads with its peers
   if (isSplit) restIdleGroups(node); // groups without work sleep until their next timer
+  planHousekeeping(node); // find when it is due next
 }

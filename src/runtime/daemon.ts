@@ -13,6 +13,7 @@
  * 4. Nothing here is global, so one process may run many daemons.
  */
 
+import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
@@ -417,13 +418,20 @@ export class Daemon {
   }
 
   #afterTurn(now: number): void {
+    const { state } = this.node;
+    this.#watch.countProgress(now);
+    if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();
+    if (state.isHousekeeping) this.#afterHousekeeping(now);
+  }
+
+  /** Only a turn with housekeeping changes the node's phase, role, settings, members or revocations. */
+  #afterHousekeeping(now: number): void {
     this.#watch.look(now);
     this.#roster.look(now);
     if (now >= this.#flags.lookAt) this.#flags.look(now);
     if (now >= this.#refusals.lookAt) this.#refusals.look(now);
     this.#revocations?.look(now);
     const { failure, state } = this.node;
-    if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();
     this.#memory.check(settingsOf(state), fillingGroups(state));
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {

@@ -10,6 +10,8 @@
  *    which saves the immediates. A turn whose deadline has come first lets all input of the pass in.
  * 5. An exception from the driver is our bug. It ends the loop before anything else runs.
  */
+// The global of that name is a getter, which optimized code calls for every reading.
+import { performance } from 'node:perf_hooks';
 import type { Millis } from '../base/units.ts';
 import type { NodeDriver, NodeEvent } from '../node/contract.ts';
 
@@ -108,17 +110,23 @@ export class TurnLoop implements WakeUps {
       driver.turn(now, Date.now(), micros);
       this.turns++;
       afterTurn(now);
-      this.#awaitDeadline(now);
     } catch (error) {
       this.#die(error);
     }
+    // Clients and peers wait for this, and not for the deadline.
     output?.flush();
+    this.#awaitDeadline(now);
   }
 
   #awaitDeadline(now: number): void {
-    const deadline = this.#options.driver.deadline();
-    if (deadline <= now) this.#plan();
-    else if (deadline < this.#ringsAt && !this.#isEnded) this.#setAlarm(deadline, now);
+    if (this.#isEnded) return;
+    try {
+      const deadline = this.#options.driver.deadline();
+      if (deadline <= now) this.#plan();
+      else if (deadline < this.#ringsAt) this.#setAlarm(deadline, now);
+    } catch (error) {
+      this.#die(error);
+    }
   }
 
   #setAlarm(deadline: Millis, now: number): void {
@@ -132,12 +140,7 @@ export class TurnLoop implements WakeUps {
   #ring(): void {
     this.#timer = null;
     this.#ringsAt = Number.POSITIVE_INFINITY;
-    if (this.#isEnded) return;
-    try {
-      this.#awaitDeadline(Math.floor(performance.now()));
-    } catch (error) {
-      this.#die(error);
-    }
+    this.#awaitDeadline(Math.floor(performance.now()));
   }
 
   #die(error: unknown): void {

@@ -24,6 +24,7 @@ import { QuorumContactCheck } from '../invariants/check-quorum.ts';
 import { VerdictCheck } from '../invariants/divergence-detection.ts';
 import { checkDurabilityLevel } from '../invariants/durability-level.ts';
 import { EntryMemoryCheck } from '../invariants/entry-memory.ts';
+import { checkHousekeeping } from '../invariants/housekeeping.ts';
 import { LeadershipTransferCheck } from '../invariants/leadership-transfer.ts';
 import { checkWalReleased, LogRetentionCheck } from '../invariants/log-compaction.ts';
 import {
@@ -151,6 +152,7 @@ export class ServingChecks {
     this.#transfers.afterTurn(node);
     checkSnapshotStatesAgree(node);
     checkDurabilityLevel(node);
+    checkHousekeeping(node);
   }
 }
 

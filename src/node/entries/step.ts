@@ -9,7 +9,7 @@
  */
 import { wantedFromDisk } from '../../core/raft/replicate.ts';
 import type { Progress } from '../../core/raft/state.ts';
-import { findGroup } from '../common.ts';
+import { findGroup, requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { readAhead } from './read-ahead.ts';
@@ -22,6 +22,8 @@ const UNLOADS_PER_LIMIT = 8;
 
 /** Hands out what the disk has read. The next reads then run while the turn applies these entries. */
 export function takeReads(node: EntriesView): void {
+  // A failed read asks for a snapshot.
+  requestHousekeeping(node);
   deliverReads(node);
   if (node.phase === 'serving') readAhead(node);
 }

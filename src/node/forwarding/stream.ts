@@ -1,8 +1,10 @@
 /** A follower's stream to one leader: its batches and its window. follower.ts has the rules. */
+
 import type { GroupId, LogIndex, Millis, Term } from '../../base/units.ts';
 import { encodeRequestHead, FORWARD_TYPE, REQUEST_FLAG } from '../../core/forward/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import { requestHousekeeping } from '../common.ts';
 import type { ReadBatchBuilder, ReadRows, RoutedRequest } from '../requests/batch.ts';
 import { markSent, refuseOne } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
@@ -105,6 +107,8 @@ export function addToStream(
   stream.batched.rows.push(request.requester, request.slot);
   stream.batchedBytes += request.bytes;
   stream.waitingBytes += request.bytes;
+  // A full window pauses the writers (proposals/throttle.ts).
+  if (stream.waitingBytes >= node.config.forwardWindowBytes) requestHousekeeping(node);
   noteForwarded(node, route, request);
 }
 

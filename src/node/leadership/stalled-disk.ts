@@ -9,8 +9,10 @@
  * 2. The target must have more of the log than this node. If all disks are slow, the leader stays.
  * 3. A transfer that fails within one election timeout is retried after two.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
 import { LOG_START, type Position } from '../../core/wal/flush.ts';
+import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { transferAtOnce } from './transfer.ts';
 import { chooseTransferTarget } from './transfer-target.ts';
@@ -65,6 +67,7 @@ export function transferIfDiskStalled(node: LeadershipView): void {
   if (now - diskProgress.since < STALLED_TIMEOUTS * node.config.electionTimeoutMs) return;
   diskProgress.since = now;
   diskProgress.isStalled = true;
+  requestHousekeeping(node);
   for (const group of node.groups) {
     const target = chooseTransferTarget(node, group);
     if (target === null || target.matchIndex <= group.raft.durableIndex) continue;

@@ -13,6 +13,7 @@ import { isVoter } from '../../core/members.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import { requestHousekeeping } from '../common.ts';
 import { type Drain, type Group, isDraining } from '../group.ts';
 import { proposeGroup } from '../proposals/propose.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -21,6 +22,7 @@ import type { LeadershipView } from './view.ts';
 export function transferLeadership(node: LeadershipView, group: Group, target: Member): void {
   // These requests are accepted already.
   proposeGroup(node, group);
+  requestHousekeeping(node);
   const { raft, readRounds } = group;
   group.drain = isDraining(group)
     ? { ...group.drain!, target }
@@ -41,7 +43,7 @@ export function transferAtOnce(node: LeadershipView, group: Group, target: Membe
   stepRaft(node, group, { kind: 'transfer', target });
 }
 
-/** Every turn. A group with open requests is awake, and its heartbeats cause turns. */
+/** Every turn, while a group drains. A group with open requests is awake, and its heartbeats cause turns. */
 export function continueTransfers(node: LeadershipView): void {
   for (const group of node.awake) {
     if (group.drain !== null) continueTransfer(node, group, group.drain);

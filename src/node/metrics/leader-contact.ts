@@ -15,7 +15,7 @@ const LEADERLESS_TIMEOUTS_MAX = 10;
  */
 export function noteLeaderContact(node: MetricsView): void {
   const raft = node.routes[CATALOG_GROUP]?.replica?.raft;
-  if (raft === undefined || raft.leader === NOBODY) return;
+  if (node.phase !== 'serving' || raft === undefined || raft.leader === NOBODY) return;
   const isOwn = raft.role === 'leader' || raft.lastLeaderContact > node.now;
   node.leaderContactAt = isOwn ? node.now : raft.lastLeaderContact;
 }

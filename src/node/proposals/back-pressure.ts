@@ -12,6 +12,7 @@
  * 4. A leader keeps to the highest rate that a quorum can take. So one slow follower of two slows
  *    nobody. A member that is silent or lags takes nothing.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
 import {
   CREDIT_NONCE,
@@ -26,6 +27,7 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import { requestHousekeeping } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { Route } from '../route.ts';
 import type { Credit, LogCredit } from '../storage/log-credit.ts';
@@ -90,6 +92,7 @@ export function receivePause(
   pause: ForwardRequest,
 ): void {
   if (pause.term === stream.term) stream.pausedUntil = millis(node.now + pause.count);
+  requestHousekeeping(node);
 }
 
 export function sendProgress(
@@ -119,7 +122,7 @@ export function reportCredit(node: ProposalsView, { isLimiting, bytes, spanMs }:
 }
 
 export function receiveCredit(
-  { throttle, config, now }: ProposalsView,
+  node: ProposalsView,
   group: Group,
   from: Member,
   { term, sequence, count: spanMs }: ForwardRequest,
@@ -127,6 +130,8 @@ export function receiveCredit(
   const { leading, currentTerm } = group.raft;
   const progress = leading === null ? null : findProgress(leading, from);
   if (progress === null || term !== currentTerm) return;
+  requestHousekeeping(node);
+  const { throttle, config, now } = node;
   const { reports } = throttle;
   reports.received = reports.received.filter((report) => !isOf(report, group, from));
   if (spanMs === 0) return;

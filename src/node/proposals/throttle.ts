@@ -39,6 +39,8 @@ const BURST_MS = 10;
 /** While writers wait, a turn runs within these times. */
 const WAKE_MS_MIN = 2;
 const WAKE_MS_MAX = 20;
+/** Without a running snapshot, the credit is low only above seven eighths of a full log (log-credit.ts). */
+const ROOMY_SHARE = 3 / 4;
 
 interface Writer {
   /** Null: the followers. */
@@ -100,15 +102,33 @@ export function noteWrite(turn: TurnWriters, connection: Connection | null, byte
   }
 }
 
-/** Once a turn, after its entries have joined the log. */
-export function throttleWriters(node: ProposalsView): void {
-  if (node.wal !== null) limitWriters(node);
-  const { turn } = node.throttle;
-  // A closed connection must not stay in memory.
+/** In every turn, after `throttleWriters`. A closed connection must not stay in memory. */
+export function forgetWriters({ throttle: { turn } }: ProposalsView): void {
   while (turn.count > 0) turn.connection[--turn.count] = null;
 }
 
-function limitWriters(node: ProposalsView): void {
+/** Whether `throttleWriters` has nothing to do, as long as the log has room. */
+export function isThrottleIdle(node: ProposalsView): boolean {
+  const { isOn, credit, reports } = node.throttle;
+  if (isOn || credit.isBehind || node.served.pauseAskedAt !== null) return false;
+  return reports.sentAt === null && reports.received.length === 0 && !isForwardingPaused(node);
+}
+
+/**
+ * Measures the log in place of `throttleWriters`, if it is so far from full that no writer must wait.
+ * Otherwise it returns false.
+ */
+export function measureRoomyLog(node: ProposalsView): boolean {
+  const full = fullBytes(node);
+  const fill = fillBytes(node, full);
+  if (fill + uncommittedBytes(node) >= full * ROOMY_SHARE) return false;
+  node.throttle.fillBytes = fill;
+  return true;
+}
+
+/** After the turn's entries have joined the log. */
+export function throttleWriters(node: ProposalsView): void {
+  if (node.wal === null) return;
   const { throttle } = node;
   const { credit } = throttle;
   const lastFillBytes = throttle.fillBytes;

@@ -29,10 +29,12 @@ function countMatches(topics: Topics, channel: Uint8Array, tally: Tally): void {
 export const pubSubServer = (getNode: () => PubsubView): PubSub => ({
   change(listener, change) {
     const { changes, subscribers } = getNode().pubsub;
+    getNode().usesPubSub = true;
     changes.add(subscribers.enter(listener), change);
   },
   changeNow(listener, change, out) {
     const node = getNode();
+    node.usesPubSub = true;
     node.pubsub.changes.makeNow(node, node.pubsub.subscribers.enter(listener), change, out);
   },
   leave({ connection }) {

@@ -26,6 +26,10 @@ const isIdle = ({ subscribers, changes, fanOut, countSender }: PubSubState): boo
   fanOut.isEmpty &&
   countSender.deadline === Number.POSITIVE_INFINITY;
 
+/** Whether neither this node nor a peer has subscribers, and the stores collect no messages. */
+export const isPubSubUnused = (pubsub: PubSubState): boolean =>
+  isIdle(pubsub) && !pubsub.isListening && pubsub.remotes.byNode.size === 0;
+
 const hasEnded = ({ phase }: PubsubView): boolean => phase === 'failed' || phase === 'stopped';
 
 /** It runs after the replies, because Redis answers a PUBLISH before it pushes the message. */
@@ -34,6 +38,7 @@ export function servePubSub(node: PubsubView): void {
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
   if (isIdle(pubsub) || hasEnded(node)) {
     if (pubsub.published.length > 0) clearList(pubsub.published);
+    node.usesPubSub = !isPubSubUnused(pubsub);
     return;
   }
   const { subscribers, changes, fanOut, outgoing, countSender } = pubsub;
@@ -97,6 +102,7 @@ export function pubSubDeadline(node: PubsubView): number {
 
 export function receivePubSub(node: PubsubView, view: PeerFrameView, from: Member): void {
   const { countSender, remotes } = node.pubsub;
+  node.usesPubSub = true;
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const head = readHead(body);
   const counts = head !== null && view.type === PUBSUB_TYPE.COUNTS ? readCounts(body) : null;

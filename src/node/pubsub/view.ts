@@ -4,6 +4,8 @@ import type { PubSubState } from './state.ts';
 
 interface Owned {
   readonly pubsub: PubSubState;
+  /** While it is false, `pubsub` is idle and the turn skips its step. */
+  usesPubSub: boolean;
 }
 
 export type PubsubView = Owned & FeedsView;

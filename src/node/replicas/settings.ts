@@ -1,5 +1,5 @@
 /**
- * Applies the replicated settings once a turn, whether an entry, a snapshot or the boot changed
+ * Applies the replicated settings in the turn in which an entry, a snapshot or the boot has changed
  * them.
  *
  * 1. All groups share one log. Group 0's settings decide its durability.
@@ -64,16 +64,21 @@ function learnRing(node: ReplicasView): void {
   if (node.ring !== null) routeOf(node, groupId(node.ring.groups - 1));
 }
 
+/** From this time on, a follower that has not heard its leader again doubts its settings. */
+export const leaderLostAt = ({ config }: ReplicasView, { raft }: Group): number =>
+  raft.lastLeaderContact + 2 * config.electionTimeoutMs;
+
 /**
  * Uses at least 'durable' while the settings are unknown, lost or possibly outdated. They may be
  * outdated on a node without a leader, and on a leader until its first entry is committed.
  */
-function requiredDurability({ config, now }: ReplicasView, zero: Group | null): Durability {
+function requiredDurability(node: ReplicasView, zero: Group | null): Durability {
+  const { config, now } = node;
   const settings = zero?.store.settings ?? null;
   if (zero === null || settings === null) return strongerOf(config.settings.durability, 'durable');
-  const { leading, leader, lastLeaderContact, demanded } = zero.raft;
+  const { leading, leader, demanded } = zero.raft;
   const { appliedIndex } = zero.store;
-  const hasLeader = leader !== NOBODY && now - lastLeaderContact < 2 * config.electionTimeoutMs;
+  const hasLeader = leader !== NOBODY && now < leaderLostAt(node, zero);
   const isCurrent = leading === null ? hasLeader : appliedIndex >= leading.noopIndex;
   return strongerOf(settings.durability, isCurrent ? demanded : 'durable');
 }

@@ -9,18 +9,19 @@ import { raft } from '../../core/raft/step.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { logicalBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
-import { wake } from '../common.ts';
+import { requestHousekeeping, wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { expiryDeadline } from '../proposals/expiry.ts';
 import { hasSnapshotWork } from '../snapshots/snapshots.ts';
 import { isReplicaBusy } from './replica-changes.ts';
 import type { ReplicasView } from './view.ts';
 
-/** The turn's first step. */
+/** The turn's first step, with several groups. */
 export function wakeDueGroups(node: ReplicasView): void {
   const { sleepers, now } = node;
   const isLogBehind = node.throttle.credit.isBehind && node.awake.length < node.groups.length;
   if (now < sleepers.wakeAt && !isLogBehind) return;
+  requestHousekeeping(node);
   sleepers.wakeAt = Number.POSITIVE_INFINITY;
   for (const group of node.groups) {
     const until = group.sleep?.until ?? now;

@@ -11,7 +11,9 @@
  * indexes for two election timeouts after it resumes. It may wrongly believe that it leads, and its
  * incoming messages may be old.
  */
+
 import { type LogIndex, type Millis, type Term, ZERO_INDEX } from '../../base/units.ts';
+import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
 import type { ReplicationView } from './view.ts';
@@ -77,6 +79,7 @@ export function detectPause(node: ReplicationView, now: Millis, wall: number): v
   const thresholdMs = STEP_DOWN_TIMEOUTS * node.config.electionTimeoutMs;
   if (isFirst || Math.max(stoppedMs, suspendedMs) < thresholdMs) return;
   node.awakeSince = now;
+  requestHousekeeping(node);
   if (suspendedMs < thresholdMs) return;
   for (const { freshness } of node.groups) {
     freshness.currentAt = null;

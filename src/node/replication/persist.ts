@@ -10,7 +10,7 @@ import { type Ticket, ticket } from '../../base/units.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
-import { failNode, findGroup } from '../common.ts';
+import { failNode, findGroup, requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
 import { stepRaft } from './step-raft.ts';
@@ -25,6 +25,7 @@ function appendRecords(node: ReplicationView): void {
   const records = node.records.slice();
   clearList(node.records);
   node.reservedBytes = 0;
+  node.hasGrown = true;
   node.lastTicket = ticket(node.lastTicket + 1);
   noteAppend(node, node.lastTicket);
   for (const group of node.awake) {
@@ -49,7 +50,10 @@ export function stepWal(node: ReplicationView, event: WalEvent): void {
     failNode(node, out.failed);
     return;
   }
-  if (out.submissions.length > 0) node.diskRouter.submit('wal', 0, out.submissions);
+  if (out.submissions.length > 0) {
+    node.diskRouter.submit('wal', 0, out.submissions);
+    node.hasGrown = true;
+  }
   if (out.reads.length > 0) node.entries.results.push(...out.reads.splice(0));
   const { durable, recovered, repaired } = out;
   if (recovered !== null) node.recovery = recovered;
@@ -83,6 +87,7 @@ function groupDurable(node: ReplicationView, group: Group, raftTicket: number): 
   while (group.unsynced.marks.length > 0 && group.unsynced.marks[0]!.raftTicket <= raftTicket) {
     const { index } = group.unsynced.marks.shift()!;
     group.saving.releasable = index;
+    requestHousekeeping(node);
     stepWalLater(node, { kind: 'release', group: group.id, index, retainedAfter: log.baseIndex });
   }
 }

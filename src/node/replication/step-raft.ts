@@ -9,16 +9,33 @@ import type { RaftEvent } from '../../core/raft/event.ts';
 import { ENTRY_OVERHEAD_BYTES } from '../../core/raft/log.ts';
 import type { ProposalOutcome } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
-import { wake } from '../common.ts';
+import { requestHousekeeping, wake } from '../common.ts';
 import type { Group } from '../group.ts';
 import { sendOnLinks } from './express.ts';
 import type { ReplicationView } from './view.ts';
+
+/** Events that need housekeeping only if they change the role, the leader or what it demands. */
+const isRoutine = ({ kind }: RaftEvent): boolean =>
+  kind === 'message' ||
+  kind === 'synced' ||
+  kind === 'propose' ||
+  kind === 'read' ||
+  kind === 'tell-commit' ||
+  kind === 'tick' ||
+  kind === 'unload';
 
 export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent): ProposalOutcome {
   wake(node, group);
   const out = group.raftOut;
   out.clear();
+  const { role, leader, currentTerm, demanded } = group.raft;
   raft.step(group.raft, event, node.now, out);
+  const isSame =
+    role === group.raft.role &&
+    leader === group.raft.leader &&
+    currentTerm === group.raft.currentTerm &&
+    demanded === group.raft.demanded;
+  if (!isSame || !isRoutine(event) || out.snapshotsWanted.length > 0) requestHousekeeping(node);
   node.direct.afterRaftStep(group.raft);
   node.observer?.stepped(group.raft, event, out);
   if (out.records.length > 0) {

@@ -4,9 +4,11 @@
  * At most one job of a node is paused, and no other starts meanwhile. So its rows stay together in
  * the result lanes, and its requests are answered together when it ends.
  */
+
 import type { GroupId, Millis } from '../../base/units.ts';
 import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
+import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { leaderOf } from '../route.ts';
 import type { RequestsView } from './view.ts';
@@ -23,10 +25,17 @@ const RESUME = { kind: 'resume' } as const;
 /** A job is long once it has lasted for this share of the timeout of requests. */
 const LONG_SHARE = 1 / 10;
 
-/** Every step of a store goes through here, so that the reader never sees a table change. */
+/**
+ * Every step of a store goes through here. So the reader never sees a table change, and changed
+ * settings, users and members take effect in the same turn.
+ */
 export function stepStore(node: RequestsView, state: StoreState, event: StoreEvent): void {
   node.direct.beforeStoreStep(state, event);
+  const { settings, catalogChanges } = state;
   store.step(state, event, node.now, node.storeOut);
+  if (event.kind !== 'read') node.hasGrown = true;
+  if (state.settings !== settings || state.catalogChanges !== catalogChanges)
+    requestHousekeeping(node);
 }
 
 export function runJob(node: RequestsView, group: Group, event: StoreEvent, end: () => void): void {

@@ -29,7 +29,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
+import { findGroup, requestHousekeeping } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -107,12 +107,22 @@ export function invalidateStaleUsers(node: RoutingView): void {
   logins.flush();
   if (!isGuarded(node.userWatch) || !logins.users.isKnown || knowsUsers(node)) return;
   logins.users.isKnown = false;
+  requestHousekeeping(node);
   if (!mayHoldRequests(node)) refuseParked(node);
 }
 
 /** Whether a node whose users may be stale has had a record of them, and only needs to catch up. */
 export const mayHoldRequests = (node: RoutingView): boolean =>
   !refusesAll(node.userWatch) && hasRecord(node);
+
+/** Whether `followUsers` has nothing to do until the catalog or its leader changes. */
+export function areUsersSettled({
+  userWatch: watch,
+  connections: { logins },
+}: RoutingView): boolean {
+  if (!logins.users.isKnown || logins.accessControl.isSeeding) return false;
+  return watch.isCaughtUp && !watch.hasJustLearnt && watch.closingSince === null;
+}
 
 /** After apply. */
 export function followUsers(node: RoutingView): void {

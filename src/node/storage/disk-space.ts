@@ -84,12 +84,13 @@ export const newDiskSpace = (): DiskSpace => ({
   refusedUntil: millis(0),
 });
 
-/** Runs every turn and polls the disk at intervals. */
+/** Polls the disk at intervals. It runs in every turn while space is not ample. */
 export function watchDiskSpace(node: StorageView): void {
   const { space, now } = node;
   if (node.phase !== 'serving') return;
   if (now >= space.pollAt) {
     space.pollAt = millis(now + POLL_MS);
+    if (space.level === 'ample') space.ampleAt = node.previousTurnAt;
     space.level = levelOf(node);
     noteNearlyFull(node);
     limitRecycling(node);

@@ -38,6 +38,7 @@ export function addWaiter(
   const payload = source.slice(view.valueAt, view.valueAt + view.valueBytes);
   const waiter = new Waiter({ connection, slot, wait, payload }, waiters.due);
   connection.protocol.resp!.waiting = waiter;
+  node.usesWaiters = true;
   waiters.all.add(waiter);
   waiters.arrived.add(waiter);
   waiters.bytes += waiter.bytes;

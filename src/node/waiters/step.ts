@@ -35,7 +35,7 @@ const STEP_WORK = 8 * WORK.KEY;
 const workOf = ({ wait, payload }: Waiter): number =>
   STEP_WORK * (1 + wait.to - wait.from) + payload.length;
 
-const isIdle = ({ all, requests, returns }: Waiters): boolean =>
+export const areWaitersIdle = ({ all, requests, returns }: Waiters): boolean =>
   all.size === 0 && !requests.hasWrites && returns.bytes === 0;
 
 const isLeaving = ({ stopping, roster }: WaitersView): boolean =>
@@ -44,7 +44,8 @@ const isLeaving = ({ stopping, roster }: WaitersView): boolean =>
 /** Runs after the turn's requests are routed, and adds to the same batches. */
 export function serveWaiters(node: WaitersView): void {
   const { waiters, config } = node;
-  if (isIdle(waiters) || node.phase !== 'serving') return;
+  node.usesWaiters = !areWaitersIdle(waiters);
+  if (!node.usesWaiters || node.phase !== 'serving') return;
   waiters.tick(node.now);
   if (isLeaving(node)) for (const waiter of waiters.all) if (!waiter.isAttempting) waiter.review();
   waiters.requests.step(node);
@@ -149,7 +150,7 @@ export function followChanges(node: WaitersView): void {
 
 export function waitersDeadline(node: WaitersView): number {
   const { waiters, now } = node;
-  if (isIdle(waiters)) return Number.POSITIVE_INFINITY;
+  if (areWaitersIdle(waiters)) return Number.POSITIVE_INFINITY;
   if (waiters.due.size + waiters.queues.changed.size > 0) return now;
   for (const waiter of waiters.arrived) if (mayStart(waiter)) return now;
   const pollAt = waiters.mayHoldElements ? pauseEnd(node) : now + node.config.electionTimeoutMs;

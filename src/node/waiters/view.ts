@@ -4,6 +4,8 @@ import type { Waiters } from './state.ts';
 
 interface Owned {
   readonly waiters: Waiters;
+  /** While it is false, `waiters` is idle and the turn skips its step. */
+  usesWaiters: boolean;
 }
 
 export type WaitersView = Owned & ForwardingView;

@@ -13,6 +13,7 @@ export const watchingServer = (getNode: () => WatchView): Watching => ({
   watch(observer, request) {
     const { watchers, rounds } = getNode().watch;
     if (watchers.find(observer, request.id) !== null) return false;
+    getNode().usesWatch = true;
     rounds.add(watchers.add(observer, request, groupOf(getNode(), request)), 0);
     return true;
   },
@@ -30,6 +31,7 @@ export const watchingServer = (getNode: () => WatchView): Watching => ({
   },
   track(observer) {
     const { watch, connections } = getNode();
+    getNode().usesWatch = true;
     if (!watch.trackers.update(observer)) return false;
     const redirect = observer.tracking?.redirect ?? 0;
     const target = redirect === 0 ? null : connections.find(redirect);

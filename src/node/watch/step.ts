@@ -29,7 +29,7 @@ const PROGRESS_TIMEOUTS = 2;
 const hasWatchers = ({ watch: { watchers, rounds } }: WatchView): boolean =>
   watchers.all.size > 0 || !rounds.isEmpty;
 
-const isIdle = (node: WatchView): boolean =>
+export const isWatchIdle = (node: WatchView): boolean =>
   (node.watch.watchers.all.size + node.watch.trackers.byConnection.size === 0 &&
     node.watch.rounds.isEmpty) ||
   node.phase === 'failed' ||
@@ -38,7 +38,8 @@ const isIdle = (node: WatchView): boolean =>
 /** It runs after the replies. */
 export function serveWatchers(node: WatchView): void {
   const { watch, connections } = node;
-  if (isIdle(node)) return;
+  node.usesWatch = !isWatchIdle(node);
+  if (!node.usesWatch) return;
   askForCommits(node);
   const isTracking = watch.trackers.byConnection.size > 0;
   let isBlind = false;
@@ -161,7 +162,7 @@ function resumeStalled(node: WatchView): void {
 }
 
 export function watchDeadline(node: WatchView): number {
-  if (isIdle(node)) return Number.POSITIVE_INFINITY;
+  if (isWatchIdle(node)) return Number.POSITIVE_INFINITY;
   const { watch, now, config } = node;
   return watch.hasWork || watch.rounds.hasArrivals ? now : now + config.heartbeatMs;
 }

@@ -4,6 +4,8 @@ import type { WatchState } from './state.ts';
 
 interface Owned {
   readonly watch: WatchState;
+  /** While it is false, `watch` is idle and the turn skips its step. */
+  usesWatch: boolean;
 }
 
 export type WatchView = Owned & PubsubView;

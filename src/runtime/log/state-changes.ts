@@ -1,6 +1,6 @@
 /**
- * Inspects a node after each turn and logs changes of its phase, cluster, leader and role. Also
- * counts what only shows by comparing two turns.
+ * Inspects a node after each turn with housekeeping, and logs changes of its phase, cluster, leader and
+ * role. Also counts what only shows by comparing two turns.
  */
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
@@ -108,13 +108,24 @@ export class Watch {
     return this.#progress.notes;
   }
 
+  /** After every turn. */
+  countProgress(now: number): void {
+    const group = catalogOf(this.#node);
+    if (group === null) return;
+    const { raft, store } = group;
+    this.#commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
+    this.#commitIndex = raft.commitIndex;
+    if (store.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
+    this.#appliedIndex = store.appliedIndex;
+  }
+
   look(now: number): void {
     const node = this.#node;
     const group = catalogOf(node);
     const settings = group?.store.settings ?? null;
     if (node.phase !== this.#phase) this.#notePhase();
     if (node.cluster !== this.#cluster) this.#noteCluster();
-    if (group !== null) this.#lookAtRaft(group, now);
+    if (group !== null) this.#lookAtRaft(group);
     const isKnown =
       group?.store.catalogChanges === this.#catalogChanges &&
       settings === this.#settings &&
@@ -185,11 +196,7 @@ export class Watch {
     this.#log.info(line, `the node belongs to cluster ${cluster}`);
   }
 
-  #lookAtRaft({ raft, store }: Group, now: number): void {
-    this.#commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
-    this.#commitIndex = raft.commitIndex;
-    if (store.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
-    this.#appliedIndex = store.appliedIndex;
+  #lookAtRaft({ raft }: Group): void {
     const { role, leader, currentTerm: term, commitIndex: index } = raft;
     if (role === this.#role && leader === this.#leader && term === this.#term) return;
     const former = this.#leader;

@@ -1,4 +1,4 @@
-/** Follows the node's roster after each turn: dials its links, saves it, and logs its changes. */
+/** Follows the node's roster after each turn with housekeeping: dials its links, saves it, and logs its changes. */
 
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';

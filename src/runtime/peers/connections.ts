@@ -128,9 +128,8 @@ export class PeerLinks {
   }
 
   send(target: NodeId, frame: Uint8Array): void {
-    const now = performance.now();
-    if (target !== NOBODY) this.#links.find(target)?.send(frame, now);
-    else for (const seed of this.#links.seeds) seed.send(frame, now);
+    if (target !== NOBODY) this.#links.find(target)?.send(frame);
+    else for (const seed of this.#links.seeds) seed.send(frame);
   }
 
   /** `node` has greeted on `socket`. If it is refused, it is told why, and its bytes are dropped. */

@@ -144,7 +144,8 @@ export class PeerLink {
     this.#current = new Attempt(this.#options, isTls ? 'tls' : plain, this.#events);
   }
 
-  send(frame: Uint8Array, now: number): void {
+  /** Without `now` it reads the clock, but only for the first frame since the last answer. */
+  send(frame: Uint8Array, now: number | null = null): void {
     if (isExpressFrame(frame)) {
       if (this.express.send(frame)) this.bytesSent += frame.length;
       return;
@@ -156,7 +157,7 @@ export class PeerLink {
     }
     this.framesSent++;
     this.bytesSent += frame.length;
-    this.#unansweredSince ??= now;
+    this.#unansweredSince ??= now ?? performance.now();
     socket.write(frame);
   }
 

@@ -22,6 +22,11 @@ export type Revision = Unit<'Revision'>;
 export type Ticket = Unit<'Ticket'>;
 
 export const NEVER = Number.POSITIVE_INFINITY as Millis;
+/**
+ * The first value of a field that will hold a time or a hash. V8 stores -0 as a double. After a 0 it
+ * would change the object's shape at the first large number, and discard the code for the old shape.
+ */
+export const ZERO_DOUBLE = -0;
 export const NOBODY = 0 as NodeId;
 export const ZERO_TERM = 0 as Term;
 export const ZERO_INDEX = 0 as LogIndex;

@@ -204,7 +204,7 @@ export interface StoreState {
   loading: SnapshotReader | null;
   /** The size of the content that the store has given up for a load. Null: it has its content. */
   vacated: { readonly logicalBytes: number; readonly records: number } | null;
-  /** The database and the upper half of the hash at which the scrub resumes. */
+  /** The database and the upper half of the hash, as a signed integer, at which the scrub resumes. */
   scrubDatabase: number;
   scrubHigh: number;
   /** Slices that the scrub still skips. */

@@ -306,7 +306,9 @@ export class NativePoller implements Output {
     while (this.#delivered < this.#count) {
       const row = this.#delivered++ * ROW_NUMBERS;
       if (records[row] === RECORD.RECEIVED) this.#cancelRelease();
-      this.#handler(records[row]!, records[row + 1]!, records[row + 2]!, records[row + 3]!);
+      // V8 reads a double here. Objects that hold a connection would all change their shape for it.
+      const id = records[row + 1]! < 2 ** 31 ? records[row + 1]! | 0 : records[row + 1]!;
+      this.#handler(records[row]!, id, records[row + 2]!, records[row + 3]!);
     }
   }
 

@@ -116,7 +116,7 @@ function scrubSome(state: StoreState, budget: number): void {
   const { record } = state.scratch;
   const iterator = new TableIterator(table);
   let left = budget;
-  iterator.seek(state.scrubHigh, 0);
+  iterator.seek(state.scrubHigh >>> 0, 0);
   while (iterator.address !== 0 && left > 0) {
     readRecord(slab.bytesAt(iterator.address), slab.offsetAt(iterator.address), record);
     const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
@@ -132,6 +132,6 @@ function scrubSome(state: StoreState, budget: number): void {
     if (isLast) state.scrubPause += SCRUB_PAUSE_SLICES;
   } else {
     table.hashRecord(iterator.address);
-    state.scrubHigh = table.hashHigh;
+    state.scrubHigh = table.hashHigh | 0;
   }
 }

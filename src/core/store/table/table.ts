@@ -15,6 +15,7 @@ import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
 import { NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
+import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
 import { discountOfTyped, quotaOfTyped } from '../collections/typed-value.ts';
@@ -123,8 +124,8 @@ export class Table {
   /** The expired fields that those hashes held when they were last written. */
   expiredFields = 0;
   /** The result of the last `locate`: hash, slot, and record address (0: absent). */
-  hashHigh = 0;
-  hashLow = 0;
+  hashHigh = ZERO_DOUBLE;
+  hashLow = ZERO_DOUBLE;
   slot = 0;
   address = 0;
   /** Every turn asks for the earliest deadline, and finding it visits all shards. */
@@ -516,7 +517,8 @@ export class Table {
 
   #countRecord(sign: number): void {
     const { storedBytes, logicalBytes, isTyped } = this.#share;
-    this.logicalBytes += sign * logicalBytes;
+    // A page counts 0, and -0 would make V8 change the table's shape and discard the code for it.
+    if (logicalBytes > 0) this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
     if (isTyped) this.#countTyped(sign);
   }

@@ -1,5 +1,6 @@
 /** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
 
+import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { ACCESS } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -55,7 +56,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   isPaged = false;
   /** A guard has failed, or any command of a strict request. */
   skipsRest = false;
-  clockMs = 0;
+  clockMs = ZERO_DOUBLE;
   level = 0;
   /** Null: the request does not ask what its scripts read. */
   readKeys: ReadKeys | null = null;

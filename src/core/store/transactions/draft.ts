@@ -13,6 +13,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
+import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
@@ -95,7 +96,7 @@ export class DraftKey {
 export class Draft {
   /** The database that steps act on. */
   database = 0;
-  logTime = 0;
+  logTime = ZERO_DOUBLE;
   /** Log time minus the clocks' time. */
   clockOffset = 0;
   /** The revision that the transaction gets if it changes anything. */

@@ -42,7 +42,8 @@ export function nodes(name: string, options: NodesOptions = {}): Contestant<Node
     throw new CannotRun(`--against needs a source tree, but ${tree} has no bin/kv`);
   }
   const boot: Contestant<Nodes>['boot'] = async (folder, cleanup) => {
-    const env = { ...process.env, NODE_OPTIONS: nodeFlags.join(' ') };
+    // The harness turns the warm-up off, but users have it.
+    const env = { APEX_WARM_UP: 'on', ...process.env, NODE_OPTIONS: nodeFlags.join(' ') };
     const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
     const plan = { name, folder, size, env, argsOf, ...(hasTls && { tls: 'require' as const }) };
     const cluster = await Cluster.boot(plan, false, Array(size).fill([launcher]));

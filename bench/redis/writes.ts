@@ -10,6 +10,7 @@
  *
  * No two rows share servers, so a row gives the same figures alone as among others.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CannotRun, defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, type Pair, reportOf } from '../driver/contest.ts';
 import type { Contestant } from '../driver/contestant.ts';
@@ -61,6 +62,7 @@ const FLAGS = {
   seconds: secondsFlag(1),
   warmUp: flag.integer("requests that warm a node up, instead of the load's own number", undefined),
   first: flag.integer('the same for the requests of a run that is not warm', undefined),
+  idle: flag.integer('seconds without requests after the start of our nodes', 0, [0, 3600]),
   against: flag.TREES,
   serveFlags: flag.SERVE_FLAGS,
   server: flag.SERVER,
@@ -101,7 +103,8 @@ function loadOf(flags: Flags, name: string, state: State): Load {
 
 /** Other trees are also compared with Valkey, which needs no further run. */
 function pairsOf(flags: Flags, setup: Setup, target: number | undefined): Pair<Contestant>[] {
-  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower' };
+  const fill = () => sleep(1000 * flags.idle);
+  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', fill };
   const ours = nodes('this', { ...own, flags: [...NATIVE, ...flags.serveFlags] });
   const trees = flags.against.map((tree) => nodes(tree, { ...own, tree, flags: NATIVE }));
   const peers = chosen(flags, PEERS, flags.only.includes('no-valkey') ? [] : ['always']);

@@ -33,7 +33,7 @@ import { COMMANDS, complete } from './client/help.ts';
 import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
-import { chooseImplementations } from './serve/implementations.ts';
+import { chooseImplementations, wantsWarmUp } from './serve/implementations.ts';
 import { JOIN_REMEDY, joinProblem } from './serve/join-check.ts';
 import {
   askedOf,
@@ -166,6 +166,7 @@ async function runNode(
     asked: askedOf(flags),
     tls: opened.tls,
     hasDirectReads: flags.directReads === 'on',
+    warmsUp: wantsWarmUp(flags),
     journal: null,
     grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
     browsers: { urlPattern: flags.httpUrl ?? null, anonymousFrom: flags.httpAnonymous },

@@ -50,7 +50,7 @@ import { SystemEntropy } from './entropy.ts';
 import { fillingGroups, settingsOf } from './groups/catalog.ts';
 import { fillWarnings } from './health/fill.ts';
 import { groupWarnings } from './health/groups.ts';
-import type { Surroundings } from './health/health.ts';
+import { checksOf, isReady, type Surroundings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
 import type { Asked } from './log/ignored-flags.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
@@ -61,7 +61,7 @@ import { FlagWatch } from './members/flag-watch.ts';
 import { RevocationHost } from './members/revocation-host.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
-import { openCollector } from './memory/collector.ts';
+import { type Collector, openCollector } from './memory/collector.ts';
 import { warnOfSmallHeap } from './memory/heap.ts';
 import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
@@ -82,6 +82,7 @@ import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
 import type { NodeTls } from './tls/node-tls.ts';
 import { TurnLoop } from './turn-loop.ts';
+import { WarmUp } from './warm-up/warm-up.ts';
 
 /** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
 export interface Recorder {
@@ -114,6 +115,8 @@ export interface DaemonOptions extends RosterSources {
   readonly browsers?: BrowserOptions;
   /** False: every read takes a turn, even with the native net and key lookup. */
   readonly hasDirectReads?: boolean;
+  /** True: the node warms its code up while it is idle. */
+  readonly warmsUp?: boolean;
   /** The daemon closes it. Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }
@@ -163,6 +166,7 @@ export class Daemon {
   readonly #metrics: Metrics;
   readonly #supervisor: Supervisor;
   readonly #stopReleasing: () => void;
+  readonly #warmUp: WarmUp | null;
   /** Set when a vital helper is down for good. */
   #loss: Failure | null = null;
   #isOver = false;
@@ -236,10 +240,12 @@ export class Daemon {
       died: (error) => this.#died(error),
     });
     this.#metrics = this.#openHttp();
+    const collector = openCollector(options.disk.addon);
+    this.#warmUp = options.warmsUp === true ? this.#openWarmUp(collector) : null;
     this.#stopReleasing = releaseFreedMemory({
       slabs: () => storesOf(node.state).map(({ slab }) => slab),
       bufferBytes: () => bufferBytes(node.state),
-      collector: openCollector(options.disk.addon),
+      collector,
       addon: options.disk.addon,
       clock: SYSTEM_CLOCK,
     });
@@ -260,6 +266,7 @@ export class Daemon {
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
     this.net.stopListening();
+    this.#warmUp?.stop();
     // Its idle client connection would delay the stop.
     this.#closeApi();
     this.#loop.accept({ kind: 'admin', request: { kind: 'stop' } });
@@ -304,6 +311,23 @@ export class Daemon {
     const { disk, hasDirectReads = true } = this.#options;
     if (!hasDirectReads || disk.addon === null) return null;
     return this.net.openReader?.(disk.addon, (event) => this.#loop.accept(event)) ?? null;
+  }
+
+  #openWarmUp(collector: Collector): WarmUp {
+    const node = this.node.state;
+    return new WarmUp({
+      model: { config: node.givenConfig, ports: node.ports, stopwatch },
+      clock: SYSTEM_CLOCK,
+      collector,
+      isReady: () => isReady(checksOf(node, this.#surroundings())),
+      // HTTP and direct reads take no turn, and a paused job has turns without any event.
+      activity: () => this.#loop.turns + performance.nodeTiming.uvMetricsInfo.events,
+      writes: () => node.counters.puts,
+      failed: (err) => {
+        const line = { component: 'node', event: 'node.warning', err } as const;
+        this.#options.log.warn(line, 'the warm-up has failed. Only the first requests are slower');
+      },
+    });
   }
 
   #supervise(): Supervisor {
@@ -471,6 +495,7 @@ export class Daemon {
     this.#history.close();
     this.access.passwords.close();
     this.#stopReleasing();
+    this.#warmUp?.stop();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';
     void this.#drainClients(isClean).then(() => this.#ending.resolve(end));

@@ -63,6 +63,7 @@ export interface ServeFlags extends PasswordFlags {
   readonly net: Implementation | null;
   readonly netThread: NetThread;
   readonly directReads: 'on' | 'off';
+  readonly warmUp: 'auto' | 'on' | 'off';
   readonly tls: ServeTls | null;
   readonly httpUrl?: string;
   readonly httpAnonymous: AnonymousFrom;
@@ -155,6 +156,12 @@ export function serveOptions(): Option[] {
     new Option('--direct-reads <mode>', 'let the native helper answer simple reads from memory')
       .choices(['on', 'off'])
       .default('on'),
+    new Option(
+      '--warm-up <mode>',
+      'compile the code of requests after the start, while the node is idle; auto: with two cores or more',
+    )
+      .choices(['auto', 'on', 'off'])
+      .default('auto'),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),

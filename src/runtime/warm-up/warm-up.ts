@@ -1,0 +1,132 @@
+/**
+ * Makes V8 compile the code of requests before clients need it (ADR 0114).
+ *
+ * 1. It begins when the node is ready, and runs a fixed load once.
+ * 2. It works in short slices. A slice begins only if the process has had nothing else to do since the
+ *    last one, or for `QUIET_MS`.
+ * 3. It ends early if clients have warmed the node up themselves.
+ * 4. An exception ends it, and not the node.
+ * 5. A small scratch cluster stays in memory and never runs again. V8 frees a shape with its last
+ *    object, and with it the code for that shape.
+ */
+import type { Clock } from '../clock.ts';
+import type { Collector } from '../memory/collector.ts';
+import type { Model } from './cluster.ts';
+import { ScratchLoad } from './load.ts';
+
+const READY_POLL_MS = 250;
+export const SLICE_MS = 2;
+const REST_MS = 1;
+const QUIET_MS = 5;
+/** After so many waits in a row with other work, the node is busy. It is then checked less often. */
+const BUSY_WAITS_MAX = 4;
+const BUSY_MS = 250;
+/** V8 frees buffers on another thread, after the collection. */
+const SWEEP_MS = 1000;
+/** A fixed amount of work, after which V8 has optimized most functions of these requests. */
+export const REPEATS = 150;
+/** So many writes from clients have the same effect. */
+export const WARM_WRITES = 20_000;
+
+export interface WarmUpOptions {
+  readonly model: Model;
+  readonly clock: Clock;
+  readonly collector: Pick<Collector, 'collect' | 'trim'>;
+  readonly isReady: () => boolean;
+  /** Changes whenever the process does other work. */
+  readonly activity: () => number;
+  /** The writes that the node has had from clients. */
+  readonly writes: () => number;
+  readonly failed: (error: unknown) => void;
+}
+
+/** Each `yield` waits for so many milliseconds. */
+type Waits = Generator<number, void>;
+
+export class WarmUp {
+  readonly #options: WarmUpOptions;
+  readonly #repeats: number;
+  #waits: Waits | null;
+  #cancel: () => void;
+  #load: ScratchLoad | null = null;
+
+  constructor(options: WarmUpOptions, repeats = REPEATS) {
+    this.#options = options;
+    this.#repeats = repeats;
+    this.#waits = this.#run();
+    this.#cancel = options.clock.after(READY_POLL_MS, this.#resume);
+  }
+
+  get isOver(): boolean {
+    return this.#waits === null;
+  }
+
+  stop(): void {
+    this.#cancel();
+    this.#waits = null;
+  }
+
+  readonly #resume = (): void => {
+    try {
+      const { done, value } = this.#waits!.next();
+      if (done) this.stop();
+      else this.#cancel = this.#options.clock.after(value, this.#resume);
+    } catch (error) {
+      this.stop();
+      this.#load = null;
+      this.#options.failed(error);
+    }
+  };
+
+  *#run(): Waits {
+    const { isReady, collector, writes } = this.#options;
+    while (!isReady()) yield READY_POLL_MS;
+    yield* this.#runSlices();
+    if (writes() >= WARM_WRITES) {
+      this.#load = null;
+      return;
+    }
+    let isCollected = false;
+    collector.collect(() => {
+      isCollected = true;
+    });
+    do yield SWEEP_MS;
+    while (!isCollected);
+    collector.trim();
+  }
+
+  *#runSlices(): Waits {
+    const { clock } = this.#options;
+    const steps = this.#steps();
+    for (let waitMs = QUIET_MS; yield* this.#untilIdle(waitMs); waitMs = REST_MS) {
+      const endsAt = clock.now() + SLICE_MS;
+      do {
+        if (steps.next().done) return;
+      } while (clock.now() < endsAt);
+    }
+  }
+
+  /**
+   * The first cluster makes V8 expect any node's closures, and not those of one. The last one is small
+   * and stays (rule 5).
+   */
+  *#steps(): Generator<void, void> {
+    for (const repeats of [1, this.#repeats, 1]) {
+      this.#load = new ScratchLoad(this.#options.model);
+      yield* this.#load.run(repeats);
+    }
+  }
+
+  /** Waits until a whole wait has passed without other work. False: the node needs no warm-up any more. */
+  *#untilIdle(firstWaitMs: number): Generator<number, boolean> {
+    const { activity, writes } = this.#options;
+    for (let waitMs = firstWaitMs, busyWaits = 0; writes() < WARM_WRITES; busyWaits++) {
+      const before = activity();
+      yield waitMs;
+      if (activity() === before) return true;
+      waitMs = QUIET_MS;
+      if (busyWaits >= BUSY_WAITS_MAX) yield BUSY_MS;
+    }
+    return false;
+  }
+}

@@ -17,13 +17,15 @@ for tool in strace redis-cli; do
 done
 [ $# -gt 0 ] || set -- native node
 
+# A failed io_submit passes the write to a thread, where it meets the fault again. The check
+# `power-cut` lets writes fail that AIO has accepted, and those inside a turn.
 # | name | what strace injects | expected outcome |
 FAULTS=(
-  'eio-sync      pwrite64,pwritev,fdatasync:error=EIO   ends'
-  'eio-once      pwrite64,fdatasync:error=EIO:when=1    ends'
-  'sync-only     fdatasync:error=EIO                    ends'
-  'no-space      pwrite64,pwritev:error=ENOSPC          ends'
-  'interrupted   pwrite64,pwritev,fdatasync:error=EINTR:when=1+2  goes-on'
+  'eio-sync      io_submit,pwrite64,pwritev,fdatasync:error=EIO   ends'
+  'eio-once      io_submit,pwrite64,fdatasync:error=EIO:when=1    ends'
+  'sync-only     fdatasync:error=EIO                              ends'
+  'no-space      io_submit,pwrite64,pwritev:error=ENOSPC          ends'
+  'interrupted   io_submit,pwrite64,pwritev,fdatasync:error=EINTR:when=1+2  goes-on'
 )
 
 folder=$(mktemp -d)

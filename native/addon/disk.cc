@@ -1,17 +1,21 @@
 // The binding of native/disk: a data directory served by threads (src/runtime/native/disk.ts).
 //
 //   diskOpen(directory, hiddenFile, results, deliver)   → a handle, or an errno
+//   diskStartAio(handle)                                lets small flushes use Linux AIO
 //   diskSubmit(handle, operations)                      submits a batch
-//   diskFreeBytes(handle), diskIsUp(handle), diskDirectWrites(handle)
+//   diskWriteNow(handle, operation, row)                → 1 if it has written and filled `row`
+//   diskFreeBytes(handle), diskIsUp(handle), diskAioError(handle)
 //   diskClose(handle)                  waits for running operations; delivers nothing more
 //
 // 1. `operations` is flat: kind, ticket, then the kind's arguments (see `read_operation`).
 // 2. `results` is a Float64Array with rows of kColumns: ticket, error, call, bytes read, sync
-//    seconds. `deliver(count, files)` passes the number of filled rows. `files` is flat: for each
-//    list operation its ticket, the file count, and each file's name and size.
+//    seconds, way. `deliver(count, files)` passes the number of filled rows. `files` is flat: for
+//    each list operation its ticket, the file count, and each file's name and size.
 // 3. Threads use a submission's memory until its completion is delivered or the disk is closed.
 //    JavaScript must keep it alive, and must not change a write's bytes.
 // 4. A disk that is still open is closed when its environment ends.
+// 5. The loop sees the end of an AIO write only when it polls, and a long turn must not look like a
+//    slow disk. So the write counts as ended soon after it was last known to be running.
 #include "disk/disk.h"
 
 #include <uv.h>
@@ -31,7 +35,9 @@ using disk::Disk;
 using disk::Kind;
 using disk::Operation;
 
-constexpr std::size_t kColumns = 5;
+constexpr std::size_t kColumns = 6;
+// Rule 5: how soon after.
+constexpr double kUnobservedSecondsMax = 0.0005;
 
 std::string string_of(napi_env env, napi_value value) {
   std::size_t size = 0;
@@ -49,6 +55,13 @@ struct DiskBinding {
   napi_async_context context = nullptr;
   napi_async_cleanup_hook_handle cleanup = nullptr;
   uv_async_t wake{};
+  // These two are open only with AIO.
+  uv_poll_t aio_ended{};
+  uv_prepare_t before_poll{};
+  int open_handles = 1;
+  // When the AIO write was last seen running, and the loop's idle time before its last poll.
+  double running_at = 0;
+  std::uint64_t idle_nanos = 0;
   std::unique_ptr<Disk> disk;
   // Operations submitted but not yet delivered. They keep the event loop alive.
   std::size_t in_flight = 0;
@@ -154,6 +167,15 @@ napi_value value_of(napi_env env, napi_ref reference) {
   return value;
 }
 
+void fill_row(double* row, const Operation& operation) {
+  row[0] = operation.ticket;
+  row[1] = operation.outcome.error;
+  row[2] = static_cast<double>(operation.outcome.call);
+  row[3] = static_cast<double>(operation.found_bytes);
+  row[4] = operation.sync_seconds;
+  row[5] = static_cast<double>(operation.way);
+}
+
 // Fills as many rows as fit and returns their count. The rest stays in `completed`.
 std::size_t fill_rows(napi_env env, std::unique_ptr<Operation>& completed, Span rows,
                       napi_value files) {
@@ -161,12 +183,7 @@ std::size_t fill_rows(napi_env env, std::unique_ptr<Operation>& completed, Span 
   const std::size_t rows_max = rows.size / sizeof(double) / kColumns;
   std::size_t count = 0;
   while (completed != nullptr && count < rows_max) {
-    double* const row = table + count++ * kColumns;
-    row[0] = completed->ticket;
-    row[1] = completed->outcome.error;
-    row[2] = static_cast<double>(completed->outcome.call);
-    row[3] = static_cast<double>(completed->found_bytes);
-    row[4] = completed->sync_seconds;
+    fill_row(table + count++ * kColumns, *completed);
     if (completed->kind == Kind::kList) add_files(env, files, *completed);
     completed.reset(static_cast<Operation*>(completed->next));
   }
@@ -218,16 +235,38 @@ void on_disk_wake(uv_async_t* handle) {
   while (completed != nullptr) completed.reset(static_cast<Operation*>(completed->next));
 }
 
-// Stops threads and wake-ups. The binding is deleted once libuv has closed the handle.
+void on_before_poll(uv_prepare_t* handle) {
+  auto& binding = *static_cast<DiskBinding*>(handle->data);
+  if (!binding.disk->has_aio_write()) return;
+  binding.idle_nanos = uv_metrics_idle_time(handle->loop);
+  if (binding.disk->is_aio_running()) binding.running_at = disk::now_seconds();
+}
+
+// The write has also run for as long as the last poll has slept, because its end wakes the loop.
+void on_aio_ended(uv_poll_t* handle, int, int) {
+  auto& binding = *static_cast<DiskBinding*>(handle->data);
+  const std::uint64_t slept_nanos = uv_metrics_idle_time(handle->loop) - binding.idle_nanos;
+  const double known_until = binding.running_at + static_cast<double>(slept_nanos) / 1e9;
+  binding.disk->finish_aio(known_until + kUnobservedSecondsMax);
+  on_disk_wake(&binding.wake);
+}
+
+void on_disk_handle_closed(uv_handle_t* handle) {
+  auto* const binding = static_cast<DiskBinding*>(handle->data);
+  if (--binding->open_handles > 0) return;
+  napi_remove_async_cleanup_hook(binding->cleanup);
+  delete binding;
+}
+
+// Stops threads and wake-ups. The binding is deleted once libuv has closed the handles.
 void close_disk_binding(DiskBinding& binding) {
   if (binding.is_closed) return;
   binding.is_closed = true;
   binding.disk->stop();
-  uv_close(reinterpret_cast<uv_handle_t*>(&binding.wake), [](uv_handle_t* handle) {
-    auto* const closed = static_cast<DiskBinding*>(handle->data);
-    napi_remove_async_cleanup_hook(closed->cleanup);
-    delete closed;
-  });
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.wake), on_disk_handle_closed);
+  if (binding.open_handles == 1) return;
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.aio_ended), on_disk_handle_closed);
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.before_poll), on_disk_handle_closed);
 }
 
 DiskBinding& disk_binding_of(napi_env env, napi_value handle) {
@@ -272,6 +311,25 @@ napi_value disk_open(napi_env env, napi_callback_info info) {
   return handle;
 }
 
+napi_value disk_start_aio(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info, "diskStartAio");
+  DiskBinding& binding = disk_binding_of(env, arguments[0]);
+  if (binding.disk->start_aio() != 0) return nullptr;
+  uv_loop_t* const loop = binding.wake.loop;
+  if (uv_poll_init(loop, &binding.aio_ended, binding.disk->aio_fd()) != 0) {
+    die("diskStartAio", "the loop cannot watch an eventfd");
+  }
+  uv_prepare_init(loop, &binding.before_poll);
+  binding.open_handles += 2;
+  binding.aio_ended.data = &binding;
+  binding.before_poll.data = &binding;
+  uv_poll_start(&binding.aio_ended, UV_READABLE, on_aio_ended);
+  uv_prepare_start(&binding.before_poll, on_before_poll);
+  uv_unref(reinterpret_cast<uv_handle_t*>(&binding.aio_ended));
+  uv_unref(reinterpret_cast<uv_handle_t*>(&binding.before_poll));
+  return nullptr;
+}
+
 napi_value disk_submit(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "diskSubmit");
   DiskBinding& binding = disk_binding_of(env, arguments[0]);
@@ -280,8 +338,19 @@ napi_value disk_submit(napi_env env, napi_callback_info info) {
   while (cursor.has_more()) operations.push_back(read_operation(cursor));
   if (binding.in_flight == 0) uv_ref(reinterpret_cast<uv_handle_t*>(&binding.wake));
   binding.in_flight += operations.size();
+  const bool had_aio_write = binding.disk->has_aio_write();
   binding.disk->submit(std::move(operations));
+  if (!had_aio_write && binding.disk->has_aio_write()) binding.running_at = disk::now_seconds();
   return nullptr;
+}
+
+napi_value disk_write_now(napi_env env, napi_callback_info info) {
+  const Arguments<3> arguments(env, info, "diskWriteNow");
+  Cursor cursor(env, arguments[1]);
+  const std::unique_ptr<Operation> operation = read_operation(cursor);
+  if (!disk_binding_of(env, arguments[0]).disk->write_now(*operation)) return number(env, 0);
+  fill_row(elements_of<double>(env, arguments[2]), *operation);
+  return number(env, 1);
 }
 
 napi_value disk_free_bytes(napi_env env, napi_callback_info info) {
@@ -289,9 +358,9 @@ napi_value disk_free_bytes(napi_env env, napi_callback_info info) {
   return number(env, static_cast<double>(disk_binding_of(env, arguments[0]).disk->free_bytes()));
 }
 
-napi_value disk_direct_writes(napi_env env, napi_callback_info info) {
-  const Arguments<1> arguments(env, info, "diskDirectWrites");
-  return number(env, static_cast<double>(disk_binding_of(env, arguments[0]).disk->direct_writes()));
+napi_value disk_aio_error(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info, "diskAioError");
+  return number(env, disk_binding_of(env, arguments[0]).disk->aio_error());
 }
 
 napi_value disk_is_up(napi_env env, napi_callback_info info) {
@@ -313,9 +382,11 @@ napi_value disk_close(napi_env env, napi_callback_info info) {
 
 void register_disk(napi_env env, napi_value exports) {
   set_function(env, exports, "diskOpen", disk_open);
+  set_function(env, exports, "diskStartAio", disk_start_aio);
   set_function(env, exports, "diskSubmit", disk_submit);
+  set_function(env, exports, "diskWriteNow", disk_write_now);
   set_function(env, exports, "diskFreeBytes", disk_free_bytes);
-  set_function(env, exports, "diskDirectWrites", disk_direct_writes);
+  set_function(env, exports, "diskAioError", disk_aio_error);
   set_function(env, exports, "diskIsUp", disk_is_up);
   set_function(env, exports, "diskClose", disk_close);
 }

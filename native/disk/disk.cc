@@ -2,7 +2,9 @@
 
 #include <sys/statvfs.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace apex::disk {
 namespace {
@@ -10,6 +12,9 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kRefresh{900};
+// Rule 7: a flush that takes longer is slow, and this many quick ones must follow it.
+constexpr double kSlowFlushSeconds = 0.01;
+constexpr int kQuickFlushesMin = 64;
 
 // The log writes whole blocks. The synced pieces of a snapshot start and end anywhere.
 bool is_log_flush(const Operation& operation) {
@@ -51,8 +56,14 @@ int Disk::start() {
   return 0;
 }
 
+int Disk::start_aio() {
+  aio_error_ = aio_.open();
+  return aio_error_;
+}
+
 void Disk::submit(std::vector<std::unique_ptr<Operation>> operations) {
   std::size_t ready = 0;
+  Operation* for_aio = nullptr;
   {
     const std::lock_guard lock(mutex_);
     if (is_stopped_) return;
@@ -61,12 +72,87 @@ void Disk::submit(std::vector<std::unique_ptr<Operation>> operations) {
       waiting_[operation] = std::move(owned);
       for (const std::string* name : names_of(*operation)) lanes_[*name].push_back(operation);
       if (!is_first(operation)) continue;
+      if (for_aio == nullptr && may_use_aio(*operation)) {
+        for_aio = operation;
+        continue;
+      }
       make_ready(operation);
       ready++;
     }
   }
   // Notify outside the lock, or the woken worker would block on it.
   for (; ready > 0; ready--) has_work_.notify_one();
+  if (for_aio != nullptr) submit_to_aio(for_aio);
+}
+
+// The write needs no place in a lane, because nothing can be submitted before it ends.
+bool Disk::write_now(Operation& operation) {
+  std::unique_lock lock(mutex_);
+  if (is_stopped_ || lanes_.contains(operation.file)) return false;
+  lock.unlock();
+  operation.way = Way::kCaller;
+  performer_.perform(operation, caller_staging_);
+  lock.lock();
+  note_flush(operation);
+  return true;
+}
+
+// Needs the lock.
+bool Disk::may_use_aio(const Operation& operation) const {
+  if (aio_error_ != 0 || has_aio_write() || quick_flushes_owed_ > 0) return false;
+  return is_log_flush(operation);
+}
+
+void Disk::submit_to_aio(Operation* operation) {
+  Handle* const handle = performer_.begin_direct(*operation, aio_staging_);
+  if (handle == nullptr) return give_to_worker(operation);
+  const double begun = now_seconds();
+  const Part bytes{aio_staging_.data(), operation->part_bytes()};
+  if (const int error = aio_.submit(handle->direct.get(), operation->offset, bytes); error != 0) {
+    if (error != EAGAIN && error != EINTR) aio_error_ = error;
+    performer_.end_direct(*operation, handle, 0);
+    return give_to_worker(operation);
+  }
+  in_kernel_ = {operation, handle, begun};
+  // A declined write has its result at once, and need not wait until the caller polls.
+  if (aio_.has_result() && take_aio_result(now_seconds())) wake_();
+}
+
+void Disk::finish_aio(double ended_by) { take_aio_result(ended_by); }
+
+// Returns whether the completion queue has become non-empty.
+bool Disk::take_aio_result(double ended_by) {
+  std::int64_t result = 0;
+  if (!aio_.take_result(result)) return false;
+  const auto [operation, handle, begun] = std::exchange(in_kernel_, {});
+  if (result == -EOPNOTSUPP) aio_error_ = EOPNOTSUPP;
+  if (!performer_.end_direct(*operation, handle, result)) {
+    give_to_worker(operation);
+    return false;
+  }
+  operation->way = Way::kAio;
+  if (!operation->outcome.failed()) {
+    operation->sync_seconds = std::max(0.0, std::min(ended_by, now_seconds()) - begun);
+  }
+  const std::lock_guard lock(mutex_);
+  return finish(std::move(waiting_.extract(operation).mapped()));
+}
+
+void Disk::give_to_worker(Operation* operation) {
+  {
+    const std::lock_guard lock(mutex_);
+    make_ready(operation);
+  }
+  has_work_.notify_one();
+}
+
+// Needs the lock.
+void Disk::note_flush(const Operation& operation) {
+  if (operation.sync_seconds > kSlowFlushSeconds) {
+    quick_flushes_owed_ = kQuickFlushesMin;
+  } else if (quick_flushes_owed_ > 0) {
+    quick_flushes_owed_--;
+  }
 }
 
 Operation* Disk::take_completed() { return static_cast<Operation*>(completed_.take_all()); }
@@ -78,6 +164,8 @@ void Disk::stop() {
   }
   has_work_.notify_all();
   for (base::Thread& thread : threads_) thread.join();
+  aio_.close();
+  in_kernel_ = {};
   for (Operation* done = take_completed(); done != nullptr;) {
     const std::unique_ptr<Operation> owned(done);
     done = static_cast<Operation*>(done->next);
@@ -99,7 +187,7 @@ void Disk::work() {
     lock.unlock();
     performer_.perform(*owned, staging);
     lock.lock();
-    finish(std::move(owned));
+    if (finish(std::move(owned))) wake_();
   }
 }
 
@@ -133,14 +221,17 @@ Operation* Disk::next(std::unique_lock<std::mutex>& lock) {
 }
 
 // Unblocks the operations that waited for this one, and queues its completion. Needs the lock.
-void Disk::finish(std::unique_ptr<Operation> owned) {
+// Returns whether the queue has become non-empty.
+bool Disk::finish(std::unique_ptr<Operation> owned) {
   Operation* const operation = owned.release();
-  if (!is_log_flush(*operation)) {
+  if (is_log_flush(*operation)) {
+    note_flush(*operation);
+  } else {
     others_running_--;
     if (!others_.empty()) has_work_.notify_one();
   }
   for (const std::string* name : names_of(*operation)) leave(*name);
-  if (completed_.push(operation)) wake_();
+  return completed_.push(operation);
 }
 
 void Disk::leave(const std::string& name) {

@@ -46,6 +46,11 @@ void AlignedBuffer::release() {
   size_ = 0;
 }
 
+double now_seconds() {
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  return std::chrono::duration<double>(now).count();
+}
+
 int write_parts(int fd, std::uint64_t offset, const std::vector<Part>& parts) {
   std::vector<iovec> rest;
   rest.reserve(parts.size());

@@ -32,6 +32,9 @@ class AlignedBuffer final {
   std::size_t size_ = 0;
 };
 
+// The monotonic clock.
+double now_seconds();
+
 // Writes the parts back to back from `offset` on.
 int write_parts(int fd, std::uint64_t offset, const std::vector<Part>& parts);
 

@@ -10,16 +10,8 @@ namespace apex::disk {
 // Opens outside the lock, because open may block on the disk. No other thread opens this name
 // meanwhile (rule 1).
 Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
-  {
-    const std::lock_guard lock(mutex_);
-    const auto known = by_name_.find(name);
-    if (known != by_name_.end()) {
-      handles_.splice(handles_.end(), handles_, known->second);
-      handle = &*known->second;
-      handle->is_used = true;
-      return {};
-    }
-  }
+  handle = take_open(name);
+  if (handle != nullptr) return {};
   const int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
   base::UniqueFd fd(::open(path_of(name).c_str(), flags, 0666));
   if (!fd.is_open()) return {errno, Call::kOpen};
@@ -33,6 +25,15 @@ Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
   by_name_[name] = std::prev(handles_.end());
   if (handles_.size() > handles_max_) drop_oldest(closing);
   return {};
+}
+
+Handle* Files::take_open(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  const auto known = by_name_.find(name);
+  if (known == by_name_.end()) return nullptr;
+  handles_.splice(handles_.end(), handles_, known->second);
+  known->second->is_used = true;
+  return &*known->second;
 }
 
 void Files::give_back(Handle* handle) {

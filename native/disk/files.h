@@ -40,6 +40,8 @@ class Files final {
   // Opens the file, which must exist unless `create` is set. On success it sets `handle`, which the
   // caller must return with `give_back`.
   Outcome take(const std::string& name, bool create, Handle*& handle);
+  // As `take`, but it never opens the file. Null: the file is not open.
+  Handle* take_open(const std::string& name);
   void give_back(Handle* handle);
 
   Outcome rename(const std::string& source, const std::string& target);

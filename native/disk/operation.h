@@ -37,6 +37,13 @@ enum class Call : std::uint8_t {
   kSyncBefore = 9,
 };
 
+// Who has waited for the disk. src/runtime/disk/contract.ts has the same order.
+enum class Way : std::uint8_t {
+  kWorker = 0,
+  kAio = 1,
+  kCaller = 2,
+};
+
 struct Part {
   const std::uint8_t* data = nullptr;
   std::size_t size = 0;
@@ -76,6 +83,9 @@ struct Operation : base::MpscNode {
   std::vector<Found> found_files;
   // How long its sync took; negative: it made none, or none that succeeded.
   double sync_seconds = -1;
+  Way way = Way::kWorker;
+  // AIO has declined this write with EAGAIN.
+  bool would_have_waited = false;
 
   bool source_is_target() const { return file == target; }
 

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <memory>
 
@@ -20,16 +19,13 @@ constexpr std::size_t kDirectBytesMax = std::size_t{64} << 10;
 // Zeros written to a new segment between two syncs. One sync for the whole segment would delay
 // other durable writes.
 constexpr std::uint64_t kUnsyncedZeroBytes = std::uint64_t{1} << 20;
+// AIO declines a write over cached pages. This many bytes of them are then dropped ahead of it.
+constexpr off_t kUncachedBytes = off_t{2} << 20;
 // The chunk size of a direct read.
 constexpr std::size_t kReadBytes = std::size_t{1} << 20;
 // A removed file is freed in steps of this size, or of this fraction if it is very large.
 constexpr std::uint64_t kShrinkBytes = std::uint64_t{2} << 20;
 constexpr std::uint64_t kShrinkStepsMax = 256;
-
-double now_seconds() {
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  return std::chrono::duration<double>(now).count();
-}
 
 // Gives a handle back when its user is done.
 class Use final {
@@ -47,6 +43,23 @@ class Use final {
 };
 
 bool is_aligned(std::uint64_t number) { return number % kBlockBytes == 0; }
+
+bool may_write_directly(const Operation& operation, const Handle& handle) {
+  const std::size_t size = operation.part_bytes();
+  if (!handle.is_clean || size == 0 || size > kDirectBytesMax) return false;
+  return is_aligned(size) && is_aligned(operation.offset);
+}
+
+// False: out of memory.
+bool stage(const Operation& operation, AlignedBuffer& staging) {
+  if (!staging.reserve(kDirectBytesMax)) return false;
+  std::uint8_t* at = staging.data();
+  for (const Part& part : operation.parts) {
+    if (part.size > 0) std::memcpy(at, part.data, part.size);
+    at += part.size;
+  }
+  return true;
+}
 
 bool promises_durability(const Operation& operation) {
   switch (operation.kind) {
@@ -138,15 +151,13 @@ Outcome Performer::write_durably(Operation& operation, Handle& handle, AlignedBu
 
 bool Performer::write_directly(Operation& operation, Handle& handle, AlignedBuffer& staging,
                                Outcome& outcome) {
-  const std::size_t size = operation.part_bytes();
-  if (!handle.is_clean || size == 0 || size > kDirectBytesMax) return false;
-  if (!is_aligned(size) || !is_aligned(operation.offset)) return false;
-  if (!open_directly(handle) || !staging.reserve(kDirectBytesMax)) return false;
-  std::uint8_t* at = staging.data();
-  for (const Part& part : operation.parts) {
-    if (part.size > 0) std::memcpy(at, part.data, part.size);
-    at += part.size;
+  if (!may_write_directly(operation, handle)) return false;
+  if (!open_directly(handle) || !stage(operation, staging)) return false;
+  if (operation.would_have_waited) {
+    const auto offset = static_cast<off_t>(operation.offset);
+    ::posix_fadvise(handle.fd.get(), offset, kUncachedBytes, POSIX_FADV_DONTNEED);
   }
+  const std::size_t size = operation.part_bytes();
   const double begun = now_seconds();
   std::size_t done = 0;
   const int error =
@@ -161,13 +172,43 @@ bool Performer::write_directly(Operation& operation, Handle& handle, AlignedBuff
     if (done == 0) has_direct_.store(false, std::memory_order_relaxed);
     return false;
   }
-  // Lack of space is detected before anything is written, so it is not a failed sync.
-  outcome = error == ENOSPC || error == EDQUOT ? Outcome{error, Call::kWrite} : sync_failed(error);
+  outcome = direct_failed(error);
+  return true;
+}
+
+// Lack of space is detected before anything is written, so it is not a failed sync.
+Outcome Performer::direct_failed(int error) {
+  return error == ENOSPC || error == EDQUOT ? Outcome{error, Call::kWrite} : sync_failed(error);
+}
+
+Handle* Performer::begin_direct(const Operation& operation, AlignedBuffer& staging) {
+  if (has_failed_sync_.load(std::memory_order_acquire)) return nullptr;
+  if (!has_direct()) return nullptr;
+  Handle* const handle = files_.take_open(operation.file);
+  if (handle == nullptr) return nullptr;
+  const bool is_possible = handle->direct.is_open() && may_write_directly(operation, *handle);
+  if (is_possible && stage(operation, staging)) return handle;
+  files_.give_back(handle);
+  return nullptr;
+}
+
+bool Performer::end_direct(Operation& operation, Handle* handle, std::int64_t result) {
+  files_.give_back(handle);
+  if (result == static_cast<std::int64_t>(operation.part_bytes())) {
+    direct_writes_.fetch_add(1, std::memory_order_relaxed);
+    return true;
+  }
+  if (result >= 0) return false;
+  const auto error = static_cast<int>(-result);
+  operation.would_have_waited = error == EAGAIN;
+  // These say that the write was declined, and not that the disk has failed.
+  if (error == EAGAIN || error == EINTR || error == EINVAL || error == EOPNOTSUPP) return false;
+  operation.outcome = direct_failed(error);
   return true;
 }
 
 bool Performer::open_directly(Handle& handle) {
-  if (!has_direct_.load(std::memory_order_relaxed)) return false;
+  if (!has_direct()) return false;
   if (handle.direct.is_open()) return true;
   const std::string path = files_.path_of(handle.name);
   handle.direct = base::UniqueFd(::open(path.c_str(), O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC));

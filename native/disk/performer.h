@@ -32,8 +32,16 @@ class Performer final {
   // staging buffer of its own, and never two with the same file.
   void perform(Operation& operation, AlignedBuffer& staging);
 
+  // For a direct write that the caller makes itself: copies its bytes to `staging`, and takes its
+  // handle. It never waits for the disk. Null: the write needs `perform`.
+  Handle* begin_direct(const Operation& operation, AlignedBuffer& staging);
+  // Gives the handle back. `result` is the written bytes, or minus the errno. False: nothing has
+  // failed, but the write is not done and needs `perform`.
+  bool end_direct(Operation& operation, Handle* handle, std::int64_t result);
+
   // Durable writes that bypassed the page cache since the start.
   std::uint64_t direct_writes() const { return direct_writes_.load(std::memory_order_relaxed); }
+  bool has_direct() const { return has_direct_.load(std::memory_order_relaxed); }
   std::size_t open_count() { return files_.open_count(); }
 
  private:
@@ -44,6 +52,7 @@ class Performer final {
   // False: a direct write is not possible, and the caller must write all the bytes.
   bool write_directly(Operation& operation, Handle& handle, AlignedBuffer& staging,
                       Outcome& outcome);
+  Outcome direct_failed(int error);
   bool open_directly(Handle& handle);
   Outcome read(Operation& operation, AlignedBuffer& staging);
   // False: a direct read is not possible.

@@ -1,6 +1,7 @@
 // A temporary directory for one test, and a blocking wrapper for a disk in it.
 #pragma once
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <condition_variable>
@@ -61,6 +62,11 @@ class DiskUser final {
     while (completed_.count(ticket) == 0) {
       take();
       if (completed_.count(ticket) != 0) break;
+      if (disk_.has_aio_write()) {
+        pollfd ended{disk_.aio_fd(), POLLIN, 0};
+        if (::poll(&ended, 1, -1) == 1) disk_.finish_aio(disk::now_seconds());
+        continue;
+      }
       std::unique_lock lock(mutex_);
       called_.wait(lock, [this] { return is_called_; });
       is_called_ = false;

@@ -65,6 +65,14 @@ describe.each(realDiskWorlds)('$name', ({ name, open }) => {
     });
   });
 
+  test('a write that the caller waits for fails if the kernel cannot sync', async () => {
+    symlinkSync('/dev/null', path);
+    const write = { kind: 'write', file: 'a', offset: 0, parts: [new Uint8Array(4096)] } as const;
+    expect((await disk.run({ ...write, sync: false })).code).toBe('OK');
+    const writeNow = () => disk.port.writeNow({ ...write, sync: true });
+    await expect.poll(writeNow, { interval: 1 }).toBe('EIO');
+  });
+
   test.for(['write', 'sync'] as const)('a %s fails if the kernel cannot sync', async (kind) => {
     // It takes every write and refuses every sync.
     symlinkSync('/dev/null', path);

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DiskCompletion, DiskOperation } from '../../src/core/disk.ts';
-import type { DiskPort } from '../../src/ports/disk.ts';
+import type { BlockingDiskPort, DiskPort } from '../../src/ports/disk.ts';
 import type { DaemonDisk, DiskOptions } from '../../src/runtime/disk/contract.ts';
 import { PlainDisk } from '../../src/runtime/disk/plain-disk.ts';
 import type { Addon } from '../../src/runtime/native/addon.ts';
@@ -12,7 +12,7 @@ import { loadAddon } from '../../src/runtime/native/load.ts';
 import { DiskFixture } from '../world/disk-fixture.ts';
 
 export interface DiskUnderTest {
-  readonly port: DiskPort;
+  readonly port: DiskPort & BlockingDiskPort;
   /** In completion order. */
   readonly completions: readonly DiskCompletion[];
   /** Submits the operation and returns its ticket. */
@@ -51,7 +51,7 @@ export const noNativeDisk: string | null = native.reason;
 function nativeWorld(addon: Addon): DiskWorld<RealDisk> {
   return {
     name: 'the native disk',
-    open: () => openReal((options) => new NativeDisk(addon, options)),
+    open: () => openReal((options) => new NativeDisk(addon, { ...options, usesAio: true })),
   };
 }
 

@@ -49,6 +49,32 @@ describe.each(diskWorlds)('$name', ({ open }) => {
     expect(bytes.every((byte) => byte === 0)).toBe(true);
   });
 
+  test('a write that the caller waits for is done when it returns, and has no completion', async () => {
+    await run(create('a', 8192));
+    await disk.settle();
+    const parts = [filled(4000, 1), filled(96, 2)];
+    const now = { kind: 'write', file: 'a', offset: 4096, parts, sync: true } as const;
+    await expect.poll(() => disk.port.writeNow(now), { interval: 1 }).toBe('OK');
+    expect(disk.port.lastSyncMicros()).toBeGreaterThan(0);
+    expect(await bytesOf('a', 8095, 2)).toEqual(Uint8Array.of(1, 2));
+    expect(disk.completions).toHaveLength(2);
+  });
+
+  test('such a write never overtakes one that was submitted before', async () => {
+    await run(create('a', 4096));
+    const now = {
+      kind: 'write',
+      file: 'a',
+      offset: 0,
+      parts: [filled(4096, 2)],
+      sync: true,
+    } as const;
+    disk.submit({ ...now, parts: [filled(4096, 1)] });
+    const code = disk.port.writeNow(now);
+    await disk.settle();
+    expect(await bytesOf('a', 0, 1)).toEqual(Uint8Array.of(code === null ? 1 : 2));
+  });
+
   test('create opens an existing file, keeps its bytes, extends it and never shortens it', async () => {
     await run(create('a', 1_000));
     await run(write('a', 990, filled(10, 7)));

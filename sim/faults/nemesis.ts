@@ -167,10 +167,15 @@ export class Nemesis {
     const node = this.#victim(stream);
     const polls = stream.permille(800) ? BUSY_POLLS_MAX : 0;
     const inARow = stream.permille(200) ? stream.between(1, 4) : 0;
-    this.#crashBusy(node, stream, polls, () => {
+    const crash = (): void => {
+      if (this.isOver) return;
       this.#crashOne(node, stream, this.#drawOutage(stream));
       if (inARow > 0) this.#crashAgain(node, stream, inARow);
-    });
+    };
+    // No poll sees a sync inside a turn. So at a node that makes them, some crashes wait for the next.
+    const disk = this.#options.world.disk(node);
+    if (disk.blocksUntilUs > 0 && stream.permille(500)) disk.duringWriteNow = crash;
+    else this.#crashBusy(node, stream, polls, crash);
   }
 
   /** 0: an ordinary crash. */

@@ -22,6 +22,19 @@ export const WAL_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'SYNC1',
+    tier: 1,
+    violates: ['DUR'],
+    note: 'a sole voter answers in the turn of a write, before its sync',
+    edits: [
+      {
+        file: 'src/node/replication/sync-in-turn.ts',
+        find: 'state.disk.writeNow(operation)',
+        replace: 'state.disk.writeNow({ ...operation, sync: false })',
+      },
+    ],
+  },
+  {
     id: 'W08',
     tier: 2,
     violates: ['AVAIL'],

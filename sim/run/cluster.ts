@@ -171,7 +171,10 @@ export class Cluster {
         this.#logTime.recordClock(id, wallMs, Math.floor(this.world.scheduler.nowUs() / 1_000));
       };
       process.afterTurn = () => this.#afterTurn(id);
-      process.onCrash = () => this.probes.crashed(this.#nodes.get(id)!.state);
+      process.onCrash = () => {
+        this.probes.crashed(this.#nodes.get(id)!.state);
+        this.probes.sometimes('crash-in-turn', this.world.disk(id).isBlocking);
+      };
     }
     peers.observe = (fate, { channel, source, bytes }) => {
       if (fate === 'sent' && channel === 'frame') this.#sent(source, bytes);
@@ -328,6 +331,8 @@ export class Cluster {
     const { state } = node;
     const guard = this.#guards.get(state.config.id)!;
     guard.afterTurn(node);
+    const { blocksUntilUs } = this.world.disk(state.config.id);
+    this.probes.sometimes('sync-in-turn', blocksUntilUs > this.world.scheduler.nowUs());
     if (state.phase === 'repairing' && !this.setBacks.includes(state)) {
       this.#checkDamaged(state.config.id);
     }

@@ -154,6 +154,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
       ...sizes,
       ...drawEntryMemory(streams.stream('entry-memory')),
       oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
+      ...drawSyncInTurn(streams.stream('sync-in-turn')),
       turnWorkMax,
       limits: { ...node.limits, unsentTotalBytesMax, openWorkMax },
     },
@@ -387,6 +388,14 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
     logSizes,
     snapshotLogWork,
     paidWorkPerByte,
+  };
+}
+
+/** At the defaults, a run's reads and slow disks would rarely let a sole voter sync inside the turn. */
+function drawSyncInTurn(stream: Stream) {
+  return {
+    calmFlushesMin: stream.pick([1, 1, 1, 2, NODE_DEFAULTS.calmFlushesMin]),
+    quickSyncMicros: stream.pick([NODE_DEFAULTS.quickSyncMicros, 20_000, 1_000_000]),
   };
 }
 

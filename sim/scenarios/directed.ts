@@ -45,6 +45,13 @@ export function startWithTrail(nodes: number, knobs: Knobs = {}): Scenario {
   return start({ ...config, world: withTrail(config.world) }, '1');
 }
 
+/** Nodes whose turns may wait for the disk, and no random clients. */
+export function startSyncingInTurn(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+  const config = configOf(nodes, knobs, { clients: 0 });
+  config.world.process.syncsInTurn = true;
+  return start(config, '1');
+}
+
 /** A cluster without random clients, in which every node has applied a first write. */
 export function startSettled(nodes: number, knobs: Knobs = {}): Scenario {
   const scenario = startScenario(nodes, knobs, { clients: 0 });

@@ -92,6 +92,8 @@ export interface ProcessKnobs {
   memoryBytesMax: number;
   /** Its node names the authors of commands, so that the audit trail gets records. */
   keepsTrail?: boolean;
+  /** Its node may wait for a sync inside a turn. */
+  syncsInTurn?: boolean;
   /** Crashes of only the process. Unsynced data stays visible in the page cache. */
   processCrashPermille: number;
   /** Peer frames and datagrams that wait for a paused node; more are lost. */
@@ -266,6 +268,7 @@ function drawProcess(stream: Stream, when: Switch): ProcessKnobs {
     processCrashPermille: when('process-crash', stream.between(100, 500)),
     backlogMax: stream.pick([256, 4_096]),
     readerPermille: READER_PERMILLE,
+    syncsInTurn: true,
   };
 }
 

@@ -9,6 +9,8 @@
  *    flight take effect fully, partly or not at all, and each unsynced sector and name may be lost.
  *    In a `process` crash, completed operations stay visible and unsynced.
  * 4. Submitted buffers are frozen. Modifying one is a violation (`frozenCheckEach`).
+ * 5. Time stands still within a turn. So `writeNow` takes effect at once, and its duration passes
+ *    afterwards, while the process does nothing (`blocksUntilUs`).
  *
  * See disk-effects.ts for effects, disk-queue.ts for timing, disk-file.ts for durability and
  * disk-damage.ts for damage to cold data.
@@ -16,7 +18,7 @@
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 import type { DiskCode, DiskCompletion, DiskFile, DiskOperation } from '../../src/core/disk.ts';
-import type { DiskPort } from '../../src/ports/disk.ts';
+import type { BlockingDiskPort, DiskPort, DiskWrite } from '../../src/ports/disk.ts';
 import type { DiskKnobs } from './config.ts';
 import { type DamageSite, DiskEffects, type Submission } from './disk-effects.ts';
 import type { CopyKind, CrashWeights, SimulatedFile } from './disk-file.ts';
@@ -30,7 +32,8 @@ import { eventKind, fingerprint } from './trace.ts';
 const DISK_EVENT = eventKind('disk');
 const BUFFER_MODIFIED = 'a buffer was changed between submission and completion of a write';
 
-export type DiskPhase = 'submitted' | 'before-effect' | 'completed';
+/** Only `writeNow` has the last phase, in which the node gets the result. */
+export type DiskPhase = 'submitted' | 'before-effect' | 'completed' | 'returned';
 export type CrashKind = 'power' | 'process';
 
 export interface DiskOptions {
@@ -51,11 +54,12 @@ export interface DiskOptions {
 interface Pending extends Submission {
   readonly ticket: number;
   readonly epoch: number;
+  readonly submittedUs: number;
   /** The CRC of the written bytes at submission. Null if this operation is not checked. */
   readonly crc: number | null;
 }
 
-export class SimulatedDisk implements DiskPort {
+export class SimulatedDisk implements DiskPort, BlockingDiskPort {
   readonly options: DiskOptions;
   private effects: DiskEffects;
   private submitted = 0;
@@ -64,6 +68,13 @@ export class SimulatedDisk implements DiskPort {
   private epoch = 0;
   private freeKnown = 0;
   private freeKnownUntilUs = -1;
+  private syncMicros = 0;
+  /** When the last `writeNow` would have returned. */
+  blocksUntilUs = 0;
+  /** Whether a `writeNow` is running. */
+  isBlocking = false;
+  /** Called once, in the middle of the next `writeNow`. It may crash the node. */
+  duringWriteNow: (() => void) | null = null;
   /** Receives completions. The process sets it on each start. */
   deliver: ((completion: DiskCompletion) => void) | null = null;
   /**
@@ -82,19 +93,50 @@ export class SimulatedDisk implements DiskPort {
   }
 
   submit(ticket: number, operation: DiskOperation): void {
-    const { scheduler, knobs, node } = this.options;
+    const { scheduler, node } = this.options;
+    const pending = this.begin(ticket, operation);
+    const doneUs = this.queue.reserve(operation, scheduler.nowUs());
+    scheduler.at(doneUs, DISK_EVENT, node, () => this.complete(pending));
+    this.onOperation?.('submitted', operation, null);
+  }
+
+  /** It also returns null after a crash in its middle. */
+  writeNow(write: DiskWrite): DiskCode | null {
+    const file = this.find(write.file);
+    for (const other of this.inFlight) if (other.file === file) return null;
+    const pending = this.begin(0, write);
+    const reservedUs = this.queue.reserve(write, pending.submittedUs);
+    const doneUs = Math.max(reservedUs, this.queue.wakesAtUs());
+    this.isBlocking = true;
+    this.onOperation?.('submitted', write, null);
+    const { duringWriteNow } = this;
+    this.duringWriteNow = null;
+    duringWriteNow?.();
+    const completion = pending.epoch === this.epoch ? this.finish(pending, doneUs) : null;
+    this.isBlocking = false;
+    if (completion === null) return null;
+    this.blocksUntilUs = doneUs;
+    this.onOperation?.('returned', write, completion.code);
+    return completion.code;
+  }
+
+  lastSyncMicros(): number {
+    return this.syncMicros;
+  }
+
+  private begin(ticket: number, operation: DiskOperation): Pending {
+    const { scheduler, knobs } = this.options;
     const isWatched = ++this.submitted % knobs.frozenCheckEach === 0;
     const pending: Pending = {
       ...this.effects.open(operation),
       ticket,
       epoch: this.epoch,
+      submittedUs: scheduler.nowUs(),
       crc: isWatched ? crcOf(operation) : null,
     };
     if (pending.file !== null && isSync(operation)) pending.file.syncsInFlight++;
     this.inFlight.add(pending);
-    const doneUs = this.queue.reserve(operation, scheduler.nowUs());
-    scheduler.at(doneUs, DISK_EVENT, node, () => this.complete(pending));
-    this.onOperation?.('submitted', operation, null);
+    return pending;
   }
 
   freeBytes(): number {
@@ -206,8 +248,15 @@ export class SimulatedDisk implements DiskPort {
       scheduler.at(wakesAtUs, DISK_EVENT, node, () => this.complete(pending));
       return;
     }
+    const completion = this.finish(pending, scheduler.nowUs());
+    if (completion !== null) this.deliver?.(completion);
+  }
+
+  /** Lets the operation take effect. Null: a hook has crashed the node. */
+  private finish(pending: Pending, doneUs: number): DiskCompletion | null {
+    const { scheduler } = this.options;
     this.onOperation?.('before-effect', pending.operation, null);
-    if (pending.epoch !== this.epoch) return;
+    if (pending.epoch !== this.epoch) return null;
     this.inFlight.delete(pending);
     release(pending);
     if (pending.crc !== null && crcOf(pending.operation) !== pending.crc)
@@ -215,8 +264,9 @@ export class SimulatedDisk implements DiskPort {
     const { code, bytes, files } = this.effects.perform(pending);
     scheduler.note(fingerprint(bytes) ^ pending.ticket ^ Math.imul(code.length, 0x0100_0193));
     this.onOperation?.('completed', pending.operation, code);
-    if (pending.epoch !== this.epoch) return;
-    this.deliver?.({ ticket: pending.ticket, code, bytes, files });
+    if (pending.epoch !== this.epoch) return null;
+    if (code === 'OK' && isSync(pending.operation)) this.syncMicros = doneUs - pending.submittedUs;
+    return { ticket: pending.ticket, code, bytes, files };
   }
 
   /** Applies an operation in flight at a crash. Half of the writes skip their sync. */

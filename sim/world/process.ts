@@ -4,7 +4,7 @@
  * 1. Inputs go into a mailbox. After the gather delay, a turn takes up to `turnInputsMax` of them
  *    in arrival order and then calls `turn` once.
  * 2. A turn also runs shortly after the node's monotonic clock reaches its deadline.
- * 3. A turn uses CPU time, and the next turn starts after that.
+ * 3. A turn uses CPU time, and may wait for the disk. The next turn starts after that.
  * 4. A crash drops the driver and disables its ports at once, even in the middle of a turn.
  * 5. A paused process does nothing. Time advances and its mailbox fills.
  * 6. Bytes from a client are valid until the end of the turn that took them. Then they are
@@ -17,6 +17,7 @@ import { InvariantViolation } from '../../src/base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
 import { NO_ACCESS } from '../../src/node/clients/logins.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
+import type { BlockingDiskPort } from '../../src/ports/disk.ts';
 import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
@@ -374,6 +375,19 @@ export class SimulatedProcess {
     });
   }
 
+  private blockingDisk(isAlive: () => boolean): BlockingDiskPort {
+    const { disk } = this.options;
+    return {
+      lastSyncMicros: () => disk.lastSyncMicros(),
+      writeNow: (write) => {
+        this.reader?.interleave();
+        const code = isAlive() ? disk.writeNow(write) : null;
+        if (code !== null) this.busyUntilUs = Math.max(this.busyUntilUs, disk.blocksUntilUs);
+        return code;
+      },
+    };
+  }
+
   private ports(epoch: number): NodePorts {
     const { net, disk, node, knobs, entropyStream } = this.options;
     const isAlive = (): boolean => epoch === this.epoch;
@@ -390,6 +404,7 @@ export class SimulatedProcess {
         },
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
+      blockingDisk: knobs.syncsInTurn === true ? this.blockingDisk(isAlive) : null,
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
       scripts: SIMULATED_SCRIPTS,
       etcdFiles: simulatedEtcdFiles((event) => {

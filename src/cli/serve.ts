@@ -167,6 +167,8 @@ async function runNode(
     tls: opened.tls,
     hasDirectReads: flags.directReads === 'on',
     warmsUp: wantsWarmUp(flags),
+    usesAio: flags.aio === 'on',
+    syncsInTurn: flags.syncInTurn === 'on',
     journal: null,
     grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
     browsers: { urlPattern: flags.httpUrl ?? null, anonymousFrom: flags.httpAnonymous },

@@ -12,4 +12,8 @@ export interface ProcessFacts {
   /** CPU time of all its threads. */
   readonly userMicros: number;
   readonly systemMicros: number;
+  /** Whether small flushes may use Linux AIO: `on`, `off`, or why they cannot. */
+  readonly aio: string;
+  /** The successful syncs since the start, by who waited for them. */
+  readonly syncs: { readonly thread: number; readonly aio: number; readonly turn: number };
 }

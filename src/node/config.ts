@@ -87,6 +87,12 @@ export interface NodeConfig extends RaftTuning {
   /** A leader gathers the writes of this many clients if commits are this quick (proposals/gathering.ts). */
   readonly gatheredWritersMin: number;
   readonly quickCommitMs: number;
+  /**
+   * A sole voter syncs inside the turn after this many flushes in a row that were calm, with
+   * syncs this quick (replication/sync-in-turn.ts).
+   */
+  readonly calmFlushesMin: number;
+  readonly quickSyncMicros: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -186,6 +192,8 @@ export const NODE_DEFAULTS = {
   paidWorkPerByte: 256,
   gatheredWritersMin: 24,
   quickCommitMs: 1,
+  calmFlushesMin: 16,
+  quickSyncMicros: 2000,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

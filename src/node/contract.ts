@@ -2,8 +2,8 @@
  * The interface between a node and its driver, which is the daemon's event loop or the simulator.
  *
  * The driver calls `input` any number of times, then `turn` once. It calls `turn` again no later
- * than `deadline`. Everything enters a node through `input` or `turn`, so a recording of both
- * replays the node.
+ * than `deadline`. Everything enters a node through `input`, `turn` or the result of a port, so a
+ * recording of these replays the node.
  */
 
 import type { GroupId, LogIndex, Millis, NodeId } from '../base/units.ts';
@@ -17,7 +17,7 @@ import type { RaftState } from '../core/raft/state.ts';
 import type { ResultLane } from '../core/results.ts';
 import type { Member } from '../core/types.ts';
 import type { AccessPort, PasswordEvent } from '../ports/access.ts';
-import type { DiskPort } from '../ports/disk.ts';
+import type { BlockingDiskPort, DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
 import type { EtcdFileEvent, EtcdFilesPort } from '../ports/etcd-files.ts';
 import type { MemoryPort } from '../ports/memory.ts';
@@ -78,6 +78,8 @@ export interface NodePorts {
   readonly entropy: EntropyPort;
   readonly access: AccessPort;
   readonly scripts: ScriptsPort;
+  /** Without it, no turn waits for a sync. */
+  readonly blockingDisk?: BlockingDiskPort | null;
   /** Without it, every read takes a turn. */
   readonly reader?: ReaderPort | null;
   /** Without it, the node does not serve etcd's call Snapshot. */

@@ -44,6 +44,7 @@ import { newPubSub } from './pubsub/state.ts';
 import { newSetBackWatch } from './repair/set-back.ts';
 import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
+import { newSyncInTurn } from './replication/sync-in-turn.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { RequestTimeout } from './requests/request-timeout.ts';
 import { newRunningEntry } from './requests/running-entry.ts';
@@ -194,6 +195,7 @@ export class Node implements NodeDriver {
       records: [],
       reservedBytes: 0,
       lastTicket: ZERO_TICKET,
+      syncInTurn: newSyncInTurn(ports.blockingDisk ?? null),
       nextSweep: 0 as Millis,
       peakBytes: 0,
       nextMembershipUpdate: 0 as Millis,

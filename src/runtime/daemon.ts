@@ -117,6 +117,9 @@ export interface DaemonOptions extends RosterSources {
   readonly hasDirectReads?: boolean;
   /** True: the node warms its code up while it is idle. */
   readonly warmsUp?: boolean;
+  /** Whether flushes may use Linux AIO, and whether a turn may wait for one. Both can block the loop. */
+  readonly usesAio?: boolean;
+  readonly syncsInTurn?: boolean;
   /** The daemon closes it. Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }
@@ -187,6 +190,7 @@ export class Daemon {
     this.#diskErrors = new DiskErrors(directory);
     this.#disk = openDisk(options.disk, {
       directory,
+      usesAio: options.usesAio ?? false,
       deliver: (completion) => this.#loop.accept({ kind: 'disk', completion }),
       wakeUps: this.#loop,
       report: (operation, error) => this.#reportDisk(operation, error),
@@ -291,11 +295,12 @@ export class Daemon {
     const memory = openMemory(disk.addon);
     const ports: NodePorts = {
       disk: this.#disk,
+      blockingDisk: this.#options.syncsInTurn === true ? this.#disk : null,
       net: this.#local.around(this.net),
       memory,
       reader: memory.keyLookup && this.#openReader(),
       entropy: new SystemEntropy(),
-      processFacts: openProcessFacts(this.#options.listeners.ports.port),
+      processFacts: openProcessFacts(this.#options.listeners.ports.port, this.#disk),
       access: this.access,
       etcdFiles: this.#etcdFiles,
       scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
@@ -355,6 +360,7 @@ export class Daemon {
       helpers: () => this.helpers(),
       surroundings: () => this.#surroundings(),
       turns: () => this.#loop.turns,
+      syncs: this.#disk.syncs,
       freeBytes: () => this.#disk.freeBytes(),
       implementations: {
         disk: this.#options.disk.implementation,

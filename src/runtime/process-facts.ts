@@ -2,9 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
 import type { ProcessFacts } from '../core/process-facts.ts';
+import type { DaemonDisk } from './disk/contract.ts';
 
 /** Each node of a process gets a run id of its own. */
-export function openProcessFacts(port: number): () => ProcessFacts {
+export function openProcessFacts(port: number, disk: DaemonDisk): () => ProcessFacts {
   const runId = randomBytes(20).toString('hex');
   const system = `${type()} ${release()} ${machine()}`;
   const systemMemoryBytes = totalmem();
@@ -19,6 +20,8 @@ export function openProcessFacts(port: number): () => ProcessFacts {
       systemMemoryBytes,
       userMicros: cpu.user,
       systemMicros: cpu.system,
+      aio: disk.aioState(),
+      syncs: { ...disk.syncs },
     };
   };
 }

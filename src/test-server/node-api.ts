@@ -95,6 +95,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     watch: { commits: 0 },
     helpers: () => [],
     turns: () => 0,
+    syncs: {},
     implementations: { disk: 'simulated', net: 'simulated' },
   });
   const history = new History(id, clock, () => latencyOf(node));

@@ -42,6 +42,17 @@ test('a leader may report overload while an entry is pending, or just was', () =
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
+test('a sole voter may report overload in a turn that proposes and commits an entry', () => {
+  const { counters, group, turn } = setup();
+  group.raft.commitIndex++;
+  counters.proposalsFailed.overloaded++;
+  expect(() => turn()).not.toThrow();
+  group.raft.commitIndex++;
+  turn();
+  counters.proposalsFailed.overloaded++;
+  expect(() => turn()).toThrow('node 1 has nothing to do');
+});
+
 test('an abandoned entry counts as work only in its own term', () => {
   const { counters, group, turn } = setup();
   group.proposals.lastTimedOut = { index: 9, term: 3 };

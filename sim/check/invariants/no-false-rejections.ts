@@ -14,6 +14,8 @@ import { violate } from '../online/violate.ts';
 /** A node's load at the end of its last turn. */
 interface Known {
   readonly refused: number;
+  /** The sum of the commit indexes of the groups that it led. */
+  readonly committed: number;
   readonly isBusy: boolean;
   /** How many groups it led. */
   readonly leaderships: number;
@@ -38,11 +40,18 @@ export class RejectionCheck {
     const before = this.#known.get(node);
     const isBusy = node.groups.some(hasWork);
     let leaderships = 0;
-    for (const { raft } of node.groups) if (raft.leading !== null) leaderships++;
+    let committed = 0;
+    for (const { raft } of node.groups) {
+      if (raft.leading === null) continue;
+      leaderships++;
+      committed += raft.commitIndex;
+    }
     const isSame = before?.isBusy === isBusy && before.leaderships === leaderships;
-    if (isSame && before.refused === refused) return;
-    this.#known.set(node, { refused, isBusy, leaderships });
+    if (isSame && before.refused === refused && before.committed === committed) return;
+    this.#known.set(node, { refused, committed, isBusy, leaderships });
     if (refused === (before?.refused ?? 0) || isBusy || before?.isBusy === true) return;
+    // A sole voter has proposed an entry in this turn, and has already synced and committed it.
+    if (before !== undefined && committed > before.committed) return;
     // The node stepped down in this turn and dropped its pending work.
     if (leaderships < (before?.leaderships ?? 0)) return;
     violate(

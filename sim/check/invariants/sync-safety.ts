@@ -55,6 +55,7 @@ export class SyncSafetyCheck {
     this.#resetOnRestart();
     if (phase === 'submitted' && operation.kind === 'rename') this.#checkRename(operation.source);
     if (phase === 'completed') this.#undelivered.push(code !== 'OK' && isLost(operation, code));
+    if (phase === 'returned' && this.#undelivered.pop() === true) this.#isSyncLost = true;
     if (phase !== 'submitted' || this.#helper.lifecycle.state !== 'down') return;
     if (operation.kind === 'write' || isSync(operation)) {
       violate('durable-quorum', `a ${operation.kind} for a disk that is down`);

@@ -70,6 +70,8 @@ const CLUSTER = {
   'damage-found': 'Recovery found damage in the middle of a log.',
   'damage-repaired': 'A damaged log was repaired with entries from other nodes.',
   'damage-given-up': 'A log was damaged beyond repair, and the store was discarded.',
+  'sync-in-turn': 'A sole voter waited for a sync inside its turn.',
+  'crash-in-turn': 'A node crashed while its turn waited for a sync.',
   'fsync-eio': 'A sync failed.',
   enospc: 'A disk ran out of space during a write.',
   'disk-failure-stop': 'A node stopped because its disk had failed.',

@@ -64,6 +64,8 @@ export interface ServeFlags extends PasswordFlags {
   readonly netThread: NetThread;
   readonly directReads: 'on' | 'off';
   readonly warmUp: 'auto' | 'on' | 'off';
+  readonly aio: 'on' | 'off';
+  readonly syncInTurn: 'on' | 'off';
   readonly tls: ServeTls | null;
   readonly httpUrl?: string;
   readonly httpAnonymous: AnonymousFrom;
@@ -165,6 +167,12 @@ export function serveOptions(): Option[] {
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),
+    new Option('--aio <mode>', 'let the native disk write the log through Linux AIO')
+      .choices(['on', 'off'])
+      .default('on'),
+    new Option('--sync-in-turn <mode>', 'let a sole voter wait for quick syncs on its main thread')
+      .choices(['on', 'off'])
+      .default('on'),
     ...serveSettingOptions(),
   ];
 }

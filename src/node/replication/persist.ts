@@ -2,7 +2,8 @@
  * Appends the turn's records to the WAL, and releases what waited for them to be durable.
  *
  * One append carries the records of all groups under one node ticket. Each group remembers which of
- * its Raft tickets went with it.
+ * its Raft tickets went with it. The flush completes in a later turn, or within this one
+ * (sync-in-turn.ts).
  */
 import { assert } from '../../base/assert.ts';
 import { clearList, takeFirst } from '../../base/lists.ts';
@@ -14,11 +15,15 @@ import { failNode, findGroup, requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
 import { stepRaft } from './step-raft.ts';
+import { awaitFlush, judgeFlush } from './sync-in-turn.ts';
 import type { ReplicationView } from './view.ts';
 
 export function persistRecords(node: ReplicationView): void {
   // A completed sync may win an election, and the new leader's no-op is another record.
-  while (node.records.length > 0) appendRecords(node);
+  while (node.records.length > 0) {
+    appendRecords(node);
+    if (node.walEvents.length > 0) stepWaitingWal(node);
+  }
 }
 
 function appendRecords(node: ReplicationView): void {
@@ -50,8 +55,14 @@ export function stepWal(node: ReplicationView, event: WalEvent): void {
     failNode(node, out.failed);
     return;
   }
-  if (out.submissions.length > 0) {
-    node.diskRouter.submit('wal', 0, out.submissions);
+  const { submissions } = out;
+  if (submissions.length > 0) {
+    const mayWait = node.syncInTurn !== null && judgeFlush(node, submissions);
+    // Only an append comes before the turn's apply and after all its input.
+    const completion =
+      mayWait && event.kind === 'append' ? awaitFlush(node, submissions[0]!) : null;
+    if (completion === null) node.diskRouter.submit('wal', 0, submissions);
+    else stepWalLater(node, { kind: 'disk', completion });
     node.hasGrown = true;
   }
   if (out.reads.length > 0) node.entries.results.push(...out.reads.splice(0));

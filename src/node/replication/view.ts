@@ -10,6 +10,7 @@ import type { WalEvent, WalOut, WalRecovery, WalState } from '../../core/wal/sta
 import type { RequestsView } from '../requests/view.ts';
 import type { PeerLevels } from './peer-levels.ts';
 import type { Peers } from './peers.ts';
+import type { SyncInTurn } from './sync-in-turn.ts';
 
 interface Owned {
   /** The peer frame that is being read. */
@@ -31,6 +32,8 @@ interface Owned {
   reservedBytes: number;
   /** The ticket of the newest append to the WAL. */
   lastTicket: Ticket;
+  /** Null if no turn may wait for the disk. */
+  readonly syncInTurn: SyncInTurn | null;
 }
 
 /** Fields that later folders own. */

@@ -1,7 +1,7 @@
 /**
  * File operations that continue after short reads and writes.
  *
- * They use Node's thread pool, so none blocks the event loop.
+ * They use Node's thread pool, so only `writePartsNow` blocks the event loop.
  */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
@@ -39,6 +39,18 @@ export async function writeParts(
   let rest = parts.filter((part) => part.length > 0);
   while (rest.length > 0) {
     const { bytesWritten } = await writev(fd, rest, at);
+    if (bytesWritten === 0) throw new Error('a write made no progress');
+    at += bytesWritten;
+    rest = withoutFirst(rest, bytesWritten);
+  }
+}
+
+/** As `writeParts`, on the calling thread. */
+export function writePartsNow(fd: number, offset: number, parts: readonly Uint8Array[]): void {
+  let at = offset;
+  let rest = parts.filter((part) => part.length > 0);
+  while (rest.length > 0) {
+    const bytesWritten = fs.writevSync(fd, rest, at);
     if (bytesWritten === 0) throw new Error('a write made no progress');
     at += bytesWritten;
     rest = withoutFirst(rest, bytesWritten);

@@ -36,6 +36,11 @@ export class FileHandles {
     return join(this.#directory, name);
   }
 
+  /** The file's descriptor if it is open. It may be closed once the caller yields to the loop. */
+  find(name: string): number | null {
+    return this.#handles.get(name)?.fd ?? null;
+  }
+
   /** Runs `work` on the file, which must exist unless `create` is set. */
   async use<Value>(
     name: string,

@@ -14,8 +14,9 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { unreachable } from '../../base/assert.ts';
 import type { DiskCode, DiskFile, DiskOperation } from '../../core/disk.ts';
+import type { DiskWrite } from '../../ports/disk.ts';
 import { diskCodeOf } from './codes.ts';
-import type { DaemonDisk, DiskOptions } from './contract.ts';
+import type { DaemonDisk, DiskOptions, SyncWay } from './contract.ts';
 import { LOCK_FILE } from './data-directory.ts';
 import { readPastCache } from './direct-reads.ts';
 import {
@@ -27,6 +28,7 @@ import {
   syncAll,
   syncData,
   writeParts,
+  writePartsNow,
 } from './file-io.ts';
 import { FileHandles } from './handles.ts';
 
@@ -56,8 +58,10 @@ export class PlainDisk implements DaemonDisk {
   readonly #freeTimer: NodeJS.Timeout;
   #freeBytes: number;
   #isClosed = false;
+  #lastSyncMicros = 0;
   onSynced: ((seconds: number) => void) | null = null;
   lastSyncedAt: number | null = null;
+  readonly syncs = { thread: 0, aio: 0, turn: 0 };
 
   constructor(options: DiskOptions) {
     this.#directory = options.directory;
@@ -78,6 +82,30 @@ export class PlainDisk implements DaemonDisk {
     for (const name of names) this.#lastOperations.set(name, run);
     this.#inFlight.add(run);
     void run.then(() => this.#leave(names, run));
+  }
+
+  writeNow(write: DiskWrite): DiskCode | null {
+    const fd = this.#lastOperations.has(write.file) ? null : this.#handles.find(write.file);
+    if (fd === null) return null;
+    try {
+      writePartsNow(fd, write.offset, write.parts);
+      if (!write.sync) return 'OK';
+      const begun = performance.now();
+      fs.fdatasyncSync(fd);
+      this.#noteSync(begun, 'turn');
+      return 'OK';
+    } catch (error) {
+      this.#options.report(write, error);
+      return codeOf(error);
+    }
+  }
+
+  lastSyncMicros(): number {
+    return this.#lastSyncMicros;
+  }
+
+  aioState(): string {
+    return 'off';
   }
 
   freeBytes(): number {
@@ -155,7 +183,7 @@ export class PlainDisk implements DaemonDisk {
     await extendWithZeros(fd, bytes);
   }
 
-  async #write(fd: number, write: DiskOperation & { kind: 'write' }): Promise<void> {
+  async #write(fd: number, write: DiskWrite): Promise<void> {
     await writeParts(fd, write.offset, write.parts);
     if (write.sync) await this.#sync(fd);
   }
@@ -163,7 +191,13 @@ export class PlainDisk implements DaemonDisk {
   async #sync(fd: number): Promise<void> {
     const begun = performance.now();
     await syncData(fd);
+    this.#noteSync(begun, 'thread');
+  }
+
+  #noteSync(begun: number, way: SyncWay): void {
     this.lastSyncedAt = performance.now();
+    this.#lastSyncMicros = Math.ceil((this.lastSyncedAt - begun) * 1000);
+    this.syncs[way]++;
     this.onSynced?.((this.lastSyncedAt - begun) / 1000);
   }
 

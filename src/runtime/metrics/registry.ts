@@ -59,6 +59,8 @@ export interface MetricSources extends Omit<StatusSources, 'warnings'> {
   readonly watch: Pick<Watch, 'commits'>;
   readonly helpers: () => readonly HelperStatus[];
   readonly turns: () => number;
+  /** The disk's successful syncs so far, by who waited for them. */
+  readonly syncs: Readonly<Record<string, number>>;
   /** What serves each port that has a native implementation: `native` or `node`. */
   readonly implementations: Readonly<Record<string, string>>;
 }
@@ -389,6 +391,11 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
     'apex_ops_total',
     'Client requests that this node received: get for reads, and put for writes.',
     () => fieldsOf('op', { get: node.counters.gets, put: node.counters.puts }),
+  );
+  counter(
+    'apex_disk_syncs_total',
+    'Syncs of file data, by the way that they took: a thread, Linux AIO, or inside the turn.',
+    () => fieldsOf('way', sources.syncs),
   );
   gauge(
     'apex_memory_bytes',

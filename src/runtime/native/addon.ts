@@ -65,12 +65,15 @@ export interface Addon {
     results: Float64Array,
     deliver: (count: number, files: readonly (string | number)[]) => void,
   ): DiskHandle | number;
+  diskStartAio(handle: DiskHandle): void;
   diskSubmit(handle: DiskHandle, operations: readonly unknown[]): void;
+  /** Makes the write on this thread and fills `row`. Returns 0 if the file is busy, else 1. */
+  diskWriteNow(handle: DiskHandle, write: readonly unknown[], row: Float64Array): number;
   diskFreeBytes(handle: DiskHandle): number;
   /** 1 while all its threads run. */
   diskIsUp(handle: DiskHandle): number;
-  /** Durable writes that bypassed the page cache. */
-  diskDirectWrites(handle: DiskHandle): number;
+  /** The errno for which flushes do not use AIO, or 0. */
+  diskAioError(handle: DiskHandle): number;
   /** Waits for running operations. The handle is invalid afterwards. */
   diskClose(handle: DiskHandle): void;
   /** Returns an errno, or why TLS cannot be used, on failure. native/addon/load.cc describes the arrays. */

@@ -128,6 +128,28 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
     expect(digest).toEqual(member.journal.digest.value());
   });
 
+  test('leave a run that replays although its turns waited for the disk', async () => {
+    const listeners = await openNative();
+    const knobs = { calmFlushesMin: 1, quickSyncMicros: 60_000_000 };
+    const daemon = () => ({ usesAio: true, syncsInTurn: true });
+    members = await bootOn(directory, [listeners], { knobs, daemon });
+    await until(() => isSettled(members));
+    const member = members[0]!;
+    const socket = net.connect(listeners.ports.port, HOST);
+    await until(async () => {
+      for (let write = 0; write < 3; write++) {
+        socket.write('SET k v\r\n');
+        expect(String(await once(socket, 'data'))).toBe('+OK\r\n');
+      }
+      return /^apex_disk_syncs_total\{way="turn"\} [1-9]/m.test(await metrics(member));
+    });
+    socket.destroy();
+    await member.daemon.close();
+    const newNode = (...parts: ConstructorParameters<typeof Node>): Node => new Node(...parts);
+    const { digest } = replayJournal(concatBytes(member.recorded), newNode);
+    expect(digest).toEqual(member.journal.digest.value());
+  });
+
   test('come back on their ports when closed, and clients stay connected', async () => {
     const { member, port } = await bootNative();
     const { poller } = member.listeners;

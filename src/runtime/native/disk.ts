@@ -14,9 +14,10 @@
 import { getSystemErrorName } from 'node:util';
 import { assert, unreachable } from '../../base/assert.ts';
 import { InFlight } from '../../base/in-flight.ts';
-import type { DiskFile, DiskOperation } from '../../core/disk.ts';
+import type { DiskCode, DiskFile, DiskOperation } from '../../core/disk.ts';
+import type { DiskWrite } from '../../ports/disk.ts';
 import { diskCodeOf } from '../disk/codes.ts';
-import type { DaemonDisk, DiskOptions } from '../disk/contract.ts';
+import { type DaemonDisk, type DiskOptions, SYNC_WAYS } from '../disk/contract.ts';
 import { LOCK_FILE } from '../disk/data-directory.ts';
 import type { Addon, DiskHandle } from './addon.ts';
 
@@ -45,7 +46,7 @@ const CALLS = [
 ];
 
 /** native/addon/disk.cc has the same columns. */
-const COLUMNS = 5;
+const COLUMNS = 6;
 const ROWS = 64;
 
 const NO_BYTES = new Uint8Array(0);
@@ -72,13 +73,16 @@ export class NativeDisk implements DaemonDisk {
   readonly #options: DiskOptions;
   readonly #handle: DiskHandle;
   readonly #results = new Float64Array(ROWS * COLUMNS);
+  readonly #ownResult = new Float64Array(COLUMNS);
   readonly #inFlight = new InFlight<Submitted>();
   #isClosed = false;
   #isLost = false;
   #freeBytes = 0;
+  #lastSyncMicros = 0;
   #drained: () => void = () => {};
   onSynced: ((seconds: number) => void) | null = null;
   lastSyncedAt: number | null = null;
+  readonly syncs = { thread: 0, aio: 0, turn: 0 };
 
   /** Throws when the directory cannot be opened or a thread does not start. */
   constructor(addon: Addon, options: DiskOptions) {
@@ -89,6 +93,7 @@ export class NativeDisk implements DaemonDisk {
     );
     if (typeof handle === 'number') throw errorOf(handle, 'start');
     this.#handle = handle;
+    if (options.usesAio === true) addon.diskStartAio(handle);
     this.#freeBytes = addon.diskFreeBytes(handle);
   }
 
@@ -98,6 +103,27 @@ export class NativeDisk implements DaemonDisk {
     this.#inFlight.add(ticket, { operation, into });
     if (this.#isLost) queueMicrotask(() => this.#complete(ticket, LOST));
     else this.#addon.diskSubmit(this.#handle, encoded(ticket, operation, into));
+  }
+
+  writeNow(write: DiskWrite): DiskCode | null {
+    if (this.#isClosed || this.#isLost) return null;
+    const row = this.#ownResult;
+    if (this.#addon.diskWriteNow(this.#handle, encoded(0, write, NO_BYTES), row) === 0) return null;
+    this.#noteSync(row[4]!, row[5]!);
+    if (row[1] === 0) return 'OK';
+    const failure = errorOf(row[1]!, CALLS[row[2]!]!);
+    this.#options.report(write, failure);
+    return diskCodeOf(failure.code);
+  }
+
+  lastSyncMicros(): number {
+    return this.#lastSyncMicros;
+  }
+
+  aioState(): string {
+    if (this.#options.usesAio !== true || this.#isClosed) return 'off';
+    const error = this.#addon.diskAioError(this.#handle);
+    return error === 0 ? 'on' : `unavailable (${getSystemErrorName(-error)})`;
   }
 
   freeBytes(): number {
@@ -137,15 +163,17 @@ export class NativeDisk implements DaemonDisk {
         foundBytes: results[at + 3]!,
         files: lists?.get(ticket) ?? NO_FILES,
       };
-      this.#noteSync(results[at + 4]!);
+      this.#noteSync(results[at + 4]!, results[at + 5]!);
       this.#complete(ticket, ending);
     }
     this.#options.wakeUps?.endWakeUp();
   }
 
-  #noteSync(seconds: number): void {
+  #noteSync(seconds: number, way: number): void {
     if (seconds < 0) return;
     this.lastSyncedAt = performance.now();
+    this.#lastSyncMicros = Math.ceil(seconds * 1e6);
+    this.syncs[SYNC_WAYS[way]!]++;
     this.onSynced?.(seconds);
   }
 

@@ -17,6 +17,7 @@ import { createHash, type Hash } from 'node:crypto';
 import type { NodeId } from '../../../base/units.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../../node/contract.ts';
+import type { BlockingDiskPort } from '../../../ports/disk.ts';
 import type { ReaderPort } from '../../../ports/reader.ts';
 import { JournalWriter } from './bytes.ts';
 import { writeEvent } from './events.ts';
@@ -106,6 +107,10 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         disk.submit(ticket, operation);
       },
     },
+    blockingDisk:
+      ask(() => (ports.blockingDisk ? 1 : 0)) === 1
+        ? tappedBlockingDisk(ports.blockingDisk!, ask, digest)
+        : null,
     net: {
       keepsBytes: net.keepsBytes,
       unsentBytes: (connection) => ask(() => net.unsentBytes(connection)),
@@ -133,6 +138,20 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         digest.note('close', [connection, Number(reset)], []);
         net.close(connection, reset);
       },
+    },
+  };
+}
+
+function tappedBlockingDisk(
+  disk: BlockingDiskPort,
+  ask: Ask,
+  digest: OutputDigest,
+): BlockingDiskPort {
+  return {
+    lastSyncMicros: () => ask(() => disk.lastSyncMicros()),
+    writeNow(write) {
+      digest.note(`write now ${write.file}`, [write.offset], write.parts);
+      return ask(() => ({ code: disk.writeNow(write) })).code;
     },
   };
 }

@@ -33,6 +33,12 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
       total_system_memory: systemMemoryBytes,
       total_system_memory_human: mebibytes(systemMemoryBytes),
     },
+    Persistence: {
+      apex_aio: facts.aio,
+      apex_syncs_by_thread: facts.syncs.thread,
+      apex_syncs_by_aio: facts.syncs.aio,
+      apex_syncs_in_turn: facts.syncs.turn,
+    },
     CPU: { used_cpu_sys: seconds(facts.systemMicros), used_cpu_user: seconds(facts.userMicros) },
   };
 }
@@ -47,7 +53,7 @@ function sectionsOf(
   const { storeBytes, peakBytes } = status;
   const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
-  const { Server, Memory, CPU } = processFields(status.process());
+  const { Server, Memory, Persistence, CPU } = processFields(status.process());
   return {
     Server: {
       redis_version: redisVersionAt(level || FEATURE_LEVEL_MAX),
@@ -89,6 +95,7 @@ function sectionsOf(
     Persistence: {
       loading: Number(status.isLoading),
       aof_enabled: 1,
+      ...Persistence,
       ...(incomplete !== null && { apex_incomplete: incomplete }),
     },
     Stats: statsOf(status, counts),

@@ -211,6 +211,11 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
 export const CHECKS: readonly Check[] = [
   // It mostly waits, and its lone nodes need no election.
   { name: 'native-faults', seconds: [70, 70], run: 'scripts/native-faults.sh', turn: 'shared' },
+  // These have lone nodes too, and judge only by counts and by lower bounds of time.
+  ...rows({ turn: 'shared', needs: 'native helper' }, [
+    { name: 'slow-syncs', seconds: [6, 6], share: 4 },
+    { name: 'power-cut', seconds: [18, 18], large: '', list: 'full' },
+  ]),
   ...SOURCES,
   ...UNIT_TESTS,
   ...BACKGROUND,

@@ -324,6 +324,10 @@ export class Daemon {
       model: { config: node.givenConfig, ports: node.ports, stopwatch },
       clock: SYSTEM_CLOCK,
       collector,
+      cpuMs: () => {
+        const { user, system } = process.threadCpuUsage();
+        return (user + system) / 1000;
+      },
       isReady: () => isReady(checksOf(node, this.#surroundings())),
       // HTTP and direct reads take no turn, and a paused job has turns without any event.
       activity: () => this.#loop.turns + performance.nodeTiming.uvMetricsInfo.events,

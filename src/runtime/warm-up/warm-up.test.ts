@@ -54,7 +54,7 @@ describe('the scratch load', () => {
 });
 
 /** The scratch nodes read the stopwatch while they serve requests, so its readings show their work. */
-function start(repeats: number) {
+function start(repeats: number, cpuShare = 1) {
   const timers = new ManualClock();
   const world = { isReady: true, isBusy: false, writes: 0, readings: 0, isBroken: false };
   const calls: unknown[] = [];
@@ -78,6 +78,7 @@ function start(repeats: number) {
       },
       trim: () => void calls.push('trim'),
     },
+    cpuMs: () => cpuShare * workMs,
     isReady: () => world.isReady,
     activity: () => (world.isBusy ? ++events : events),
     writes: () => world.writes,
@@ -119,6 +120,13 @@ describe('the warm-up', () => {
     Object.assign(world, { isBusy: true, writes: WARM_WRITES });
     expect(await worksIn(1000)).toBe(false);
     expect([warmUp.isOver, calls]).toEqual([true, []]);
+  });
+
+  test('ends on a machine that has no CPU to spare', async () => {
+    const [starved, shared] = [start(REPEATS, 0.1), start(REPEATS, 0.5)];
+    for (const { worksIn } of [starved, shared]) await worksIn(350);
+    expect([await starved.worksIn(10), await shared.worksIn(10)]).toEqual([false, true]);
+    for (const { warmUp } of [starved, shared]) warmUp.stop();
   });
 
   test('reports an exception and ends', async () => {

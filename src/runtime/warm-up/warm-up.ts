@@ -4,7 +4,8 @@
  * 1. It begins when the node is ready, and runs a fixed load once.
  * 2. It works in short slices. A slice begins only if the process has had nothing else to do since the
  *    last one, or for `QUIET_MS`.
- * 3. It ends early if clients have warmed the node up themselves.
+ * 3. It ends early if clients have warmed the node up themselves, or if the machine has no CPU to spare.
+ *    There a long step could silence the node for an election timeout.
  * 4. An exception ends it, and not the node.
  * 5. A small scratch cluster stays in memory and never runs again. V8 frees a shape with its last
  *    object, and with it the code for that shape.
@@ -21,6 +22,9 @@ const QUIET_MS = 5;
 /** After so many waits in a row with other work, the node is busy. It is then checked less often. */
 const BUSY_WAITS_MAX = 4;
 const BUSY_MS = 250;
+/** The machine has no CPU to spare if the slices last this many times their CPU time, plus the margin. */
+const SLOWDOWN_MAX = 3;
+const SLOWDOWN_MARGIN_MS = 50;
 /** V8 frees buffers on another thread, after the collection. */
 const SWEEP_MS = 1000;
 /** A fixed amount of work, after which V8 has optimized most functions of these requests. */
@@ -32,6 +36,8 @@ export interface WarmUpOptions {
   readonly model: Model;
   readonly clock: Clock;
   readonly collector: Pick<Collector, 'collect' | 'trim'>;
+  /** The CPU time of this thread. */
+  readonly cpuMs: () => number;
   readonly isReady: () => boolean;
   /** Changes whenever the process does other work. */
   readonly activity: () => number;
@@ -82,10 +88,7 @@ export class WarmUp {
     const { isReady, collector, writes } = this.#options;
     while (!isReady()) yield READY_POLL_MS;
     yield* this.#runSlices();
-    if (writes() >= WARM_WRITES) {
-      this.#load = null;
-      return;
-    }
+    if (writes() >= WARM_WRITES) return;
     let isCollected = false;
     collector.collect(() => {
       isCollected = true;
@@ -96,14 +99,18 @@ export class WarmUp {
   }
 
   *#runSlices(): Waits {
-    const { clock } = this.#options;
+    const { clock, cpuMs } = this.#options;
     const steps = this.#steps();
+    let marginMs = SLOWDOWN_MARGIN_MS;
     for (let waitMs = QUIET_MS; yield* this.#untilIdle(waitMs); waitMs = REST_MS) {
-      const endsAt = clock.now() + SLICE_MS;
+      const [beganAt, cpuMsBefore] = [clock.now(), cpuMs()];
       do {
         if (steps.next().done) return;
-      } while (clock.now() < endsAt);
+      } while (clock.now() < beganAt + SLICE_MS);
+      marginMs += SLOWDOWN_MAX * (cpuMs() - cpuMsBefore) - (clock.now() - beganAt);
+      if (marginMs < 0) break;
     }
+    this.#load = null;
   }
 
   /**

@@ -38,7 +38,7 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
-  ...['entries', 'repair', 'snapshots', 'replicas', 'membership', 'placement'],
+  ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
   ...['pubsub', 'directory', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle', 'admin'],
 ];
 /** The folders that keep the node and its replicas running. */

@@ -94,7 +94,8 @@ export class CostWorld {
     }
     const members = await tree.bootOn(dataFolder, listeners, {
       disk: { implementation: 'native', addon: world.#disks.addon, reason: null },
-      knobs: tree.NODE_DEFAULTS,
+      // The followers' sample of scripts follows from checksums, which differ between runs.
+      knobs: { ...tree.NODE_DEFAULTS, scriptSampleEvery: 2 ** 30 },
       daemon: () => ({ journal: SEEDED }),
     });
     for (const { daemon } of members) {

@@ -33,7 +33,9 @@ groups:
             job with apex-kv in its name scrapes them.
 
       - alert: ApexStateDiverged
-        expr: increase(apex_state_hash_mismatch_total[1h]) > 0
+        expr: |
+          increase(apex_state_hash_mismatch_total[1h]) > 0
+            or increase(apex_script_mismatch_total[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: >-

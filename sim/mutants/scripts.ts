@@ -70,6 +70,19 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'LUA5',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: "the record of a script's effects lacks the write with which the script begins",
+    edits: [
+      {
+        file: 'src/core/store/scripts/host.ts',
+        find: 'effects !== null && hasFlag(command, COMMAND.WRITES);',
+        replace: 'effects !== null && hasFlag(command, COMMAND.WRITES) && this.#sentBytes > size;',
+      },
+    ],
+  },
+  {
     id: 'FUNC1',
     tier: 1,
     violates: ['SMS', 'LIN'],

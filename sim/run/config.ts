@@ -153,6 +153,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
       ...node,
       ...sizes,
       ...drawEntryMemory(streams.stream('entry-memory')),
+      ...drawScriptEffects(streams.stream('script-effects')),
       oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
       ...drawSyncInTurn(streams.stream('sync-in-turn')),
       turnWorkMax,
@@ -331,6 +332,15 @@ function drawEntryMemory(stream: Stream) {
       NODE_DEFAULTS.entryMemoryBytes,
     ]),
     entryReadBytesMax: stream.pick([5_000, 65_536, NODE_DEFAULTS.entryReadBytesMax]),
+  };
+}
+
+/** The few scripts of a run would seldom be sampled at the default, and never fill a follower's memory. */
+function drawScriptEffects(stream: Stream) {
+  const { effectsBytesMax } = NODE_DEFAULTS;
+  return {
+    scriptSampleEvery: stream.pick([2, 5, 16]),
+    effectsBytesMax: stream.pick([400, effectsBytesMax, effectsBytesMax, effectsBytesMax]),
   };
 }
 

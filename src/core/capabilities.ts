@@ -158,6 +158,8 @@ const FIRST_LEVELS = {
   standbyMargin: 7,
   /** Valkey's rule `alldbs`. */
   valkeyRules: 7,
+  /** Followers replay the effects of scripts instead of running their Lua. */
+  scriptEffects: 7,
 };
 
 /** The first feature level that has each capability. */

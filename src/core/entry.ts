@@ -112,6 +112,7 @@ export const entryTerm = (bytes: Uint8Array): Term => getU64(bytes, 8) as Term;
 export const entryIndex = (bytes: Uint8Array): LogIndex => getU64(bytes, 16) as LogIndex;
 export const entryStamp = (bytes: Uint8Array): number => getU64(bytes, 24);
 export const entryCount = (bytes: Uint8Array): number => getU32(bytes, 32);
+export const entryHeaderCrc = (bytes: Uint8Array): number => getU32(bytes, 44);
 export const entryKind = (bytes: Uint8Array): EntryKind => bytes[1] as EntryKind;
 
 /** The offset of the first command's operation (command.ts). */

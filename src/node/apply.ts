@@ -12,6 +12,7 @@
  * 6. While its next entry is being read from disk, a group runs only the reads that precede it.
  * 7. The stores rest for one turn after a long slice, such as a script that uses its whole budget. A
  *    turn sends its messages when it ends, so a due heartbeat would otherwise wait for a second slice.
+ * 8. A follower without clients may wait a moment for the effects of an entry's scripts (script-effects/).
  */
 
 import { assert } from '../base/assert.ts';
@@ -40,6 +41,8 @@ import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
 import type { Answering } from './requests/replies.ts';
 import { answerAll, refuse } from './requests/replies.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
+import { awaitsRecord } from './script-effects/follower.ts';
+import { endEffects } from './script-effects/step.ts';
 import type { NodeState } from './state.ts';
 import { addWork, readWork } from './storage/replay-work.ts';
 
@@ -69,16 +72,17 @@ export function applyCommitted(node: NodeState): void {
   if (isApplying) notePart(node, 'apply', since);
 }
 
-export function hasStoreWork({ pausedJob, awake }: NodeState): boolean {
-  for (const group of awake) if (hasJob(group)) return true;
-  return pausedJob !== null;
+export function hasStoreWork(node: NodeState): boolean {
+  for (const group of node.awake) if (hasJob(node, group)) return true;
+  return node.pausedJob !== null;
 }
 
-function hasJob(group: Group): boolean {
+function hasJob(node: NodeState, group: Group): boolean {
   if (group.rebuild !== null) return false;
   const { appliedIndex } = group.store;
   const isBehind = appliedIndex < group.applyThrough;
-  if (isBehind && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
+  const isDue = isBehind && (node.now >= group.effects.waitUntil || !awaitsRecord(node, group));
+  if (isDue && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
     return true;
   const { stale, safe, expiring, retry } = group.readRounds;
   if (retry !== null || (group.routing.stream !== null && hasFollowerReads(group))) return true;
@@ -88,7 +92,7 @@ function hasJob(group: Group): boolean {
 
 function runJobs(node: NodeState, group: Group): void {
   const { readRounds } = group;
-  while (node.pausedJob === null && node.failure === null && hasJob(group)) {
+  while (node.pausedJob === null && node.failure === null && hasJob(node, group)) {
     if (node.storeBudget.isSpent) return;
     if (hasStaleReads(group)) runStaleReads(node, group);
     else if (readRounds.retry !== null) retryNext(node, group, readRounds.retry);
@@ -153,6 +157,8 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
   running.entry = entry;
   running.firstWrite = firstWrite;
   running.onBegin?.();
+  const hasFollowers = group.raft.leading !== null && group.raft.leading.progress.length > 1;
+  node.effects.entry.isOn = hasFollowers || group.effects.records.length > 0;
   stepStore(node, group.store, { kind: 'apply', entry, reads });
   running.work = storeBudget.spent - spent;
   if (group.store.paused === null) endEntry(node, applying);
@@ -181,6 +187,8 @@ function endEntry(node: NodeState, applying: Applying): void {
   if (group.routing.stream !== null) group.routing.stream.seenIndex = entryIndex(entry);
   for (const other of applying.lost) refuseWaiting(node, other);
   noteApplied(node, group);
+  node.effects.entry.isOn = false;
+  if (node.effects.entry.isInUse) endEffects(node, group, entry);
 }
 
 /** Counts what a start would repeat of the entry. */

@@ -144,6 +144,10 @@ export interface NodeConfig extends RaftTuning {
   /** The memory of this node's watchers, and of its tracked keys (watch/). */
   readonly watcherBytesMax: number;
   readonly trackingBytesMax: number;
+  /** The memory of the records of scripts' effects that wait for their entries, over all groups. */
+  readonly effectsBytesMax: number;
+  /** A follower runs one in so many scripts in Lua although it has their effects, and compares. */
+  readonly scriptSampleEvery: number;
   readonly limits: ConnectionLimits;
 }
 
@@ -224,6 +228,8 @@ export const NODE_DEFAULTS = {
   historyBytesMax: 64 * MIB,
   watcherBytesMax: 64 * MIB,
   trackingBytesMax: 128 * MIB,
+  effectsBytesMax: 16 * MIB,
+  scriptSampleEvery: 64,
   limits: {
     connectionsMax: 10_000,
     pipelineMax: 4096,

@@ -24,6 +24,7 @@ import type { LogClock } from './replication/log-clock.ts';
 import type { Requester } from './requester.ts';
 import type { ReadBatchBuilder, ReadRows, Rows, WriteBatchBuilder } from './requests/batch.ts';
 import type { Route, Routing } from './route.ts';
+import type { GroupEffects } from './script-effects/state.ts';
 
 export interface Group {
   readonly id: GroupId;
@@ -36,6 +37,7 @@ export interface Group {
   /** Entries up to this index are committed and locally durable, so they may be applied. */
   applyThrough: LogIndex;
   readonly logReads: GroupReads;
+  readonly effects: GroupEffects;
   /** Null while it is in `node.awake`. */
   sleep: Sleep | null;
   /** Null while the state is intact. */

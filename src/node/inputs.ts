@@ -60,6 +60,7 @@ import { followerLostEntries, noteRejection } from './repair/set-back.ts';
 import { noteCommitted } from './replication/freshness.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
+import { receiveEffects } from './script-effects/follower.ts';
 import { receiveSnapshotMessage, snapshotsCompleted } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
@@ -272,11 +273,15 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       continue;
     }
     const group = findGroup(node, view.group as GroupId);
-    if (view.channel !== CHANNEL.RAFT && view.channel !== CHANNEL.FORWARD)
+    const { channel } = view;
+    if (channel !== CHANNEL.RAFT && channel !== CHANNEL.FORWARD && channel !== CHANNEL.EFFECTS)
       requestHousekeeping(node);
     switch (view.channel) {
       case CHANNEL.RAFT:
         receiveRaft(node, view, from);
+        break;
+      case CHANNEL.EFFECTS:
+        if (group !== null) receiveEffects(node, group, view, from);
         break;
       case CHANNEL.CONFIRM:
         wantMandate(node);

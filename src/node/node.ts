@@ -51,6 +51,8 @@ import { newRunningEntry } from './requests/running-entry.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
+import { ScriptEffects } from './script-effects/state.ts';
+import { beginEffects } from './script-effects/step.ts';
 import { Crossings } from './spreading/crossings.ts';
 import { HeldPublishes } from './spreading/held-publishes.ts';
 import { Planner } from './spreading/planner.ts';
@@ -185,6 +187,7 @@ export class Node implements NodeDriver {
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
       storeBudget: new Budget(config.turnWorkMax),
       scriptCosts: new ScriptCosts(config),
+      effects: new ScriptEffects(() => beginEffects(state)),
       requestTimeout: new RequestTimeout(config),
       pausedJob: null,
       running: newRunningEntry(),

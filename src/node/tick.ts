@@ -76,8 +76,10 @@ function servingDeadline(node: NodeState): number {
     node.usesWaiters ? waitersDeadline(node) : NEVER,
     feedsDeadline(node),
   );
-  for (const { batch, proposals } of node.awake) {
+  for (const { batch, proposals, effects, store, applyThrough } of node.awake) {
     if (batch.writes.keptRows > 0) earliest = Math.min(earliest, proposals.gatherUntil);
+    const mayWait = effects.waitUntil > node.now && store.appliedIndex < applyThrough;
+    if (mayWait) earliest = Math.min(earliest, effects.waitUntil);
   }
   return earliest;
 }

@@ -40,6 +40,7 @@ import { sendReplies } from './requests/replies.ts';
 import { routeRequests } from './routing/route-requests.ts';
 import { expireRequests } from './routing/timeouts.ts';
 import { followUsers, invalidateStaleUsers } from './routing/users.ts';
+import { reportProgress } from './script-effects/leader.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
@@ -116,6 +117,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   sendReplies(node); // reply to clients
   if (node.usesWatch) serveWatchers(node); // send changes to watchers, and invalidations to caches
   if (node.usesPubSub) servePubSub(node); // send messages to subscribers, and their counts to peers
+  if (node.effects.isReporting) reportProgress(node); // which effects of scripts are still to come
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.

@@ -11,7 +11,8 @@
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
  *    and hold them (patience.ts), or must first learn whether the users have changed. Once
  *    we have learnt that, the next turn is due at once.
- * 6. Entries that are committed and locally durable are applied, or are being read from disk.
+ * 6. Entries that are committed and locally durable are applied, or are being read from disk. A follower
+ *    without open requests may wait for the effects of their scripts, for a part of a heartbeat.
  * 7. A leader that has applied its whole log is free to propose an entry of its own.
  */
 
@@ -29,6 +30,14 @@ import { violate } from '../online/violate.ts';
 function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): boolean {
   if (store.appliedIndex >= raft.log.unloadedIndex || logReads.ahead.length > 0) return false;
   return groups.some((group) => group.logReads.awaitedBytes > 0);
+}
+
+function mayAwaitEffects(node: NodeState, { effects, raft, routing, readRounds }: Group): boolean {
+  const { stream } = routing;
+  const hasRequests = stream !== null && (stream.outstanding.length > 0 || !stream.held.isEmpty);
+  if (raft.role !== 'follower' || hasRequests || readRounds.stale.length > 0) return false;
+  const { waitUntil } = effects;
+  return nodeDeadline(node) <= waitUntil && waitUntil <= node.now + node.config.heartbeatMs / 4;
 }
 
 export class StalledWorkCheck {
@@ -53,7 +62,8 @@ export class StalledWorkCheck {
         violate('liveness', `node ${config.id} holds messages after their sync`);
       }
       const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
-      if (hasUnapplied && !awaitsRead(node, group) && nodeDeadline(node) > now) {
+      const isStalled = hasUnapplied && !awaitsRead(node, group) && nodeDeadline(node) > now;
+      if (isStalled && !mayAwaitEffects(node, group)) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       const isIdleLeader = raft.leading !== null && store.appliedIndex === lastIndex(raft.log);

@@ -9,6 +9,7 @@ import { PHASE } from '../../../src/core/store/transactions/progress.ts';
 import type { HardState } from '../../../src/core/types.ts';
 import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { awaitsRecord } from '../../../src/node/script-effects/follower.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ProbeLedger } from './ledger.ts';
 
@@ -27,6 +28,8 @@ export interface NodeSeen {
   readAt: number;
   readRetries: number;
   readFailures: number;
+  /** The scripts that the node had run without a record. */
+  scriptsRun: number;
 }
 
 export const newNodeSeen = (state: NodeState): NodeSeen => ({
@@ -41,6 +44,7 @@ export const newNodeSeen = (state: NodeState): NodeSeen => ({
   readAt: 0,
   readRetries: 0,
   readFailures: 0,
+  scriptsRun: 0,
 });
 
 export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
@@ -55,6 +59,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('reader-evicted', true);
   }
   observeReads(state, seen, probes);
+  observeScripts(state, seen, probes);
   const { reads } = storeOut;
   if (reads.count > 0) probes.sometimes('answer-short', reads.isShort(reads.count - 1));
   if (swim !== null && swim.counters.refutations !== seen.refutations) {
@@ -79,6 +84,20 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;
     probes.sometimes('record-moved', true);
+  }
+}
+
+function observeScripts(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
+  const { all, replayed, compared } = state.effects.entry.counts;
+  const hasRun = all - replayed - compared > seen.scriptsRun;
+  seen.scriptsRun = all - replayed - compared;
+  if (replayed + compared === 0) return;
+  probes.sometimes('script-replayed', replayed > 0);
+  probes.sometimes('script-compared', compared > 0);
+  probes.sometimes('record-missed', hasRun && state.groups.every((it) => it.raft.leading === null));
+  for (const group of state.awake) {
+    const isBehind = group.store.appliedIndex < group.applyThrough;
+    probes.sometimes('record-awaited', isBehind && awaitsRecord(state, group));
   }
 }
 

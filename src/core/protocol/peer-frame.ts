@@ -56,6 +56,7 @@ export const CHANNEL = {
   USES: 14,
   TOKEN_KEYS: 15,
   CONFIRM: 16,
+  EFFECTS: 17,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */
@@ -115,6 +116,11 @@ export class PeerFrameWriter {
     this.#address = address;
     bytes.set(this.#header, at);
     putU16(bytes, at + FLAGS_AT, flags);
+  }
+
+  /** Replaces the flags of the open frame. */
+  setFlags(flags: number): void {
+    putU16(this.#arena.bytes, this.#arena.start + FLAGS_AT, flags);
   }
 
   /** Appends a message whose body is `parts` back to back. */

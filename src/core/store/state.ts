@@ -34,6 +34,7 @@ import type { Notifier } from './notifier.ts';
 import type { QuotaRefusals } from './quota-refusals.ts';
 import type { ReadCursor } from './reads.ts';
 import type { RestoreView } from './restore.ts';
+import type { EntryEffects } from './scripts/entry-effects.ts';
 import { Sessions } from './sessions/sessions.ts';
 import type { SnapshotFault } from './snapshot/format.ts';
 import type { SnapshotReader } from './snapshot/reader.ts';
@@ -71,6 +72,8 @@ export interface ScriptServices {
   ran(args: Arguments, work: number, isLogged: boolean, hasPaused: boolean): void;
   log(level: number, line: string, isLogged: boolean): void;
   readonly observer?: ScriptObserver;
+  /** Without it, all scripts run in Lua. */
+  readonly effects?: EntryEffects;
 }
 
 /** While it is on, it sees the commands of scripts in a cluster of one group. */

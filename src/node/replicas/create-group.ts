@@ -23,6 +23,7 @@ import { type Group, isLeading } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
 import { readExtendsTimeouts } from '../requests/store-jobs.ts';
+import { GroupEffects } from '../script-effects/state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 import { routeOf } from './create-route.ts';
 import type { ReplicasView } from './view.ts';
@@ -43,7 +44,7 @@ export function newStore(node: ReplicasView, group: GroupId): StoreState {
   return initStore({ ...config, scripts: scriptServices(node, group), audited }, node.storeBudget);
 }
 
-/** Every replica runs the scripts of an entry, and only the leader logs their lines. */
+/** Any replica may run the scripts of an entry, and only the leader logs their lines. */
 function scriptServices(node: ReplicasView, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
   const isOwn = (isLogged: boolean): boolean => {
@@ -62,6 +63,7 @@ function scriptServices(node: ReplicasView, id: GroupId): ScriptServices {
       if (isOwn(isLogged)) scripts.log(level, line);
     },
     observer: node.crossings,
+    effects: node.effects.entry,
   };
 }
 
@@ -166,6 +168,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     hashes,
     applyThrough: raft.appliedIndex,
     logReads: new GroupReads(),
+    effects: new GroupEffects(),
     sleep: null,
     rebuild: null,
     drain: null,

@@ -2,6 +2,7 @@
 import type { Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { ForwardingView } from '../forwarding/view.ts';
+import type { EffectsView } from '../script-effects/view.ts';
 import type { SnapshotsView } from '../snapshots/view.ts';
 
 interface Owned {
@@ -18,4 +19,4 @@ interface Needed {
   readonly userWatch: { lagMsMax: number };
 }
 
-export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView;
+export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView & EffectsView;

@@ -4,6 +4,7 @@
  * A frame starts with its first message and is sent when it is full or the turn ends. Messages to
  * one peer keep their order. A target that is idle for a minute is forgotten, because its buffer
  * takes memory and replaced stores never return. Messages for the express link have their own frame.
+ * A frame whose messages can all wait stays open beyond the turn, until another one joins them.
  */
 
 import { fromHex } from '../../base/bytes.ts';
@@ -36,6 +37,8 @@ export const BULK_BYTES = 64 * 1024;
 /** The kernel hides what it has not sent yet. So a link counts as crowded as if it had this rate. */
 const SLOW_BYTES_PER_MS = 128;
 const CROWDED_MS_MAX = 5000;
+/** Messages that can wait are sent once they have this many bytes. */
+const WAITING_BYTES_MAX = 16 * 1024;
 const UNKNOWN_ID = new Uint8Array(16);
 /** Addresses a peer whose store id is unknown. Only for formation and repair messages. */
 export const ANY_STORE = '' as StoreId;
@@ -47,6 +50,8 @@ interface Outgoing {
   readonly writer: PeerFrameWriter;
   readonly isExpress: boolean;
   isOpen: boolean;
+  /** The bytes of the open frame's messages, if all of them can wait. Otherwise it is 0. */
+  waitingBytes: number;
   /** For how long after `sentAt` large frames may still be on their way. */
   crowdedMs: number;
   /** When its last frame was sent. */
@@ -114,9 +119,23 @@ export class Peers {
     this.#writerFor(to, bytes, false).addMessage(head, parts);
   }
 
+  /** Like `send`, for a message that is worth no frame of its own. It is lost if none follows. */
+  sendWithNext(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
+    const outgoing = this.#find(to, false);
+    const mayWait = !outgoing.isOpen || outgoing.waitingBytes > 0;
+    let bytes = outgoing.waitingBytes;
+    for (const part of parts) bytes += part.length;
+    this.send(to, head, parts);
+    if (mayWait && bytes < WAITING_BYTES_MAX) outgoing.waitingBytes = bytes;
+  }
+
   /** Its open frame has space for one more message with a body of `bytes`. */
   #writerFor(to: Member, bytes: number, isExpress: boolean): PeerFrameWriter {
     const outgoing = this.#find(to, isExpress);
+    if (outgoing.waitingBytes > 0) {
+      outgoing.waitingBytes = 0;
+      outgoing.writer.setFlags(this.catalogFlags);
+    }
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
       const flags = this.catalogFlags | (isExpress ? EXPRESS : 0);
@@ -136,7 +155,7 @@ export class Peers {
   flush(now: Millis): void {
     for (let at = 0; at < this.#outgoing.length; at++) {
       const outgoing = this.#outgoing[at]!;
-      if (outgoing.isOpen) {
+      if (outgoing.isOpen && outgoing.waitingBytes === 0) {
         outgoing.crowdedMs = Math.max(0, outgoing.crowdedMs - (now - outgoing.sentAt));
         outgoing.sentAt = now;
         this.#finish(outgoing);
@@ -179,6 +198,7 @@ export class Peers {
       writer,
       isExpress,
       isOpen: false,
+      waitingBytes: 0,
       crowdedMs: 0,
       sentAt,
     };

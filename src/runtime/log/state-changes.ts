@@ -68,6 +68,7 @@ export class Watch {
   #isClockSkewed = false;
   #isDiskStalled = false;
   #storesSetBack = 0;
+  #scriptMismatches = 0;
   #readFault: string | null = null;
   #passwordWarning: string | null = null;
   #state = '';
@@ -147,6 +148,17 @@ export class Watch {
     this.#lookAtPeers();
     this.#lookAtPassword();
     if (node.entries.lastFault !== this.#readFault) this.#noteReadFault();
+    if (node.effects.mismatches !== this.#scriptMismatches) this.#noteScriptMismatch();
+  }
+
+  #noteScriptMismatch(): void {
+    const { mismatches, lastMismatch } = this.#node.effects;
+    this.#scriptMismatches = mismatches;
+    const line = { component: 'node', event: 'script.mismatch' } as const;
+    this.#log.error(
+      line,
+      `a script in ${lastMismatch} had other effects here than on the leader. This node runs all further scripts of that leader itself. Test the memory of both machines, and report a bug if it is sound`,
+    );
   }
 
   #noteSetBack(): void {

@@ -133,6 +133,11 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     () => node.counters.stateHashMismatches,
   );
   counter(
+    'apex_script_mismatch_total',
+    'Log entries in which a script had other effects on this node than on the leader.',
+    () => node.effects.mismatches,
+  );
+  counter(
     'apex_store_set_back_total',
     "Times that this node found its own data directory, or a follower's, to be an older copy.",
     () => node.counters.storesSetBack,
@@ -396,6 +401,14 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
     'apex_disk_syncs_total',
     'Syncs of file data, by the way that they took: a thread, Linux AIO, or inside the turn.',
     () => fieldsOf('way', sources.syncs),
+  );
+  counter(
+    'apex_scripts_applied_total',
+    "Scripts of log entries, by the way in which this node applied them: run in Lua, replayed from the leader's effects, or run and compared with those.",
+    () => {
+      const { all, replayed, compared } = node.effects.entry.counts;
+      return fieldsOf('way', { run: all - replayed - compared, replayed, compared });
+    },
   );
   gauge(
     'apex_memory_bytes',

@@ -4,6 +4,10 @@
  * While a script runs, the store's budget counts only its commands, and its limit is the script's own
  * (fuel.ts). So a command stops at the same place on every replica. The script then pauses with it,
  * or has used its fuel up.
+ *
+ * A script's effects (effects.ts) have every command that may write, even if it has changed nothing. They
+ * have another command only if it leaves something behind: it selects a database, draws a random number,
+ * or makes a key count as used for eviction.
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { denialOf } from '../../access/check.ts';
@@ -17,7 +21,7 @@ import { failureText } from '../../commands/failures.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import { hasLongKey, takesStoredLongKeys } from '../../commands/table.ts';
-import type { RespWriter } from '../../commands/writer.ts';
+import { RespWriter } from '../../commands/writer.ts';
 import {
   ABORT_SCRIPT,
   type Cost,
@@ -32,6 +36,7 @@ import { namesMissingLongKey } from '../transactions/long-keys.ts';
 import { RUN } from '../transactions/progress.ts';
 import { beginSteps, runSteps } from '../transactions/run.ts';
 import { type Callable, findCallable, UNKNOWN } from './callable.ts';
+import type { EffectsReader, EffectsWriter } from './effects.ts';
 import { Fuel } from './fuel.ts';
 
 const NONE = new Uint8Array(0);
@@ -51,10 +56,14 @@ export class Host implements ScriptHost {
   readonly fuel = new Fuel();
   /** After PAUSE_SCRIPT: the fuel that the script has used, with the command that it stands in. */
   usedAtPause = 0;
+  /** Null: the script's effects are not recorded. */
+  effects: EffectsWriter | null = null;
   readonly #state: StoreState;
   /** The draft refers to the words of earlier commands, so all are kept until the request ends. */
   readonly #words = new Arena();
   readonly #args = new Arguments();
+  /** Takes the replies of replayed commands, which nobody reads. */
+  readonly #unread = new RespWriter();
   #sentBytes = 0;
   #ring: KeyOwners | null = null;
   /** The running command: the rest of it, or the reply of its steps. */
@@ -95,9 +104,29 @@ export class Host implements ScriptHost {
     budget.spent += WORK.KEY + WORK.STEP * words.count;
     const command = findCallable(words, this.#state.settings!.featureLevel);
     const fault = typeof command === 'string' ? command : this.#faultOf(command, words);
-    if (fault === null) return this.#costOf(this.#begin(command as Callable, words, out), script);
-    out.error(fault);
-    return this.#costOf(RUN.DONE, script);
+    let run: number = RUN.DONE;
+    if (fault !== null) out.error(fault);
+    else if (this.effects === null) run = this.#begin(command as Callable, words, out);
+    else run = this.#beginRecorded(command as Callable, words, out);
+    return this.#costOf(run, script);
+  }
+
+  /**
+   * Runs the commands of a script's effects. They have passed all checks and limits where they were
+   * recorded. False: one of them has not ended here, so the effects are wrong.
+   */
+  replay(effects: EffectsReader): boolean {
+    const { budget, settings } = this.#state;
+    const out = this.#unread;
+    budget.limit = Number.POSITIVE_INFINITY;
+    this.#hasLongKey = false;
+    while (effects.nextCommand(this.#args)) {
+      const command = findCallable(this.#args, settings!.featureLevel);
+      out.isResp3 = effects.isResp3;
+      if (typeof command === 'string' || this.#begin(command, null, out) !== RUN.DONE) return false;
+      out.arena.rewind();
+    }
+    return true;
   }
 
   pass(script: RunningScript): Cost {
@@ -202,10 +231,28 @@ export class Host implements ScriptHost {
     return !hasFlag(command, COMMAND.SPANS_KEYS) && !someKey(command, words, isForeign);
   }
 
-  #begin(command: Callable, words: Arguments, out: RespWriter): number {
+  #beginRecorded(command: Callable, words: Arguments, out: RespWriter): number {
+    const { eviction, scratch } = this.#state;
+    const { call, draft } = scratch.transaction;
+    const { draws } = call;
+    const { database, hits } = draft;
+    const effects = this.effects!;
+    const run = this.#begin(command, words, out);
+    if (run !== RUN.DONE || this.#hasLongKey) effects.cancel();
+    const isUse = eviction !== null && draft.isUsing && draft.hits !== hits;
+    const leavesTrace = isUse || call.draws !== draws || draft.database !== database;
+    if (!leavesTrace || hasFlag(command, COMMAND.WRITES)) return run;
+    const { source, at, spanBytes } = this.#args;
+    const to = effects.addCommand(words, spanBytes, out.isResp3);
+    if (to >= 0) copyBytes(effects.bytes, to, source, at[0]!, spanBytes);
+    return run;
+  }
+
+  /** Without `words`, the command's words are in `#args` already. */
+  #begin(command: Callable, words: Arguments | null, out: RespWriter): number {
     const context = this.#state.scratch.transaction;
     const { call, draft } = context;
-    if (!this.#keep(words)) return RUN.TOO_LARGE;
+    if (words !== null && !this.#keep(command, words, out)) return RUN.TOO_LARGE;
     if (this.#hasLongKey && namesMissingLongKey(draft, command, this.#args)) {
       out.error(failureText('KEY_TOO_LARGE'));
       return RUN.DONE;
@@ -256,21 +303,29 @@ export class Host implements ScriptHost {
     return isTooLarge || hasTooManyKeys ? RUN.TOO_LARGE : RUN.DONE;
   }
 
-  /** Copies the words out of Lua's memory. False: the request's scripts have sent too much. */
-  #keep({ source, at, bytes, count }: Arguments): boolean {
+  /**
+   * Copies the words out of Lua's memory. Those of a recorded write go straight into the effects.
+   * False: the request's scripts have sent too much.
+   */
+  #keep(command: Callable, words: Arguments, out: RespWriter): boolean {
+    const { source, at, bytes, count } = words;
     let size = 0;
     for (let word = 0; word < count; word++) size += bytes[word]!;
     this.#sentBytes += size;
     const sentBytesMax = this.fuel.mayBeLong ? SENT_BYTES_MAX : TX_BYTES_MAX;
     if (size > TX_BYTES_MAX || this.#sentBytes > sentBytesMax) return false;
     this.#state.budget.spent += size;
+    const { effects } = this;
     const arena = this.#words;
-    let to = arena.reserve(size);
+    const isRecorded = effects !== null && hasFlag(command, COMMAND.WRITES);
+    const recordedAt = isRecorded ? effects.addCommand(words, size, out.isResp3) : -1;
+    let to = recordedAt < 0 ? arena.reserve(size) : recordedAt;
     arena.start = arena.used;
+    const target = recordedAt < 0 ? arena.bytes : effects!.bytes;
     const args = this.#args;
-    args.begin(arena.bytes, count);
+    args.begin(target, count);
     for (let word = 0; word < count; word++) {
-      copyBytes(arena.bytes, to, source, at[word]!, bytes[word]!);
+      copyBytes(target, to, source, at[word]!, bytes[word]!);
       args.push(to, bytes[word]!);
       to += bytes[word]!;
     }

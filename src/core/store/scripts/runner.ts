@@ -46,6 +46,7 @@ import type { TxContext } from '../transactions/context.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import { spareBytes } from '../transactions/margin.ts';
 import { RUN } from '../transactions/progress.ts';
+import { type EntryEffects, WAY } from './entry-effects.ts';
 import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
 import { Names } from './names.ts';
@@ -234,7 +235,7 @@ export class ScriptRunner implements Scripts {
   /** Runs the script's first slice, which is all of most scripts. */
   #execute(out: RespWriter): void {
     const { budget, config, settings } = this.#state;
-    const { call, draft, runaways } = this.#context;
+    const { call, draft, progress, runaways } = this.#context;
     const { spent, limit } = budget;
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
@@ -246,9 +247,43 @@ export class ScriptRunner implements Scripts {
     call.isInScript = true;
     // Also after it has run away, so that its commands give the same replies.
     draft.isInLongScript = isAtLongLevel;
-    this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
+    const effects = progress.isRead ? undefined : config.scripts.effects;
+    if (effects !== undefined) effects.counts.all++;
+    const way = effects?.isOn === true ? effects.beginScript(this.#state) : WAY.RUN;
+    if (way === WAY.RUN) this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
+    else if (way === WAY.REPLAY) this.#replay(effects!, out);
+    else this.#record(effects!, out);
     budget.spent += spent;
     budget.limit = limit;
+  }
+
+  #record(effects: EntryEffects, out: RespWriter): void {
+    const { mark } = out;
+    const usedBefore = this.#fuelUsed;
+    this.#host.effects = effects.writer;
+    this.#endSlice(this.#state.config.scripts.engine.run(this.#run, this.#host, out), 0);
+    this.#host.effects = null;
+    effects.endScript(this.#state, this.#fuelUsed - usedBefore, out, mark);
+  }
+
+  /** Counts the work of the run that was recorded, because a restart would repeat that run. */
+  #replay(effects: EntryEffects, out: RespWriter): void {
+    const { call, draft, list } = this.#context;
+    const { reader } = effects;
+    const host = this.#host;
+    const hasEnded = host.replay(reader);
+    call.isInScript = false;
+    call.args = list.args;
+    draft.isInLongScript = false;
+    this.#state.budget.spent = WORK.FUEL * reader.fuel;
+    if (host.beganByFreeing === true) draft.hasMargin = true;
+    if (hasEnded) {
+      reader.writeReply(out);
+      return;
+    }
+    host.stop = RUN.TOO_LARGE;
+    this.#abort();
+    effects.noteMismatch();
   }
 
   /** The other slices of a script that has paused after `firstWork`. */

@@ -74,6 +74,8 @@ export class StoreCall implements ScriptCall, KeySpace {
   wantedType: number | null = null;
   /** Counts reads, to seed their randomness. It is not replicated. */
   reads = 0;
+  /** The random numbers that the request has drawn. */
+  draws = 0;
   #random = 0;
   /** A sequence of its own for `below`, so that a script's seed does not shift it. */
   #choice = 0;
@@ -134,6 +136,7 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.#sample = mixed(mixed(seed | 0) ^ place) | 0;
     this.#random = seed | 0;
     this.#choice = seed | 0;
+    this.draws = 0;
     this.skipsRest = false;
     this.#isSpareFree = true;
   }
@@ -180,17 +183,20 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   random(): number {
+    this.draws++;
     this.#random = (this.#random + WEYL_STEP) | 0;
     return mixed(this.#random);
   }
 
   below(bound: number): number {
+    this.draws++;
     this.#choice = (this.#choice + WEYL_STEP) | 0;
     return Math.floor((mixed(this.#choice) / 2 ** 32) * bound);
   }
 
   sample(bound: number): number {
     if (this.level < SINCE.uniformSamples) return this.below(bound);
+    this.draws++;
     this.#sample = (this.#sample + WEYL_STEP) | 0;
     return Math.floor((mixed(this.#sample) / 2 ** 32) * bound);
   }

@@ -11,6 +11,7 @@ import { demandBarriers } from '../barriers.ts';
 import { demandRaiseRefused, levelOf, raiseLevel } from '../feature-levels.ts';
 import { type Release, unpackRelease } from '../released.ts';
 import type { Scenario, Stage } from '../scenario.ts';
+import { demandScriptsAgree } from '../scripts.ts';
 import { depose, restartEach } from './upgrade.ts';
 
 const WITHIN_MS = 120_000;
@@ -34,10 +35,12 @@ export const rolling = (release: Release, groups: number): Scenario => ({
     for (const id of cluster.others(last)) {
       await restartEach(stage, [id]);
       await runCommands(stage, random);
+      await demandScriptsAgree(cluster, release.featureLevel);
       await demandBarriers(cluster);
     }
     if ((await cluster.untilLeader()) === last) await depose(cluster, last);
     await runCommands(stage, random);
+    await demandScriptsAgree(cluster, release.featureLevel);
     await demandBarriers(cluster);
     const refusal = await demandRaiseRefused(cluster, release.featureLevel);
     await restartEach(stage, [last]);
@@ -45,6 +48,7 @@ export const rolling = (release: Release, groups: number): Scenario => ({
     await Promise.all([runCommands(stage, random), raiseLevel(cluster, release.featureLevel)]);
     await untilLevel(cluster, FEATURE_LEVEL_MAX);
     await runCommands(stage, random);
+    await demandScriptsAgree(cluster, FEATURE_LEVEL_MAX);
     // A replica that diverged would have rebuilt its state, and agree again.
     for (const id of cluster.ids) {
       demand(!cluster.output(id).includes('STATE_DIVERGED'), `node ${id} diverged`);

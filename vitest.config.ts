@@ -61,7 +61,7 @@ const SLOW = [
 
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
 const TOOLS = [
-  'bench/{memory/memory,path/path,cost/limits,compare/latency}.test.ts',
+  'bench/{memory/memory,path/path,cost/limits,compare/latency,driver/nodes}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
   'test/{purity,walls}.test.ts',
   'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',

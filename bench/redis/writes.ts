@@ -10,7 +10,6 @@
  *
  * No two rows share servers, so a row gives the same figures alone as among others.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { CannotRun, defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, type Pair, reportOf } from '../driver/contest.ts';
 import type { Contestant } from '../driver/contestant.ts';
@@ -62,7 +61,7 @@ const FLAGS = {
   seconds: secondsFlag(1),
   warmUp: flag.integer("requests that warm a node up, instead of the load's own number", undefined),
   first: flag.integer('the same for the requests of a run that is not warm', undefined),
-  idle: flag.integer('seconds without requests after the start of our nodes', 0, [0, 3600]),
+  idle: flag.IDLE,
   against: flag.TREES,
   serveFlags: flag.SERVE_FLAGS,
   server: flag.SERVER,
@@ -102,9 +101,10 @@ function loadOf(flags: Flags, name: string, state: State): Load {
 }
 
 /** Other trees are also compared with Valkey, which needs no further run. */
-function pairsOf(flags: Flags, setup: Setup, target: number | undefined): Pair<Contestant>[] {
-  const fill = () => sleep(1000 * flags.idle);
-  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', fill };
+function pairsOf(flags: Flags, setup: Setup, state: State, target?: number): Pair<Contestant>[] {
+  // In the other states, no other contestant runs while these nodes exist.
+  const warmUpSeconds = flags.idle ?? (state === 'warm' ? undefined : 0);
+  const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', warmUpSeconds };
   const ours = nodes('this', { ...own, flags: [...NATIVE, ...flags.serveFlags] });
   const trees = flags.against.map((tree) => nodes(tree, { ...own, tree, flags: NATIVE }));
   const peers = chosen(flags, PEERS, flags.only.includes('no-valkey') ? [] : ['always']);
@@ -128,7 +128,7 @@ function rowsOf(flags: Flags, state: State): Row[] {
       chosen(flags, LOADS, ['set-1x1', 'bullmq']).map((name) => ({
         name: `${name}, ${setup}, ${state}`,
         load: loadOf(flags, name, state),
-        pairs: pairsOf(flags, setup, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
+        pairs: pairsOf(flags, setup, state, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
         isCold: state !== 'warm',
       })),
     );

@@ -82,7 +82,7 @@ import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
 import type { NodeTls } from './tls/node-tls.ts';
 import { TurnLoop } from './turn-loop.ts';
-import { WarmUp } from './warm-up/warm-up.ts';
+import { OUTCOME_TEXTS, WarmUp } from './warm-up/warm-up.ts';
 
 /** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
 export interface Recorder {
@@ -328,10 +328,15 @@ export class Daemon {
         const { user, system } = process.threadCpuUsage();
         return (user + system) / 1000;
       },
+      spareBytes: () => memoryLimitBytes() - collector.residentBytes(),
       isReady: () => isReady(checksOf(node, this.#surroundings())),
       // HTTP and direct reads take no turn, and a paused job has turns without any event.
       activity: () => this.#loop.turns + performance.nodeTiming.uvMetricsInfo.events,
       writes: () => node.counters.puts,
+      ended: (outcome) => {
+        const line = { component: 'node', event: 'node.warm-up', outcome } as const;
+        this.#options.log.info(line, OUTCOME_TEXTS[outcome]);
+      },
       failed: (err) => {
         const line = { component: 'node', event: 'node.warning', err } as const;
         this.#options.log.warn(line, 'the warm-up has failed. Only the first requests are slower');

@@ -9,7 +9,7 @@ import { ManualClock } from '../testing/manual-clock.ts';
 import type { Model } from './cluster.ts';
 import { ScratchLoad } from './load.ts';
 import { ScratchReader } from './ports.ts';
-import { REPEATS, SLICE_MS, WARM_WRITES, WarmUp } from './warm-up.ts';
+import { REPEATS, SLICE_MS, SPARE_BYTES_MIN, WARM_WRITES, WarmUp } from './warm-up.ts';
 
 const forbidden = (): never => {
   throw new Error('the warm-up has used a port of the real node');
@@ -54,7 +54,7 @@ describe('the scratch load', () => {
 });
 
 /** The scratch nodes read the stopwatch while they serve requests, so its readings show their work. */
-function start(repeats: number, cpuShare = 1) {
+function start(repeats: number, cpuShare = 1, spareBytes = SPARE_BYTES_MIN) {
   const timers = new ManualClock();
   const world = { isReady: true, isBusy: false, writes: 0, readings: 0, isBroken: false };
   const calls: unknown[] = [];
@@ -79,9 +79,11 @@ function start(repeats: number, cpuShare = 1) {
       trim: () => void calls.push('trim'),
     },
     cpuMs: () => cpuShare * workMs,
+    spareBytes: () => spareBytes,
     isReady: () => world.isReady,
     activity: () => (world.isBusy ? ++events : events),
     writes: () => world.writes,
+    ended: (outcome: string) => void calls.push(outcome),
     failed: (error: unknown) => void calls.push(error),
   };
   const warmUp = new WarmUp(options, repeats);
@@ -100,7 +102,7 @@ describe('the warm-up', () => {
     expect(await worksIn(10_000)).toBe(false);
     world.isReady = true;
     expect(await worksIn(10_000)).toBe(true);
-    expect([warmUp.isOver, calls]).toEqual([true, ['collect', 'trim']]);
+    expect([warmUp.isOver, calls]).toEqual([true, ['complete', 'collect', 'trim']]);
   });
 
   test('begins no slice while the process has other work, and goes on afterwards', async () => {
@@ -119,14 +121,21 @@ describe('the warm-up', () => {
     expect(await worksIn(400)).toBe(true);
     Object.assign(world, { isBusy: true, writes: WARM_WRITES });
     expect(await worksIn(1000)).toBe(false);
-    expect([warmUp.isOver, calls]).toEqual([true, []]);
+    expect([warmUp.isOver, calls]).toEqual([true, ['not-needed']]);
   });
 
   test('ends on a machine that has no CPU to spare', async () => {
     const [starved, shared] = [start(REPEATS, 0.1), start(REPEATS, 0.5)];
     for (const { worksIn } of [starved, shared]) await worksIn(350);
     expect([await starved.worksIn(10), await shared.worksIn(10)]).toEqual([false, true]);
+    expect([starved.calls, shared.calls]).toEqual([['short-of-cpu', 'collect'], []]);
     for (const { warmUp } of [starved, shared]) warmUp.stop();
+  });
+
+  test('does not begin in a process that is near its memory limit', async () => {
+    const { warmUp, calls, worksIn } = start(1, 1, SPARE_BYTES_MIN - 1);
+    expect(await worksIn(10_000)).toBe(false);
+    expect([warmUp.isOver, calls]).toEqual([true, ['short-of-memory']]);
   });
 
   test('reports an exception and ends', async () => {

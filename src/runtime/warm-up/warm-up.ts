@@ -5,7 +5,8 @@
  * 2. It works in short slices. A slice begins only if the process has had nothing else to do since the
  *    last one, or for `QUIET_MS`.
  * 3. It ends early if clients have warmed the node up themselves, or if the machine has no CPU to spare.
- *    There a long step could silence the node for an election timeout.
+ *    There a long step could silence the node for an election timeout. It does not begin without spare
+ *    memory, because the kernel would kill the node after each start.
  * 4. An exception ends it, and not the node.
  * 5. A small scratch cluster stays in memory and never runs again. V8 frees a shape with its last
  *    object, and with it the code for that shape.
@@ -32,17 +33,32 @@ export const REPEATS = 150;
 /** So many writes from clients have the same effect. */
 export const WARM_WRITES = 20_000;
 
+/** More than twice what the scratch cluster, its garbage and the compilers take. */
+export const SPARE_BYTES_MIN = 128 * 2 ** 20;
+
+export const OUTCOME_TEXTS = {
+  complete: 'the warm-up is complete',
+  'not-needed': 'the warm-up has ended early, because clients have warmed the node up',
+  'short-of-cpu': 'the warm-up has ended early, because the machine has no CPU to spare',
+  'short-of-memory': 'the warm-up is skipped, because the node has no memory to spare',
+} as const;
+
+export type Outcome = keyof typeof OUTCOME_TEXTS;
+
 export interface WarmUpOptions {
   readonly model: Model;
   readonly clock: Clock;
   readonly collector: Pick<Collector, 'collect' | 'trim'>;
   /** The CPU time of this thread. */
   readonly cpuMs: () => number;
+  /** How far the process is below its memory limit. */
+  readonly spareBytes: () => number;
   readonly isReady: () => boolean;
   /** Changes whenever the process does other work. */
   readonly activity: () => number;
   /** The writes that the node has had from clients. */
   readonly writes: () => number;
+  readonly ended: (outcome: Outcome) => void;
   readonly failed: (error: unknown) => void;
 }
 
@@ -85,9 +101,12 @@ export class WarmUp {
   };
 
   *#run(): Waits {
-    const { isReady, collector, writes } = this.#options;
+    const { isReady, spareBytes, collector, writes, ended } = this.#options;
     while (!isReady()) yield READY_POLL_MS;
-    yield* this.#runSlices();
+    if (spareBytes() < SPARE_BYTES_MIN) return ended('short-of-memory');
+    const outcome = yield* this.#runSlices();
+    if (outcome !== 'complete') this.#load = null;
+    ended(outcome);
     if (writes() >= WARM_WRITES) return;
     let isCollected = false;
     collector.collect(() => {
@@ -98,19 +117,19 @@ export class WarmUp {
     collector.trim();
   }
 
-  *#runSlices(): Waits {
+  *#runSlices(): Generator<number, Outcome> {
     const { clock, cpuMs } = this.#options;
     const steps = this.#steps();
     let marginMs = SLOWDOWN_MARGIN_MS;
     for (let waitMs = QUIET_MS; yield* this.#untilIdle(waitMs); waitMs = REST_MS) {
       const [beganAt, cpuMsBefore] = [clock.now(), cpuMs()];
       do {
-        if (steps.next().done) return;
+        if (steps.next().done) return 'complete';
       } while (clock.now() < beganAt + SLICE_MS);
       marginMs += SLOWDOWN_MAX * (cpuMs() - cpuMsBefore) - (clock.now() - beganAt);
-      if (marginMs < 0) break;
+      if (marginMs < 0) return 'short-of-cpu';
     }
-    this.#load = null;
+    return 'not-needed';
   }
 
   /**

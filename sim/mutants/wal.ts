@@ -35,6 +35,19 @@ export const WAL_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'SYNC2',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'a sole voter ignores the failure of a sync inside its turn',
+    edits: [
+      {
+        file: 'src/node/replication/sync-in-turn.ts',
+        find: 'return { ticket, code, bytes',
+        replace: "return { ticket, code: 'OK', bytes",
+      },
+    ],
+  },
+  {
     id: 'W08',
     tier: 2,
     violates: ['AVAIL'],

@@ -332,7 +332,8 @@ export class Cluster {
     const guard = this.#guards.get(state.config.id)!;
     guard.afterTurn(node);
     const { blocksUntilUs } = this.world.disk(state.config.id);
-    this.probes.sometimes('sync-in-turn', blocksUntilUs > this.world.scheduler.nowUs());
+    const hasSyncedInTurn = blocksUntilUs > this.world.scheduler.nowUs();
+    this.probes.sometimes('sync-in-turn', hasSyncedInTurn);
     if (state.phase === 'repairing' && !this.setBacks.includes(state)) {
       this.#checkDamaged(state.config.id);
     }
@@ -374,7 +375,7 @@ export class Cluster {
       checkForwards(state, this.#stateOf);
     }
     if (state.phase !== 'serving') return;
-    this.#service.afterTurn(state, this.hasDamagedFrames);
+    this.#service.afterTurn(state, this.hasDamagedFrames, hasSyncedInTurn);
     this.#promotions.afterTurn(state, this.#stateOf);
     const isNews = !this.#recovered.has(node) || this.#recoveries.afterTurn(state);
     if (isNews || this.#turns >= this.#nextDiskCheck) this.#checkDisk(node);

@@ -19,9 +19,10 @@ function setup() {
   };
   const node = { config: { id: 1 }, counters, groups: [group] } as unknown as NodeState;
   const check = new RejectionCheck();
-  const turn = (isGarbled = false) => check.afterTurn(node, isGarbled);
+  const turn = (isGarbled = false) => check.afterTurn(node, isGarbled, false);
+  const syncingTurn = () => check.afterTurn(node, false, true);
   turn();
-  return { counters, group, turn };
+  return { counters, group, turn, syncingTurn };
 }
 
 test('an idle leader must not report overload', () => {
@@ -42,15 +43,18 @@ test('a leader may report overload while an entry is pending, or just was', () =
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
-test('a sole voter may report overload in a turn that proposes and commits an entry', () => {
-  const { counters, group, turn } = setup();
+test('an idle leader may report overload only in a turn that both syncs and commits an entry', () => {
+  const { counters, group, turn, syncingTurn } = setup();
   group.raft.commitIndex++;
   counters.proposalsFailed.overloaded++;
-  expect(() => turn()).not.toThrow();
+  expect(() => syncingTurn()).not.toThrow();
+  group.raft.commitIndex++;
+  counters.proposalsFailed.overloaded++;
+  expect(() => turn()).toThrow('node 1 has nothing to do');
   group.raft.commitIndex++;
   turn();
   counters.proposalsFailed.overloaded++;
-  expect(() => turn()).toThrow('node 1 has nothing to do');
+  expect(() => syncingTurn()).toThrow('node 1 has nothing to do');
 });
 
 test('an abandoned entry counts as work only in its own term', () => {

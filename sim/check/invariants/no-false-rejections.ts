@@ -1,7 +1,8 @@
 /**
  * availability: a node rejects work only for a reason that still holds.
  *
- * 1. A leader that reports overload has work in progress.
+ * 1. A leader that reports overload has work in progress. A turn that waits for its own sync can
+ *    begin and finish that work: it proposes one entry, refuses the next, and commits the first.
  * 2. A node never drops an undamaged frame as bad.
  * 3. A node that has just saved a snapshot does not report a lack of space for it.
  */
@@ -14,7 +15,7 @@ import { violate } from '../online/violate.ts';
 /** A node's load at the end of its last turn. */
 interface Known {
   readonly refused: number;
-  /** The sum of the commit indexes of the groups that it led. */
+  /** The sum of its groups' commit indexes. */
   readonly committed: number;
   readonly isBusy: boolean;
   /** How many groups it led. */
@@ -26,32 +27,30 @@ export class RejectionCheck {
   readonly #saves = new WeakMap<Group, Save | null>();
 
   /** `isGarbled`: the run has damaged frames. */
-  afterTurn(node: NodeState, isGarbled: boolean): void {
+  afterTurn(node: NodeState, isGarbled: boolean, hasSyncedInTurn: boolean): void {
     const { config, counters, groups } = node;
     if (counters.badFrames > 0 && !isGarbled) {
       violate('availability', `node ${config.id} drops a good frame as bad`);
     }
-    this.#checkOverload(node);
+    this.#checkOverload(node, hasSyncedInTurn);
     for (const group of groups) this.#checkDiskSpace(config.id, group);
   }
 
-  #checkOverload(node: NodeState): void {
+  #checkOverload(node: NodeState, hasSyncedInTurn: boolean): void {
     const refused = node.counters.proposalsFailed.overloaded;
     const before = this.#known.get(node);
     const isBusy = node.groups.some(hasWork);
     let leaderships = 0;
     let committed = 0;
     for (const { raft } of node.groups) {
-      if (raft.leading === null) continue;
-      leaderships++;
+      if (raft.leading !== null) leaderships++;
       committed += raft.commitIndex;
     }
     const isSame = before?.isBusy === isBusy && before.leaderships === leaderships;
     if (isSame && before.refused === refused && before.committed === committed) return;
     this.#known.set(node, { refused, committed, isBusy, leaderships });
     if (refused === (before?.refused ?? 0) || isBusy || before?.isBusy === true) return;
-    // A sole voter has proposed an entry in this turn, and has already synced and committed it.
-    if (before !== undefined && committed > before.committed) return;
+    if (hasSyncedInTurn && before !== undefined && committed > before.committed) return;
     // The node stepped down in this turn and dropped its pending work.
     if (leaderships < (before?.leaderships ?? 0)) return;
     violate(

@@ -144,11 +144,11 @@ export class ServingChecks {
   }
 
   /** `isGarbled`: the run has damaged frames. */
-  afterTurn(node: NodeState, isGarbled: boolean): void {
+  afterTurn(node: NodeState, isGarbled: boolean, hasSyncedInTurn: boolean): void {
     this.#stalledWork.afterTurn(node);
     this.#snapshotProgress.afterTurn(node);
     this.#staleness.afterTurn(node);
-    this.#rejections.afterTurn(node, isGarbled);
+    this.#rejections.afterTurn(node, isGarbled, hasSyncedInTurn);
     this.#transfers.afterTurn(node);
     checkSnapshotStatesAgree(node);
     checkDurabilityLevel(node);

@@ -168,3 +168,13 @@ test('a failed sync stops the node before it answers', () => {
   expect(countInTurn(1, () => expect(writer.askWithin('SET k last', 5)).toEqual([]))).toBe(1);
   expect(node.failure?.code).toBe('DISK_FAILED');
 });
+
+test('one turn may propose a write, refuse the next as too much, and commit the first', () => {
+  const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
+  const knobs = { settings, uncommittedBytesMax: 2_048 };
+  const { scenario, leader, writer, countInTurn, calmDown } = start(1, knobs);
+  calmDown();
+  const large = `SET k ${'v'.repeat(1_100)}`;
+  expect(countInTurn(1, () => expect(writer.ask(large, large)[0]).toBe(OK))).toBe(1);
+  expect(scenario.state(leader).counters.proposalsFailed.overloaded).toBe(1);
+});

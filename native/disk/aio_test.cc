@@ -218,6 +218,14 @@ TEST("after a slow flush, AIO gets none until the workers have made quick ones")
   CHECK(ground.reach_aio());
 }
 
+TEST("a worker makes the first flush after a pause") {
+  Ground ground;
+  CHECK(ground.reach_aio());
+  std::this_thread::sleep_for(std::chrono::milliseconds(21));
+  CHECK(ground.flush()->way == Way::kWorker);
+  CHECK(ground.reach_aio());
+}
+
 TEST("the caller writes only if no other operation has the file") {
   Ground ground;
   const Bytes bytes(2 * kBlock, 203);

@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds kRefresh{900};
 // Rule 7: a flush that takes longer is slow, and this many quick ones must follow it.
 constexpr double kSlowFlushSeconds = 0.01;
 constexpr int kQuickFlushesMin = 64;
+// Rule 7: a longer time without a flush is a pause.
+constexpr std::chrono::milliseconds kPause{20};
 
 // The log writes whole blocks. The synced pieces of a snapshot start and end anywhere.
 bool is_log_flush(const Operation& operation) {
@@ -100,7 +102,7 @@ bool Disk::write_now(Operation& operation) {
 // Needs the lock.
 bool Disk::may_use_aio(const Operation& operation) const {
   if (aio_error_ != 0 || has_aio_write() || quick_flushes_owed_ > 0) return false;
-  return is_log_flush(operation);
+  return is_log_flush(operation) && Clock::now() - flush_ended_at_ <= kPause;
 }
 
 void Disk::submit_to_aio(Operation* operation) {
@@ -148,6 +150,7 @@ void Disk::give_to_worker(Operation* operation) {
 
 // Needs the lock.
 void Disk::note_flush(const Operation& operation) {
+  flush_ended_at_ = Clock::now();
   if (operation.sync_seconds > kSlowFlushSeconds) {
     quick_flushes_owed_ = kQuickFlushesMin;
   } else if (quick_flushes_owed_ > 0) {

@@ -13,7 +13,8 @@
 // 6. A direct write (performer.h) that may run at once goes to Linux AIO, which saves a wake-up.
 //    A worker makes the write again if the kernel declines it, or writes only a part.
 // 7. io_submit can still wait for a file system's journal, and a slow disk makes that likely. So
-//    after a slow flush the workers make the next ones, until they have all been quick.
+//    after a slow flush the workers make the next ones, until they have all been quick. They also
+//    make the first flush after a pause, in which the disk may have stalled or been frozen.
 //
 // Submissions use a mutex, not a ring, because several workers must agree on what may run. That
 // happens a few times per turn, never per request. Completions are lock-free.
@@ -127,6 +128,7 @@ class Disk final {
   int others_running_ = 0;
   // The quick flushes that must still pass before AIO gets one again (rule 7).
   int quick_flushes_owed_ = 0;
+  std::chrono::steady_clock::time_point flush_ended_at_;
   bool is_stopped_ = false;
   bool is_refreshing_ = false;
   std::chrono::steady_clock::time_point refresh_at_;

@@ -2,8 +2,8 @@
  * Faults that a release has had, as edits that take their fixes out again. The search must find each
  * with its recorded seed, which the check `limits-recall` tests.
  *
- * A seed moves when the draws, the table of commands or the highest feature level change. Then
- * `APEX_TEST_WITHOUT=NAME npm run check -- limits --full --seconds 3600` finds another one.
+ * A seed moves when the draws change. Then this command finds another one:
+ * `APEX_TEST_LEVEL=6 APEX_TEST_WITHOUT=NAME npm run check -- limits --full --seconds 3600`.
  */
 import { loadMutant } from '../../../sim/cli/mutant-loader.ts';
 import type { Edit } from '../../../sim/mutants/mutant.ts';
@@ -15,6 +15,9 @@ export interface KnownFault {
   readonly finding: RegExp;
   readonly edits: readonly Edit[];
 }
+
+/** The seeds draw no level above this released one, so later levels and their commands do not move them. */
+export const RECORDED_LEVEL = 6;
 
 export const KNOWN_FAULTS: readonly KnownFault[] = [
   {

@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { describe } from 'node:test';
 import { type Fixture, systemTest } from '../harness/fixture.ts';
 import type { Started } from '../harness/programs.ts';
-import { KNOWN_FAULTS } from './known-faults.ts';
+import { KNOWN_FAULTS, RECORDED_LEVEL } from './known-faults.ts';
 
 /** A fix can only be taken out of a new process. */
 function search(fixture: Fixture, seed: number, without = ''): Started {
   const one = { APEX_TEST_SIZE: 'full', APEX_TEST_SEED: `${seed}`, APEX_TEST_SECONDS: '0' };
-  const env = { ...one, APEX_TEST_WITHOUT: without, NODE_TEST_CONTEXT: undefined };
+  const recorded = { APEX_TEST_LEVEL: `${RECORDED_LEVEL}`, APEX_TEST_WITHOUT: without };
+  const env = { ...one, ...recorded, NODE_TEST_CONTEXT: undefined };
   const file = join(import.meta.dirname, 'limits.system.ts');
   return fixture.start([process.execPath, '--test-force-exit', file], { env });
 }

@@ -9,7 +9,6 @@ import { drawCall } from '../../../sim/workloads/draws/random-calls.ts';
 import { NO_SCRIPTS } from '../../../sim/workloads/draws/random-scripts.ts';
 import { RandomRequests } from '../../../sim/workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { COMMAND, hasFlag } from '../../../src/core/commands/row.ts';
 import { SOURCE_BYTES_MAX } from '../../../src/core/commands/scripts.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
@@ -91,17 +90,19 @@ export class Plan {
   /** Whether the run begins with an importer's requests. */
   hasFollowed = false;
   readonly #stream: Stream;
+  readonly #levelMax: number;
   readonly #tag: string;
   #isFollowing = false;
   #hasUser = false;
   #attempts = 0;
   #database = 0;
 
-  constructor(seed: string) {
+  constructor(seed: string, levelMax: number) {
     const streams = new Streams(seed);
     const stream = streams.stream('limits');
     this.#stream = stream;
-    this.level = streams.stream('level').between(4, FEATURE_LEVEL_MAX);
+    this.#levelMax = levelMax;
+    this.level = streams.stream('level').between(4, levelMax);
     this.formation = {
       featureLevel: this.level,
       groupCount: stream.pick([1, 1, 1, 1, 3]),
@@ -147,7 +148,7 @@ export class Plan {
       [2, () => [this.#sources()]],
       [this.#isFollowing ? 0 : 5, () => [this.#feature()]],
       [
-        this.level < FEATURE_LEVEL_MAX ? 1 : 0,
+        this.level < this.#levelMax ? 1 : 0,
         () => [needed(settingsStep('raised level', { featureLevel: ++this.level }))],
       ],
     ];
@@ -198,6 +199,7 @@ export class Plan {
     const isInScript = drawn === 'script' || drawn === 'function';
     const { row, preparation, shapes } = drawTrial(this.#stream, {
       level: this.level,
+      levelMax: this.#levelMax,
       tag: this.#tag,
       isInScript,
       isHuge,

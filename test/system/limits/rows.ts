@@ -52,6 +52,8 @@ export interface Trial {
 
 export interface Circumstances {
   readonly level: number;
+  /** A few trials use a command of a higher level, up to this one. */
+  readonly levelMax: number;
   /** It keeps all keys in one group. */
   readonly tag: string;
   readonly isInScript: boolean;
@@ -152,11 +154,12 @@ function drawLargestDraft(stream: Stream, circumstances: Circumstances): Trial {
   };
 }
 
-function drawRow(stream: Stream, { level, isInScript, isHuge }: Circumstances): Command {
+function drawRow(stream: Stream, { level, levelMax, isInScript, isHuge }: Circumstances): Command {
   const isCallable = (row: Command): boolean =>
     row.group !== 'scripting' && !hasFlag(row, COMMAND.ADMIN);
   const usable = ROWS.filter((row) => row.level <= level && (!isInScript || isCallable(row)));
-  const rows = isHuge || stream.permille(970) ? usable : ROWS;
+  const rows =
+    isHuge || stream.permille(970) ? usable : ROWS.filter((row) => row.level <= levelMax);
   const weightOf = (row: Command): number =>
     hasFlag(row, COMMAND.GROWS) ? 4 : hasFlag(row, COMMAND.WRITES) ? 2 : 1;
   return rows[stream.weighted(rows.map(weightOf))]!;

@@ -37,6 +37,8 @@ export interface RunOptions {
   readonly without: string | null;
   /** Whether the steps with huge counts are left out. */
   readonly isShort: boolean;
+  /** The highest feature level that is drawn. */
+  readonly levelMax: number;
   readonly trace: (line: string) => void;
 }
 

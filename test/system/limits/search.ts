@@ -1,4 +1,5 @@
 /** Runs seeds one after the other, and reports their findings and what they have covered. */
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { Coverage } from './coverage.ts';
 import { Plan } from './plan.ts';
 import { type Finding, type RunOptions, runPlan } from './run.ts';
@@ -23,7 +24,7 @@ async function runSeed(
   coverage: Coverage,
 ): Promise<Finding | null> {
   subject ??= new Subject(options.without);
-  const finding = await runPlan(new Plan(seed), subject, options, coverage);
+  const finding = await runPlan(new Plan(seed, options.levelMax), subject, options, coverage);
   if (finding !== null) subject = null;
   return finding;
 }
@@ -60,13 +61,17 @@ async function report(seed: string, finding: Finding, options: RunOptions): Prom
   const isShrunk = options.without === null && finding.step === null && options.steps === null;
   const steps = isShrunk ? await shrink(seed, finding, options) : options.steps;
   let number = 0;
-  for (const { label, text } of steps === null ? [] : new Plan(seed).steps()) {
+  for (const { label, text } of steps === null ? [] : new Plan(seed, options.levelMax).steps()) {
     if (steps!.has(++number)) console.log(`  after step ${number}, ${label}: ${text}`);
   }
   const only = steps === null ? '' : ` APEX_TEST_STEPS=${[...steps]}`;
   const without = options.without === null ? '' : ` APEX_TEST_WITHOUT=${options.without}`;
+  const level =
+    options.levelMax === FEATURE_LEVEL_MAX ? '' : ` APEX_TEST_LEVEL=${options.levelMax}`;
   const flags = `--size ${options.isShort ? 'short' : 'full'} --seed ${seed} --seconds 1`;
-  console.log(`  repeat it: APEX_TEST_TRACE=1${only}${without} npm run check -- limits ${flags}`);
+  console.log(
+    `  repeat it: APEX_TEST_TRACE=1${only}${without}${level} npm run check -- limits ${flags}`,
+  );
 }
 
 /** A final check does not know which request is to blame. This halves the steps while that check still fails. */

@@ -105,11 +105,7 @@ export default defineConfig({
     // Node loads the sources itself, because Vite makes each use of an import a call.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // For the workers, and the processes that tests start. bin/kv uses the same folder.
-    env: {
-      NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv'),
-      // A warm-up would cost each node seconds of CPU.
-      APEX_WARM_UP: 'off',
-    },
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') },
     // MUTANT=id injects a known bug into the tests (docs/internals/simulator.md).
     provide: { mutant: MUTANT },
     // Threads would share their descriptors. While one starts a program, the child holds a copy

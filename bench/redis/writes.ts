@@ -101,9 +101,8 @@ function loadOf(flags: Flags, name: string, state: State): Load {
 }
 
 /** Other trees are also compared with Valkey, which needs no further run. */
-function pairsOf(flags: Flags, setup: Setup, state: State, target?: number): Pair<Contestant>[] {
-  // In the other states, no other contestant runs while these nodes exist.
-  const warmUpSeconds = flags.idle ?? (state === 'warm' ? undefined : 0);
+function pairsOf(flags: Flags, setup: Setup, target?: number): Pair<Contestant>[] {
+  const warmUpSeconds = flags.idle;
   const own = { size: setup === 'one' ? 1 : 3, isAtFollower: setup === 'follower', warmUpSeconds };
   const ours = nodes('this', { ...own, flags: [...NATIVE, ...flags.serveFlags] });
   const trees = flags.against.map((tree) => nodes(tree, { ...own, tree, flags: NATIVE }));
@@ -128,7 +127,7 @@ function rowsOf(flags: Flags, state: State): Row[] {
       chosen(flags, LOADS, ['set-1x1', 'bullmq']).map((name) => ({
         name: `${name}, ${setup}, ${state}`,
         load: loadOf(flags, name, state),
-        pairs: pairsOf(flags, setup, state, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
+        pairs: pairsOf(flags, setup, isJudged ? PLANS[name]!.targets?.[setup] : undefined),
         isCold: state !== 'warm',
       })),
     );

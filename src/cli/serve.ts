@@ -33,7 +33,7 @@ import { COMMANDS, complete } from './client/help.ts';
 import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
-import { chooseImplementations, wantsWarmUp } from './serve/implementations.ts';
+import { chooseImplementations } from './serve/implementations.ts';
 import { JOIN_REMEDY, joinProblem } from './serve/join-check.ts';
 import {
   askedOf,
@@ -166,7 +166,7 @@ async function runNode(
     asked: askedOf(flags),
     tls: opened.tls,
     hasDirectReads: flags.directReads === 'on',
-    warmsUp: wantsWarmUp(flags),
+    warmsUp: flags.warmUp === 'on',
     usesAio: flags.aio === 'on',
     syncsInTurn: flags.syncInTurn === 'on',
     journal: null,

@@ -63,7 +63,7 @@ export interface ServeFlags extends PasswordFlags {
   readonly net: Implementation | null;
   readonly netThread: NetThread;
   readonly directReads: 'on' | 'off';
-  readonly warmUp: 'auto' | 'on' | 'off';
+  readonly warmUp: 'on' | 'off';
   readonly aio: 'on' | 'off';
   readonly syncInTurn: 'on' | 'off';
   readonly tls: ServeTls | null;
@@ -160,10 +160,10 @@ export function serveOptions(): Option[] {
       .default('on'),
     new Option(
       '--warm-up <mode>',
-      'compile the code of requests after the start, while the node is idle; auto: with two cores or more',
+      'compile the code of requests after the start, while the node is idle',
     )
-      .choices(['auto', 'on', 'off'])
-      .default('auto'),
+      .choices(['on', 'off'])
+      .default('off'),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),

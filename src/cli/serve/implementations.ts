@@ -19,7 +19,3 @@ export function chooseImplementations(
   const net = chooseNet(flags.net, flags.netThread, availableParallelism(), load);
   return 'code' in net ? net : { disk, net };
 }
-
-/** On one core, V8's compilers would take it from the node. A container's CPU limit counts as cores. */
-export const wantsWarmUp = ({ warmUp }: Pick<ServeFlags, 'warmUp'>): boolean =>
-  warmUp === 'auto' ? availableParallelism() >= 2 : warmUp === 'on';

@@ -53,12 +53,10 @@ export class NodeProcess {
     this.id = id;
     this.logFile = at.logFile;
     const log = openSync(at.logFile, 'a');
-    // A warm-up would cost each node seconds of CPU. A released node would warn of the variable.
-    const isCurrent = [file, ...before].some((word) => word === LAUNCHER || word === MAIN);
     this.#child = spawn(file, [...before, ...args], {
       stdio: ['ignore', log, log],
       cwd: at.folder,
-      env: { ...(isCurrent && { APEX_WARM_UP: 'off' }), ...(at.env ?? process.env) },
+      env: at.env,
     });
     closeSync(log);
     running.add(this.#child);

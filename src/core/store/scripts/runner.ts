@@ -130,7 +130,7 @@ export class ScriptRunner implements Scripts {
     const record = source === null ? this.#named(args, 1) : this.#recordOf(source);
     const script = this.#script;
     script.sha = this.#shaOf(record);
-    script.source = source ?? sourceIn(record);
+    script.source = source ?? this.#sourceIn(record);
     const fault = record.exists ? null : source === null ? NO_SCRIPT : this.#compile(script);
     if (fault !== null) out.error(fault);
     else {
@@ -390,6 +390,20 @@ export class ScriptRunner implements Scripts {
     return this.library.find(source, at);
   }
 
+  /** A view is an allocation, so a pipeline that repeats one script reuses it. */
+  #sourceIn(record: DraftKey): Uint8Array {
+    if (!record.exists) return NOTHING.source;
+    const last = this.#context.lastSource;
+    const { value, valueAt, valueBytes } = record;
+    if (value !== last.value || valueAt !== last.valueAt || valueBytes !== last.valueBytes) {
+      last.view = sourceOf(record);
+      last.value = value;
+      last.valueAt = valueAt;
+      last.valueBytes = valueBytes;
+    }
+    return last.view;
+  }
+
   #shaOf({ key, keyAt }: DraftKey): string {
     const last = this.#lastKey;
     if (equalRanges(key, keyAt, last, 0, SHA_BYTES)) return this.#lastSha;
@@ -398,9 +412,6 @@ export class ScriptRunner implements Scripts {
     return this.#lastSha;
   }
 }
-
-const sourceIn = (record: DraftKey): Uint8Array =>
-  record.exists ? sourceOf(record) : NOTHING.source;
 
 const isUpper = (byte: number): boolean => byte >= 0x41 && byte <= 0x5a;
 

@@ -10,6 +10,8 @@ import type { Listing } from './listing.ts';
 import { PHASE, Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
 
+const NONE: Uint8Array = new Uint8Array(0);
+
 export interface TxContext {
   readonly budget: Budget;
   /** Stands at the running command. */
@@ -30,6 +32,8 @@ export interface TxContext {
   listing: Listing | null;
   /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
   readonly runaways: Set<string>;
+  /** The source of the batch's last EVALSHA, and the place of the value that it is a view of. */
+  readonly lastSource: { view: Uint8Array; value: Uint8Array; valueAt: number; valueBytes: number };
   /** What the running command has done that the audit trail records (trail.ts). */
   readonly actions: Action[];
   /** The time that TTL counts from. Between entries it is later than log time. */
@@ -55,6 +59,7 @@ export function newTxContext(budget: Budget): TxContext {
     isLogged: true,
     listing: null,
     runaways: new Set(),
+    lastSource: { view: NONE, value: NONE, valueAt: 0, valueBytes: 0 },
     actions: [],
     now: 0,
     logTime: 0,
@@ -71,7 +76,9 @@ export function setEntryTime(context: TxContext, stamp: number): void {
 }
 
 /** Call it after a batch, so that no entry or region is kept alive. */
-export function endBatch({ rows, list, progress }: TxContext): void {
+export function endBatch({ rows, list, progress, lastSource }: TxContext): void {
+  lastSource.view = NONE;
+  lastSource.value = NONE;
   rows.release();
   if (progress.phase === PHASE.IDLE) list.end();
 }

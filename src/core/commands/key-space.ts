@@ -57,6 +57,9 @@ export interface KeySpace {
   readonly isOnlyGroup: boolean;
   /** Only with USES_RIGHTS: whether the caller may read every key of the database. */
   readonly mayReadAll: boolean;
+  /** The same for one key, and for all keys with a prefix. Names have one character for each byte. */
+  mayRead(key: string): boolean;
+  mayReadPrefix(prefix: string): boolean;
   /** A random number below `bound`. In a write it is the same on every replica. */
   below(bound: number): number;
   /** The same for a command that changes nothing, so that the revision cannot vary its choices. */

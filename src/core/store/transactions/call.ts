@@ -4,7 +4,7 @@ import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { ACCESS } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
-import type { Arguments } from '../../commands/arguments.ts';
+import { type Arguments, latin1Bytes } from '../../commands/arguments.ts';
 import type { WholeGroup } from '../../commands/backup.ts';
 import {
   type Collection,
@@ -124,7 +124,19 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   get mayReadAll(): boolean {
-    return this.state.scratch.transaction.list.rights.allowsKeys(ACCESS.READ, this.database, '');
+    return this.mayReadPrefix('');
+  }
+
+  mayReadPrefix(prefix: string): boolean {
+    const { rights } = this.state.scratch.transaction.list;
+    return rights.allowsKeys(ACCESS.READ, this.database, prefix);
+  }
+
+  mayRead(key: string): boolean {
+    const { rights } = this.state.scratch.transaction.list;
+    if (rights.isAll) return true;
+    this.spend(WORK.STEP * (key.length + rights.keys.length));
+    return rights.allowsKey(ACCESS.READ, this.database, latin1Bytes(key), 0, key.length);
   }
 
   select(database: number): void {

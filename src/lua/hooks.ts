@@ -1,7 +1,9 @@
 /** The host functions that Lua's patched code calls. See `wasm/patches.ts`. */
+
+import { formatGeneral } from '../base/general-format.ts';
 import { FUEL } from './limits.ts';
 import type { Lua } from './lua.ts';
-import { formatGeneral, numberFuel, readInteger } from './numbers.ts';
+import { numberFuel, readInteger } from './numbers.ts';
 import { HOOKS } from './wasm/patches.ts';
 
 export const refuseWrite = (lua: Lua): never => lua.fail('Attempt to modify a readonly table', 0);

@@ -1,7 +1,9 @@
 /** `cjson.encode`. Strings are bytes: it neither checks nor escapes what is not ASCII. */
+
+import { formatGeneral } from '../../base/general-format.ts';
 import { DEPTH, FUEL } from '../limits.ts';
 import { type Lua, TYPE, TYPE_NAMES } from '../lua.ts';
-import { formatGeneral, numberFuel } from '../numbers.ts';
+import { numberFuel } from '../numbers.ts';
 import type { Output } from '../output.ts';
 import { OPTION } from './json-options.ts';
 

@@ -9,7 +9,6 @@
  */
 import { assert } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
-import { MEMORY_BYTES } from '../limits.ts';
 import {
   type Code,
   f64,
@@ -18,15 +17,16 @@ import {
   i32,
   name,
   OP,
-  Reader,
   SECTION,
   section,
   sized,
   TYPE,
   unsigned,
-} from './encoding.ts';
+} from '../../base/wasm.ts';
+import { MEMORY_BYTES } from '../limits.ts';
 import { FUNCTION, MODULE } from './layout.ts';
 import { HOOK_TYPES, type Patch, patches } from './patches.ts';
+import { Reader } from './reader.ts';
 
 const PAGE_BYTES = 65_536;
 const FUEL = MODULE.GLOBALS;

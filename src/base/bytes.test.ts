@@ -12,7 +12,9 @@ import {
   getU32BE,
   getU64,
   getU64BE,
+  integerBytesOf,
   isSafeU64,
+  putInteger,
   putU16,
   putU16BE,
   putU32,
@@ -23,6 +25,17 @@ import {
 } from './bytes.ts';
 
 const safe = fc.nat(Number.MAX_SAFE_INTEGER);
+
+test('putInteger writes the decimal text of any safe integer, and integerBytesOf has its length', () => {
+  const edges = [-0, 999_999_999, 1e9, 9_007_198_999_999_999, 1e15, Number.MAX_SAFE_INTEGER];
+  const isWritten = (value: number): void => {
+    const bytes = new Uint8Array(20);
+    const start = putInteger(bytes, 19, value);
+    expect(String.fromCharCode(...bytes.subarray(start, 19))).toBe(`${value}`);
+    expect(integerBytesOf(value)).toBe(19 - start);
+  };
+  fc.assert(fc.property(fc.maxSafeInteger(), isWritten), { examples: edges.map((edge) => [edge]) });
+});
 
 describe('integers in bytes', () => {
   test('agree with the platform’s DataView, in both orders and at any offset', () => {

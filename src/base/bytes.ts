@@ -166,6 +166,26 @@ function digitOf(code: number): number {
   return code >= 0x61 && code <= 0x66 ? code - 0x57 : -1;
 }
 
+const BILLION = 1_000_000_000;
+
+/** The length of a safe integer in decimal. */
+export function integerBytesOf(value: number): number {
+  const size = Math.abs(value);
+  let length = value < 0 ? 2 : 1;
+  for (let power = 10; power <= size; power *= 10) length++;
+  return length;
+}
+
+/** Writes a safe integer in decimal before `end`. Returns its start. V8 is slow to make text of a large one. */
+export function putInteger(bytes: Uint8Array, end: number, value: number): number {
+  const size = Math.abs(value);
+  const billions = Math.floor(size / BILLION);
+  let at = putDigits(bytes, end, size - billions * BILLION, billions > 0 ? 9 : 1);
+  if (billions > 0) at = putDigits(bytes, at, billions, 0);
+  if (value < 0) bytes[--at] = 0x2d;
+  return at;
+}
+
 /** Writes a natural number below 2^31 before `end`, in at least `least` decimal digits. Returns their start. */
 export function putDigits(bytes: Uint8Array, end: number, value: number, least: number): number {
   let at = end;

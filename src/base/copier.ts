@@ -2,7 +2,7 @@
  * Copies many short ranges between the same two arrays, by words.
  *
  * That needs a view of each array, which costs as much as several copies. So the views are made only
- * once the same arrays have been used a few times in a row.
+ * once a few hundred bytes have gone between the same arrays in a row.
  */
 import { copyBytes } from './copy.ts';
 
@@ -11,7 +11,7 @@ const NONE = new Uint8Array(0);
 const BYTES_MAX = 192;
 /** Up to this length, words save less than the views of a pipeline's few copies cost. */
 const BY_HAND_BYTES_MAX = 24;
-const USES_MIN = 4;
+const VIEWS_AFTER_BYTES = 256;
 
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -21,7 +21,7 @@ export class Copier {
   #target: Uint8Array = NONE;
   #sourceView: DataView | null = null;
   #targetView: DataView | null = null;
-  #uses = 0;
+  #copiedBytes = 0;
 
   /** As `copyBytes`. */
   copy(target: Uint8Array, to: number, source: Uint8Array, from: number, length: number): void {
@@ -32,7 +32,8 @@ export class Copier {
 
   #copyLong(target: Uint8Array, to: number, source: Uint8Array, from: number, length: number) {
     if (source !== this.#source || target !== this.#target) this.#use(target, source);
-    if (this.#uses < USES_MIN && ++this.#uses < USES_MIN) {
+    if (this.#copiedBytes < VIEWS_AFTER_BYTES) {
+      this.#copiedBytes += length;
       copyBytes(target, to, source, from, length);
       return;
     }
@@ -51,7 +52,7 @@ export class Copier {
     if (source !== this.#source) this.#sourceView = null;
     this.#target = target;
     this.#source = source;
-    this.#uses = 0;
+    this.#copiedBytes = 0;
   }
 }
 

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from './bytes.ts';
 import {
+  addI64,
   asciiBytes,
   decodeUtf8,
   encodeUtf8,
@@ -119,6 +120,32 @@ describe('decimal i64', () => {
     const bytes = asciiBytes(`x${text}x`);
     return parseI64(bytes, 1, bytes.length - 1);
   };
+
+  test('addI64 agrees with big integers, at each length and sign', () => {
+    const spelled = (text: string) => ({
+      source: asciiBytes(`-${text}1`),
+      at: 1,
+      bytes: text.length,
+    });
+    const sumOf = (current: string | null, delta: string): string => {
+      const sum = addI64(current === null ? null : spelled(current), spelled(delta));
+      return typeof sum === 'string' ? sum : decodeUtf8(sum);
+    };
+    const sizes = [0n, 1n, 9n, 14n, 15n, 16n].flatMap((power) => [10n ** power - 1n, 10n ** power]);
+    const numbers = [I64_MIN, I64_MAX, ...sizes, ...sizes.map((size) => -size)];
+    for (const delta of numbers) {
+      expect(sumOf(null, `${delta}`)).toBe(`${delta}`);
+      for (const current of numbers) {
+        const sum = current + delta;
+        const expected = sum < I64_MIN || sum > I64_MAX ? 'out-of-range' : `${sum}`;
+        expect(sumOf(`${current}`, `${delta}`)).toBe(expected);
+      }
+      for (const text of ['', '-0', '01', '1.5', `${I64_MAX + 1n}`]) {
+        expect(sumOf(text, `${delta}`)).toBe('not-an-integer');
+        expect(sumOf(`${delta}`, text)).toBe('not-an-integer');
+      }
+    }
+  });
 
   test('parseClampedI64 agrees with parseI64', () => {
     const safe = Number.MAX_SAFE_INTEGER;

@@ -9,6 +9,7 @@
  *    names and numbers.
  */
 import { assert } from './assert.ts';
+import { integerBytesOf, putInteger } from './bytes.ts';
 
 const REPLACEMENT = 0xfffd;
 
@@ -213,6 +214,37 @@ function readDigits(bytes: Uint8Array, from: number, to: number): number {
     value = value * 10 + digit;
   }
   return value;
+}
+
+/** Text as a range of bytes. */
+interface Spelled {
+  readonly source: Uint8Array;
+  readonly at: number;
+  readonly bytes: number;
+}
+
+const ZERO: Spelled = { source: Uint8Array.of(0x30), at: 0, bytes: 1 };
+
+/** The text of the sum of two i64s that are given as text. A missing `current` counts as 0. */
+export function addI64(
+  current: Spelled | null,
+  delta: Spelled,
+): Uint8Array | 'not-an-integer' | 'out-of-range' {
+  const { source, at, bytes } = current ?? ZERO;
+  // The sum of two short numbers is exact without big integers, which are slow.
+  if (bytes <= EXACT_DIGITS && delta.bytes <= EXACT_DIGITS) {
+    const left = parseClampedI64(source, at, at + bytes);
+    const right = parseClampedI64(delta.source, delta.at, delta.at + delta.bytes);
+    if (left === null || right === null) return 'not-an-integer';
+    const text = new Uint8Array(integerBytesOf(left + right));
+    putInteger(text, text.length, left + right);
+    return text;
+  }
+  const left = parseI64(source, at, at + bytes);
+  const right = parseI64(delta.source, delta.at, delta.at + delta.bytes);
+  if (left === null || right === null) return 'not-an-integer';
+  const sum = left + right;
+  return sum < I64_MIN || sum > I64_MAX ? 'out-of-range' : formatI64(sum);
 }
 
 /** `value` in decimal ASCII. It must be an i64. */

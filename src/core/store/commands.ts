@@ -17,7 +17,7 @@
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { equalRanges } from '../../base/copy.ts';
-import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
+import { addI64, asciiBytes } from '../../base/text.ts';
 import { SINCE } from '../capabilities.ts';
 import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
@@ -199,20 +199,13 @@ function increment(
   const exists = findLiveRecord(state, bytes, view);
   if (exists && refusesCollection(state, lane)) return;
   const { record } = state.scratch;
-  const delta = parseI64(bytes, view.valueAt, view.valueAt + view.valueBytes);
-  const current = exists
-    ? parseI64(record.bytes, record.valueAt, record.valueAt + record.valueBytes)
-    : 0n;
-  if (delta === null || current === null) {
-    pushStatus(lane, STATUS.NOT_AN_INTEGER);
+  const delta = { source: bytes, at: view.valueAt, bytes: view.valueBytes };
+  const current = { source: record.bytes, at: record.valueAt, bytes: record.valueBytes };
+  const text = addI64(exists ? current : null, delta);
+  if (typeof text === 'string') {
+    pushStatus(lane, text === 'out-of-range' ? STATUS.OUT_OF_RANGE : STATUS.NOT_AN_INTEGER);
     return;
   }
-  const sum = current + delta;
-  if (sum < I64_MIN || sum > I64_MAX) {
-    pushStatus(lane, STATUS.OUT_OF_RANGE);
-    return;
-  }
-  const text = formatI64(sum);
   setHead(state, text, 0, text.length);
   setTail(state, NONE, 0, 0);
   rewriteValue(state, exists, lane, text);

@@ -5,7 +5,7 @@ import {
   LONG_DOUBLE_ZERO,
   parseLongDouble,
 } from '../../../base/long-double.ts';
-import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
+import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../arguments.ts';
@@ -147,21 +147,17 @@ const listParts =
     });
   };
 
-const integerIn = ({ source, at, bytes }: Span) => parseI64(source, at, at + bytes);
 const floatIn = ({ source, at, bytes }: Span) => parseLongDouble(source, at, at + bytes);
 
 const hincrby: Run = (args, keys, out) => {
-  const amount = args.bigint(3);
-  if (amount === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (args.integer(3) === null) return out.error(NOT_AN_INTEGER_TEXT);
   const hash = keys.collection(args, 1, HASH);
   if (hash === null) return out.error(WRONG_TYPE_TEXT);
   const cells = hash.expiring ?? hash.cells;
   const exists = cells.find(args.span(2));
-  const current = exists ? integerIn(cells.value) : 0n;
-  if (current === null) return out.error('ERR hash value is not an integer');
-  const sum = current + amount;
-  if (sum < I64_MIN || sum > I64_MAX) return out.error(failureText('OUT_OF_RANGE'));
-  const text = formatI64(sum);
+  const text = addI64(exists ? cells.value : null, args.span(3));
+  if (text === 'not-an-integer') return out.error('ERR hash value is not an integer');
+  if (text === 'out-of-range') return out.error(failureText('OUT_OF_RANGE'));
   if (exists) cells.setValue(spanOf(text));
   else cells.add(args.span(2), spanOf(text));
   out.digits(text, 0, text.length);

@@ -1,5 +1,5 @@
 /** An entry's id is one number of 128 bits: milliseconds, then a sequence number. Cells have it big-endian. */
-import { getU32BE, getU64BE, putDigits, putU32BE } from '../../../base/bytes.ts';
+import { getU32BE, getU64BE, putDigits, putInteger, putU32BE } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
 import type { Span } from '../collections/collection.ts';
 
@@ -67,12 +67,9 @@ export function writeIdIn(out: RespWriter, key: Span): void {
     out.string(formatIdIn(key));
     return;
   }
-  const ms = getU64BE(source, at);
-  const billions = Math.floor(ms / BILLION);
   let from = putDigits(TEXT, TEXT.length, sequence, 1) - 1;
   TEXT[from] = 0x2d;
-  from = putDigits(TEXT, from, ms - billions * BILLION, billions > 0 ? 9 : 1);
-  from = putDigits(TEXT, from, billions, 0);
+  from = putInteger(TEXT, from, getU64BE(source, at));
   out.bulk(TEXT, from, TEXT.length - from);
 }
 

@@ -10,7 +10,6 @@ import {
   EMPTY,
   type Job,
   type Span,
-  spanOf,
 } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { putScore, SCORE_BYTES } from './scores.ts';
@@ -42,12 +41,11 @@ export function orderedKey(score: number, { source, at, bytes }: Span): Span {
 const scoreOf = (key: Span): Span =>
   key === SHORT_KEY ? SHORT_SCORE : { source: key.source, at: 0, bytes: SCORE_BYTES };
 
-/** The smallest key above all those that start with this score. */
+/** The smallest key above all those that start with this score. It is valid until the next key. */
 export function keyAbove(score: number): Span {
-  const key = new Uint8Array(SCORE_BYTES);
-  putScore(key, 0, score);
-  for (let at = SCORE_BYTES - 1; ++key[at]! > 0xff; ) at--;
-  return spanOf(key);
+  const key = orderedKey(score, EMPTY);
+  for (let at = SCORE_BYTES - 1; ++key.source[at]! > 0xff; ) at--;
+  return key;
 }
 
 /** False: the member exists. Nothing has changed then, and it is the current cell of `zset.cells`. */

@@ -9,6 +9,8 @@ import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import type { TxRows } from './rows.ts';
 
+const TYPE_NAMES = COLLECTION_TYPES.map((type) => asciiBytes(type?.name ?? ''));
+
 export function readKey(context: TxContext, key: DraftKey): void {
   const { command, draft, rows, now } = context;
   draft.countLookup(key);
@@ -44,7 +46,7 @@ export function readKey(context: TxContext, key: DraftKey): void {
 /** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
 export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
   if (type === TYPE.STRING) return false;
-  const name = asciiBytes(COLLECTION_TYPES[type]!.name);
+  const name = TYPE_NAMES[type]!;
   rows.push(STATUS.WRONG_TYPE, revision);
   rows.append(name, 0, name.length);
   return true;

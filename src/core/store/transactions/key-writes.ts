@@ -5,7 +5,7 @@ import {
   LONG_DOUBLE_ZERO,
   parseLongDouble,
 } from '../../../base/long-double.ts';
-import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
+import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
 import { type Job, TYPE } from '../../commands/collections/collection.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
@@ -154,15 +154,12 @@ function* copyCollection({ draft, rows }: TxContext, key: DraftKey, target: Draf
 /** Both parsers refuse a large value by its length, so they need not see its edits. */
 function increment(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
-  const delta = parseI64(command.bytes, command.valueAt, command.valueAt + command.valueBytes);
-  const current = key.exists ? parseI64(key.value, key.valueAt, key.valueAt + key.valueBytes) : 0n;
-  if (delta === null || current === null) {
-    rows.push(STATUS.NOT_AN_INTEGER, key.revision);
-    return;
-  }
-  const sum = current + delta;
-  if (sum < I64_MIN || sum > I64_MAX) rows.push(STATUS.OUT_OF_RANGE, key.revision);
-  else setSum(context, key, formatI64(sum));
+  const delta = { source: command.bytes, at: command.valueAt, bytes: command.valueBytes };
+  const current = { source: key.value, at: key.valueAt, bytes: key.valueBytes };
+  const sum = addI64(key.exists ? current : null, delta);
+  if (sum === 'not-an-integer') rows.push(STATUS.NOT_AN_INTEGER, key.revision);
+  else if (sum === 'out-of-range') rows.push(STATUS.OUT_OF_RANGE, key.revision);
+  else setSum(context, key, sum);
 }
 
 /** A float may have thousands of digits, and each goes through big integers. */

@@ -2,6 +2,7 @@
  * Lua's stack, as host functions use it. It reads and writes values in place, where that is faster
  * than the C function. Texts have one character for each byte.
  */
+import { integerBytesOf, putInteger } from '../base/bytes.ts';
 import { copyBytes } from '../base/copy.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import { copyFuel, DEPTH, FUEL } from './limits.ts';
@@ -56,21 +57,22 @@ export class Lua {
 
   /** The number of values on the stack. */
   get top(): number {
-    return (this.#topAt - this.#words[(this.state + FIELD.STATE_BASE) >> 2]!) >> 4;
+    return (this.#topAt() - this.#words[(this.state + FIELD.STATE_BASE) >> 2]!) >> 4;
   }
 
-  get #topAt(): number {
+  /** No getter: V8 calls its runtime for a private one. */
+  #topAt(): number {
     return this.#words[(this.state + FIELD.STATE_TOP) >> 2]!;
   }
 
   #at(index: number): number {
-    if (index < 0) return this.#topAt + index * VALUE_BYTES;
+    if (index < 0) return this.#topAt() + index * VALUE_BYTES;
     return this.#words[(this.state + FIELD.STATE_BASE) >> 2]! + (index - 1) * VALUE_BYTES;
   }
 
   type(index: number): number {
     const at = this.#at(index);
-    return at < this.#topAt ? this.#words[(at + FIELD.VALUE_TYPE) >> 2]! : TYPE.NONE;
+    return at < this.#topAt() ? this.#words[(at + FIELD.VALUE_TYPE) >> 2]! : TYPE.NONE;
   }
 
   isAbsent(index: number): boolean {
@@ -94,6 +96,16 @@ export class Lua {
 
   length(index: number): number {
     return this.#words[(this.pointer(index) + FIELD.STRING_LENGTH) >> 2]!;
+  }
+
+  /** The address of the string at an index that the stack has. 0: the value is of another type. */
+  stringOrZero(index: number): number {
+    const at = this.#at(index);
+    return this.#words[(at + FIELD.VALUE_TYPE) >> 2] === TYPE.STRING ? this.#words[at >> 2]! : 0;
+  }
+
+  lengthOf(string: number): number {
+    return this.#words[(string + FIELD.STRING_LENGTH) >> 2]!;
   }
 
   text(index: number): string {
@@ -144,7 +156,7 @@ export class Lua {
   }
 
   #push(type: number): number {
-    const at = this.#topAt;
+    const at = this.#topAt();
     this.#words[(at + FIELD.VALUE_TYPE) >> 2] = type;
     this.pop(-1);
     return at;
@@ -194,6 +206,14 @@ export class Lua {
     const at = this.#stage(text.length, text.length * FUEL.BYTE);
     this.writeText(at, text);
     this.#pushStaged(at, text.length);
+  }
+
+  /** Like `pushText`, for the text of a safe integer. */
+  pushDigits(value: number): void {
+    const length = integerBytesOf(value);
+    const at = this.#stage(length, length * FUEL.BYTE);
+    putInteger(this.bytes, at + length, value);
+    this.#pushStaged(at, length);
   }
 
   /** Writes `text` and a zero byte. */

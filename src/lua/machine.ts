@@ -89,7 +89,7 @@ export class Machine {
   capture(): Image {
     return {
       variables: this.bytes.slice(ADDRESS.VARIABLES, ADDRESS.STACK_LIMIT),
-      heap: this.bytes.slice(ADDRESS.HEAP, this.#heapEnd),
+      heap: this.bytes.slice(ADDRESS.HEAP, this.#heapEnd()),
     };
   }
 
@@ -98,7 +98,7 @@ export class Machine {
     if (this.#parked !== null) this.#parked.image = this.capture();
     this.#parked = null;
     const imageEnd = ADDRESS.HEAP + heap.length;
-    const usedEnd = this.#heapEnd;
+    const usedEnd = this.#heapEnd();
     if (usedEnd > imageEnd) this.bytes.fill(0, imageEnd, usedEnd);
     this.bytes.fill(0, this.c.stackLow() - RED_ZONE_BYTES, ADDRESS.HEAP);
     this.bytes.set(variables, ADDRESS.VARIABLES);
@@ -143,7 +143,7 @@ export class Machine {
     return this.c.fuel() < 0 ? SCRIPT_OUTCOME.OUT_OF_FUEL : SCRIPT_OUTCOME.OUT_OF_MEMORY;
   }
 
-  get #heapEnd(): number {
+  #heapEnd(): number {
     return this.words[ADDRESS.HEAP_END >> 2]!;
   }
 

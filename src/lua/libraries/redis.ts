@@ -18,10 +18,13 @@ import { type Lua, TYPE } from '../lua.ts';
 import { PAUSED, Stop } from '../machine.ts';
 import { doubleFuel } from '../numbers.ts';
 import { type Names, pushError, ReplyReader } from '../replies.ts';
+import { FIELD } from '../wasm/layout.ts';
 
 const ABORTED = new Stop(SCRIPT_OUTCOME.ABORTED);
 const LOG_LINE_BYTES_MAX = 1024;
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
+const NO_WORDS = 'ERR Please specify at least one argument for this redis lib call';
+const NOT_WORDS = 'ERR Lua redis lib command arguments must be strings or integers';
 
 const CONSTANTS = {
   ...{ LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 },
@@ -140,19 +143,31 @@ export class RedisLibrary implements RunningScript {
   #readWords(): boolean {
     const lua = this.#lua;
     const count = lua.top;
-    let problem = count === 0 ? 'Please specify at least one argument for this redis lib call' : '';
-    this.#words.begin(lua.bytes, count);
-    for (let index = 1; index <= count && problem === ''; index++) {
-      const type = lua.type(index);
-      if (type === TYPE.NUMBER) this.#spell(index);
-      if (type === TYPE.NUMBER || type === TYPE.STRING) {
-        const length = lua.length(index);
-        lua.c.burn(FUEL.VALUE + copyFuel(length));
-        this.#words.push(lua.stringAt(index), length);
-      } else problem = 'Lua redis lib command arguments must be strings or integers';
+    if (count === 0) return this.#refuse(NO_WORDS);
+    const words = this.#words;
+    words.begin(lua.bytes, count);
+    // A call into the module costs as much as reading a word, so the words pay together.
+    let owed = 0;
+    for (let index = 1; index <= count; index++) {
+      let string = lua.stringOrZero(index);
+      if (string === 0) {
+        lua.c.burn(owed);
+        owed = 0;
+        if (lua.type(index) !== TYPE.NUMBER) return this.#refuse(NOT_WORDS);
+        this.#spell(index);
+        string = lua.pointer(index);
+      }
+      const length = lua.lengthOf(string);
+      owed = Math.min(owed + FUEL.VALUE + copyFuel(length), FUEL_MAX);
+      words.push(string + FIELD.STRING_BYTES, length);
     }
-    if (problem !== '') pushError(lua, this.#names, `ERR ${problem}`);
-    return problem === '';
+    lua.c.burn(owed);
+    return true;
+  }
+
+  #refuse(text: string): false {
+    pushError(this.#lua, this.#names, text);
+    return false;
   }
 
   /** Replaces a number by its text. Lua's own conversion would keep only 14 digits. */
@@ -162,7 +177,8 @@ export class RedisLibrary implements RunningScript {
     if (Number.isNaN(value)) lua.makeString(index);
     else {
       lua.c.burn(doubleFuel(value));
-      lua.pushText(value === 0 ? '0' : formatDouble(value));
+      if (Number.isSafeInteger(value)) lua.pushDigits(value);
+      else lua.pushText(formatDouble(value));
       lua.c.lua_replace(lua.state, index);
     }
   }

@@ -9,7 +9,7 @@
  *    flight take effect fully, partly or not at all, and each unsynced sector and name may be lost.
  *    In a `process` crash, completed operations stay visible and unsynced.
  * 4. Submitted buffers are frozen. Modifying one is a violation (`frozenCheckEach`).
- * 5. Time stands still within a turn. So `writeNow` takes effect at once, and its duration passes
+ * 5. The clock does not advance in a turn. So `writeNow` takes effect at once, and its duration passes
  *    afterwards, while the process does nothing (`blocksUntilUs`).
  *
  * See disk-effects.ts for effects, disk-queue.ts for timing, disk-file.ts for durability and

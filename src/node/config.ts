@@ -89,7 +89,7 @@ export interface NodeConfig extends RaftTuning {
   readonly quickCommitMs: number;
   /**
    * A sole voter syncs inside the turn after this many flushes in a row that were calm, with
-   * syncs this quick (replication/sync-in-turn.ts).
+   * syncs this quick on average (replication/sync-in-turn.ts).
    */
   readonly calmFlushesMin: number;
   readonly quickSyncMicros: number;

@@ -76,11 +76,22 @@ test('a node with other voters never waits', () => {
 test('a slow sync ends the waiting, and only quick syncs outside the turn start it again', () => {
   const { scenario, countInTurn, calmDown } = start();
   calmDown();
-  scenario.slowSyncs(5);
+  scenario.slowSyncs(15);
   expect(countInTurn(4 * CALM)).toBe(1);
   scenario.slowSyncs(0.2);
   expect(countInTurn(CALM)).toBe(0);
-  expect(countInTurn(5)).toBe(5);
+  calmDown();
+});
+
+test('a single sync of a few milliseconds does not end the waiting, but a series does', () => {
+  const { scenario, countInTurn, calmDown } = start();
+  calmDown();
+  scenario.slowSyncs(5);
+  expect(countInTurn(1)).toBe(1);
+  scenario.slowSyncs(0.2);
+  expect(countInTurn(CALM)).toBe(CALM);
+  scenario.slowSyncs(5);
+  expect(countInTurn(4 * CALM)).toBeLessThanOrEqual(5);
 });
 
 test('a stalled disk holds up a read only during the first sync', () => {

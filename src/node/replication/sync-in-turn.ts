@@ -4,8 +4,9 @@
  * `calmFlushesMin` *calm* flushes in a row. A flush is calm if all of these hold:
  *
  * 1. This node is the only voter of all its groups, so no election depends on its heartbeats.
- * 2. The previous sync was quick and recent. So a slow sync ends the waiting, and only syncs outside
- *    the turn can start it again. A node that rarely writes never waits.
+ * 2. The last few syncs were quick on average, and the previous one was recent and not slow. So a slow
+ *    sync ends the waiting, and only syncs outside the turn can start it again. A node that rarely
+ *    writes never waits.
  * 3. The flush is small, and few writes of few connections are open. With more, the node gains more
  *    by parsing and applying while the disk works.
  * 4. No read has arrived. The first read after a calm time can wait for one sync.
@@ -23,6 +24,13 @@ export const CALM_WRITERS_MAX = 8;
 export const CALM_BYTES_MAX = 128 * 1024;
 /** A sync is recent if its flush began at most this long ago. */
 const RECENT_MS = 100;
+/**
+ * On a busy machine, about one sync in twenty takes a few milliseconds although the disk is quick. So
+ * the mean of the last few syncs decides, unless one takes this many times `quickSyncMicros`.
+ */
+const SLOW_FACTOR = 5;
+/** The newest sync has a share of 1 / 2^MEAN_SHIFT in the mean. */
+const MEAN_SHIFT = 3;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_FILES: readonly DiskFile[] = [];
@@ -31,6 +39,8 @@ export interface SyncInTurn {
   readonly disk: BlockingDiskPort;
   /** The calm flushes in a row, up to `calmFlushesMin`. */
   calmFlushes: number;
+  /** A moving mean of the syncs' durations. */
+  meanSyncMicros: number;
   /** When the previous flush began. */
   flushedAt: number;
   /** The total of reads when they were last counted. */
@@ -40,7 +50,8 @@ export interface SyncInTurn {
 }
 
 export function newSyncInTurn(disk: BlockingDiskPort | null): SyncInTurn | null {
-  return disk && { disk, calmFlushes: 0, flushedAt: 0, reads: 0, writerIds: [] };
+  if (disk === null) return null;
+  return { disk, calmFlushes: 0, meanSyncMicros: 0, flushedAt: 0, reads: 0, writerIds: [] };
 }
 
 /**
@@ -61,7 +72,7 @@ export function judgeFlush(node: ReplicationView, submissions: readonly DiskSubm
   if (operation.parts !== parts) return false;
   const { calmFlushesMin } = node.config;
   const isSmall = end.offset - offset <= CALM_BYTES_MAX && !node.connections.intake.hasQueue;
-  const isQuick = node.now - state.flushedAt <= RECENT_MS && wasQuick(node, state);
+  const isQuick = isDiskQuick(node, state) && node.now - state.flushedAt <= RECENT_MS;
   state.flushedAt = node.now;
   state.calmFlushes = isSmall && isQuick && hasFewWrites(node, state) ? state.calmFlushes + 1 : 0;
   if (state.calmFlushes < calmFlushesMin) return false;
@@ -77,7 +88,7 @@ export function awaitFlush(node: ReplicationView, flush: DiskSubmission): DiskCo
   const code = operation.kind === 'write' ? state.disk.writeNow(operation) : null;
   if (code === null) return null;
   const micros = state.disk.lastSyncMicros();
-  if (micros > node.config.quickSyncMicros) state.calmFlushes = 0;
+  if (micros > SLOW_FACTOR * node.config.quickSyncMicros) state.calmFlushes = 0;
   // The latencies that this turn reports must include the sync.
   node.connections.micros += micros;
   return { ticket, code, bytes: NO_BYTES, files: NO_FILES };
@@ -92,8 +103,13 @@ function isSoleVoter({ groups, config }: ReplicationView): boolean {
   return groups.length > 0;
 }
 
-const wasQuick = ({ config }: ReplicationView, { disk }: SyncInTurn): boolean =>
-  disk.lastSyncMicros() <= config.quickSyncMicros;
+/** Adds the last sync to the mean, so call it once for each flush. */
+function isDiskQuick({ config }: ReplicationView, state: SyncInTurn): boolean {
+  const slowMicros = SLOW_FACTOR * config.quickSyncMicros;
+  const micros = state.disk.lastSyncMicros();
+  state.meanSyncMicros += (Math.min(micros, slowMicros) - state.meanSyncMicros) >> MEAN_SHIFT;
+  return micros <= slowMicros && state.meanSyncMicros <= config.quickSyncMicros;
+}
 
 /** Counts the writes that are proposed and not yet applied, and the connections that sent them. */
 function hasFewWrites({ awake }: ReplicationView, { writerIds }: SyncInTurn): boolean {

@@ -11,6 +11,7 @@
  *
  * It does not know what the files mean.
  */
+import { performance } from 'node:perf_hooks';
 import { getSystemErrorName } from 'node:util';
 import { assert, unreachable } from '../../base/assert.ts';
 import { InFlight } from '../../base/in-flight.ts';

@@ -236,15 +236,20 @@ export function addI64(
     const left = parseClampedI64(source, at, at + bytes);
     const right = parseClampedI64(delta.source, delta.at, delta.at + delta.bytes);
     if (left === null || right === null) return 'not-an-integer';
-    const text = new Uint8Array(integerBytesOf(left + right));
-    putInteger(text, text.length, left + right);
-    return text;
+    return formatInteger(left + right);
   }
   const left = parseI64(source, at, at + bytes);
   const right = parseI64(delta.source, delta.at, delta.at + delta.bytes);
   if (left === null || right === null) return 'not-an-integer';
   const sum = left + right;
   return sum < I64_MIN || sum > I64_MAX ? 'out-of-range' : formatI64(sum);
+}
+
+/** `value` in decimal ASCII. It must be a safe integer. */
+export function formatInteger(value: number): Uint8Array {
+  const text = new Uint8Array(integerBytesOf(value));
+  putInteger(text, text.length, value);
+  return text;
 }
 
 /** `value` in decimal ASCII. It must be an i64. */

@@ -87,6 +87,23 @@ test('writes that return a large field among small ones do not share an entry', 
   expect(counters.proposals - before).toBeGreaterThanOrEqual(10);
 });
 
+test('appends to a large value take smaller entries only while another client is active', () => {
+  const scenario = startScenario(1, { limits: LIMITS }, { clients: 0 });
+  scenario.request((client) => client.put('k', VALUE));
+  const [client, other] = [1, 2].map(() => new ScriptedRedisClient(scenario, scenario.leader()!));
+  const { counters } = scenario.state(scenario.leader()!);
+  const countEntries = (): number => {
+    const before = counters.proposals;
+    client!.ask(...times(60, 'APPEND k x'));
+    return counters.proposals - before;
+  };
+  client!.ask('SET mine 1');
+  scenario.pass(200);
+  const alone = countEntries();
+  other!.ask('SET theirs 1');
+  expect(countEntries()).toBeGreaterThanOrEqual(3 * alone);
+});
+
 test("XREAD's options are not read again for each of its keys, and make no bigint", () => {
   const scenario = startScenario(1, {}, { clients: 0 });
   scenario.request((client) => client.put('large', VALUE));

@@ -17,7 +17,7 @@
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { equalRanges } from '../../base/copy.ts';
-import { addI64, asciiBytes } from '../../base/text.ts';
+import { addI64, formatInteger } from '../../base/text.ts';
 import { SINCE } from '../capabilities.ts';
 import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
@@ -219,7 +219,7 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
   if (exists) setHead(state, record.bytes, record.valueAt, record.valueBytes);
   else setHead(state, NONE, 0, 0);
   setTail(state, bytes, view.valueAt, view.valueBytes);
-  rewriteValue(state, exists, lane, asciiBytes(`${length}`));
+  rewriteValue(state, exists, lane, formatInteger(length));
 }
 
 /** Below its level the operation is unknown, as it is to the versions that run at that level. */

@@ -33,6 +33,9 @@ export class Intake {
   openWork = 0;
   /** The node refuses every further request, so none need wait for its client to read. */
   isStopping = false;
+  /** When a request last followed that of another connection. */
+  sharedAt = 0;
+  #lastSenderId = -1;
   readonly #queue = new Set<Connection>();
   /** One event serves all input. */
   readonly #received = { kind: 'received' as const, bytes: NO_BYTES as Uint8Array };
@@ -125,6 +128,8 @@ export class Intake {
     const { http } = connection.protocol;
     if (http !== null) this.setWork(connection, http.openWork);
     if (requests === 0) return;
+    if (connection.id !== this.#lastSenderId) this.sharedAt = now;
+    this.#lastSenderId = connection.id;
     connection.requests += requests;
     connection.charges.add(connection.requests, work);
     this.#addWork(connection, work);

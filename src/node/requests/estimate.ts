@@ -39,6 +39,13 @@ const WORD_WORK = 16 * WORK.STEP;
 const COMPILE_WORK = 16 * WORK.STEP;
 const SCRIPT_WORDS_MAX = 16;
 
+/**
+ * Appending to a large value takes several times as long as a SET, and sometimes moves the value. This
+ * lets about 200 short appends of one connection share an entry.
+ */
+const EDIT_WORK = 14 * WORK.KEY;
+/** Smaller entries slow a pipeline down, which pays only if another client has sent a request so lately. */
+const SHARED_MS = 100;
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
@@ -79,8 +86,8 @@ export class Estimator {
     const key = this.#keyAt(head.keyAt, head.keyBytes);
     const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
     const work = isSwap || operation === OPERATION.GET ? this.sizes.sizeOf(node, key) : 0;
-    if (operation === OPERATION.APPEND) this.sizes.noteAppend(node, key, valueBytes);
-    else this.sizes.noteValue(node, key, valueBytes);
+    if (operation === OPERATION.APPEND) return SLOW_PATH_WORK + this.#append(node, key, valueBytes);
+    this.sizes.noteValue(node, key, valueBytes);
     const isDirect = operation === OPERATION.GET || operation === OPERATION.PUT;
     return isDirect ? work : SLOW_PATH_WORK + work;
   }
@@ -125,14 +132,21 @@ export class Estimator {
     if (operation === TX.GET) return sizes.sizeOf(node, key);
     if (operation === TX.GET_RANGE) return part(sizes.sizeOf(node, key), step.number, step.second);
     if (operation === TX.SET_RANGE) return this.#grow(node, key, step.number + valueBytes);
-    if (operation === TX.APPEND) sizes.noteAppend(node, key, valueBytes);
-    else if (hasTarget(operation)) {
+    if (operation === TX.APPEND) return this.#append(node, key, valueBytes);
+    if (hasTarget(operation)) {
       const size = sizes.sizeOf(node, key);
       const copied = operation === TX.COPY ? size + this.#copyWork(node, key) : 0;
       sizes.noteValue(node, this.#keyAt(step.valueAt, valueBytes), size);
       return copied;
     } else sizes.noteValue(node, key, valueBytes);
     return 0;
+  }
+
+  /** A large value is edited in its place, and its checksum is extended over the new bytes. */
+  #append(node: RequestsView, key: KeyName, bytes: number): number {
+    this.sizes.noteAppend(node, key, bytes);
+    if (node.now - node.connections.intake.sharedAt > SHARED_MS) return 0;
+    return this.sizes.sizeOf(node, key) < LARGE_BYTES ? 0 : EDIT_WORK + 2 * bytes;
   }
 
   /** The bytes that a value gains if it is made at least this long. */

@@ -43,7 +43,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   'set-50x1': { warmUp: 100_000, first: 40_000 },
   'set-50x16': { warmUp: 500_000, first: 200_000 },
   'limiter-50x1': { warmUp: 100_000, first: 40_000 },
-  bullmq: { warmUp: 10_000, first: 5000, targets: { one: 0.7, three: 0.55 } },
+  bullmq: { warmUp: 50_000, first: 5000, targets: { one: 0.7, three: 0.55 } },
   sidekiq: { warmUp: 40_000, first: 5000 },
 };
 const LOADS = Object.keys(PLANS);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bucketOf } from '../../base/log-buckets.ts';
+import { bucketOf } from '../../base/histograms/log-buckets.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { Histogram } from './histogram.ts';
 

@@ -2,7 +2,7 @@
  * Counts latencies in microseconds, like an HDR histogram. A bucket's width is at most 1/128 of its
  * value: exact below 256 µs, within 0.8 % above. The maximum is exact.
  */
-import { bucketOf, upperEdge } from '../../base/log-buckets.ts';
+import { bucketOf, upperEdge } from '../../base/histograms/log-buckets.ts';
 
 const SUB_BUCKETS = 128;
 /** native/load/histogram.h uses the same buckets. */

@@ -11,8 +11,8 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { Distribution } from '../../base/distribution.ts';
 import type { Failure } from '../../base/errors.ts';
+import { Distribution } from '../../base/histograms/distribution.ts';
 import { InFlight } from '../../base/in-flight.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId, LogIndex, Millis, StoreId, Ticket } from '../../base/units.ts';

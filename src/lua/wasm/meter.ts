@@ -22,7 +22,7 @@ import {
   sized,
   TYPE,
   unsigned,
-} from '../../base/wasm.ts';
+} from '../../core/wasm.ts';
 import { MEMORY_BYTES } from '../limits.ts';
 import { FUNCTION, MODULE } from './layout.ts';
 import { HOOK_TYPES, type Patch, patches } from './patches.ts';

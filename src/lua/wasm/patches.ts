@@ -1,5 +1,5 @@
 /** Our changes to Lua's own code. Hooks are host functions, in the first free slots of the table. */
-import { type Code, f64, functionType, i32, OP, TYPE, unsigned } from '../../base/wasm.ts';
+import { type Code, f64, functionType, i32, OP, TYPE, unsigned } from '../../core/wasm.ts';
 import { ADDRESS, FIELD, FUNCTION, MODULE, READ_ONLY_MARK } from './layout.ts';
 
 /** In the order of their slots. */

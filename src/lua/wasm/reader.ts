@@ -1,6 +1,6 @@
 /** Reads the parts of WebAssembly's binary format that meter.ts rewrites. */
 import { assert } from '../../base/assert.ts';
-import { OP } from '../../base/wasm.ts';
+import { OP } from '../../core/wasm.ts';
 
 export class Reader {
   at = 0;

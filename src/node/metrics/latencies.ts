@@ -5,8 +5,8 @@
  * is 1/16 of its value, so a quantile is accurate to about 6 %. Recording uses integers and does
  * not allocate.
  */
-import type { Distribution } from '../../base/distribution.ts';
-import { bucketOf, upperEdge } from '../../base/log-buckets.ts';
+import type { Distribution } from '../../base/histograms/distribution.ts';
+import { bucketOf, upperEdge } from '../../base/histograms/log-buckets.ts';
 import type { RequestKind } from '../../core/protocol/grpc/call.ts';
 import { COMMAND_ROWS, commandRow } from '../../core/protocol/wire.ts';
 import { isRead } from '../../core/types.ts';

@@ -11,7 +11,7 @@
  * 2. The first three stages span turns and use the turn's time. That time is constant within a
  *    turn, so the last two use the driver's stopwatch, if it has one.
  */
-import { Distribution } from '../../base/distribution.ts';
+import { Distribution } from '../../base/histograms/distribution.ts';
 import { takeFirst } from '../../base/lists.ts';
 import type { NodeId, Ticket } from '../../base/units.ts';
 import type { MetricsView } from './view.ts';

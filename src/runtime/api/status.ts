@@ -1,5 +1,5 @@
 /** /api/v1/status: one node's state, read from its counters when someone asks. */
-import type { Distribution } from '../../base/distribution.ts';
+import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';

@@ -5,7 +5,7 @@
  * 2. Raft's figures are those of group 0, which holds etcd's keys.
  * 3. A series without a true meaning here is left out, such as the commits of etcd's database file.
  */
-import type { Distribution } from '../../base/distribution.ts';
+import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../../core/protocol/grpc/methods.ts';
 import { logicalBytes } from '../../core/store/state.ts';

@@ -1,6 +1,6 @@
 /** Metrics from the node's tables: durations, batches, failures, members, subscribers, watches. */
 
-import { Distribution } from '../../base/distribution.ts';
+import { Distribution } from '../../base/histograms/distribution.ts';
 import { publishedMessages } from '../../core/store/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';

@@ -10,7 +10,7 @@
  */
 
 import { Histogram, type Registry } from 'prom-client';
-import { Distribution } from '../../base/distribution.ts';
+import { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';

@@ -4,7 +4,7 @@
  * prom-client only formats them. Its own metrics would cost an object and a label hash per update.
  */
 import { type Metric, Registry } from 'prom-client';
-import type { Distribution } from '../../base/distribution.ts';
+import type { Distribution } from '../../base/histograms/distribution.ts';
 
 type Labels = Readonly<Record<string, string | number>>;
 type Value = number | boolean;

@@ -25,7 +25,7 @@ import {
   sized,
   TYPE,
   unsigned,
-} from '../../../../base/wasm.ts';
+} from '../../../wasm.ts';
 import { DIMENSIONS_MAX, ELEMENTS, type ElementType, type Metric } from './elements.ts';
 
 export const ACCUMULATORS = 4;

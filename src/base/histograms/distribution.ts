@@ -4,7 +4,7 @@
  * Recording a value costs a search and an addition, and allocates nothing. No decision depends on
  * the counts.
  */
-import { assert } from './assert.ts';
+import { assert } from '../assert.ts';
 
 export class Distribution {
   /** Ascending; a value belongs to the first edge that is not below it. */

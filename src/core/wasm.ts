@@ -1,6 +1,6 @@
 /** Writes the parts of WebAssembly's binary format (Core Specification 2.0, chapter 5) that we use. */
-import { concatBytes } from './bytes.ts';
-import { asciiBytes } from './text.ts';
+import { concatBytes } from '../base/bytes.ts';
+import { asciiBytes } from '../base/text.ts';
 
 export const SECTION = {
   TYPE: 1,

@@ -23,7 +23,8 @@ function tableOf(commands: readonly AnyCommand[]): string {
 function referencePage(): string {
   const sections = [...new Set(COMMANDS.map(({ group }) => group))].map((group) => {
     const commands = SORTED.filter((it) => it.group === group && !isInternal(it));
-    return `\n## ${group[0]!.toUpperCase()}${group.slice(1)}\n\n${tableOf(commands)}`;
+    const title = group === 'json' ? 'JSON' : group[0]!.toUpperCase() + group.slice(1);
+    return `\n## ${title}\n\n${tableOf(commands)}`;
   });
   return `# Commands
 

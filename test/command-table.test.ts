@@ -27,9 +27,12 @@ test('exactly the commands that change keys without steps have keyspace events',
   expect(namesOf(({ events }) => events !== null)).toEqual(namesOf(changesKeys));
 });
 
-test('a command on all keys says how it splits, and one that splits by key has only keys', () => {
+test('a command on all keys says how it splits, and one that splits by key starts with its keys', () => {
   expect(namesOf((row) => hasFlag(row, COMMAND.SPANS_KEYS) && row.split === null)).toEqual([]);
-  expect(namesOf(({ split, keys }) => split === 'by-key' && keys !== ALL_KEYS)).toEqual([]);
+  const splitsOtherwise = ({ split, keys }: Command) => split === 'by-key' && keys !== ALL_KEYS;
+  expect(STORE_COMMANDS.filter(splitsOtherwise).map(({ name, keys }) => [name, keys])).toEqual([
+    ['json.mget', [1, -2, 1]],
+  ]);
 });
 
 test("a write with several keys has an effect, unless Redis' replicas never get it", () => {

@@ -1,9 +1,9 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
-import { TYPE } from '../core/commands/collections/collection.ts';
+import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collections/collection.ts';
 import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
 import { keyRing } from '../core/router/ring.ts';
 import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
-import { countOfTyped } from '../core/store/collections/typed-value.ts';
+import { countOfTyped, quotaOfTyped } from '../core/store/collections/typed-value.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { newRecordView, type RecordView, readRecord } from '../core/store/table/record.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -17,7 +17,7 @@ import { continuedRunsOf, groupsOf, logsIn, stateIn } from './timeline.ts';
 export interface KeyState {
   readonly type: string;
   readonly revision: number;
-  /** A string's value, or the number of a collection's elements. */
+  /** A string's value, the number of a collection's elements, or the bytes of a JSON document. */
   readonly value: Buffer | number;
   readonly expiresAt: number | null;
   /** It is a lease or belongs to one, so a restore leaves it out. */
@@ -154,6 +154,9 @@ function recordOf(state: StoreState, database: number | null, key: Uint8Array): 
   return record;
 }
 
+const sizeOfTyped = (bytes: Uint8Array, at: number): number =>
+  bytes[at] === TYPE.JSON ? quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES : countOfTyped(bytes, at);
+
 /** The key's lease is among `others`, if it has one. Collections open only between entries. */
 function stateOf(
   state: StoreState,
@@ -167,7 +170,7 @@ function stateOf(
     type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
     revision,
     value: isTyped
-      ? countOfTyped(bytes, valueAt)
+      ? sizeOfTyped(bytes, valueAt)
       : Buffer.from(bytes.subarray(valueAt, valueAt + valueBytes)),
     expiresAt: expiryOf(state, record),
     isLeased: leasedAmong(state, others)(record),

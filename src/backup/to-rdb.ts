@@ -9,6 +9,7 @@ import { hasRedis8State, storedValueOf } from '../core/commands/dump/stored-valu
 import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
+import { JSON_TYPE } from '../core/rdb/parts.ts';
 import type { Value } from '../core/rdb/writer.ts';
 import { type Incompleteness, incompletenessIn } from '../core/store/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -24,6 +25,8 @@ import { patiently, type Taking } from './full.ts';
 import { demandComplete, standbyTextOf } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
+const NEEDS_JSON =
+  'note: the file has JSON documents. Only Redis 8, or a server with a JSON module, can load it';
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
 
@@ -40,6 +43,7 @@ export class RdbExport {
   readonly #taking: Taking;
   readonly #wants: KeyFilter | null;
   readonly #pauses = new Pauses();
+  #documents = 0;
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
   readonly #isForRedis8: boolean;
@@ -120,6 +124,7 @@ export class RdbExport {
       stored instanceof Uint8Array
         ? { type: 'string', value: stored }
         : storedValueOf(stored, state);
+    if (value.type === JSON_TYPE && this.#documents++ === 0) this.#taking.progress.say(NEEDS_JSON);
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');
       value = { ...value, hasTimes: false };

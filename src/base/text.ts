@@ -35,7 +35,8 @@ function encodeAny(text: string): Uint8Array {
 
 const isSurrogate = (point: number): boolean => point >= 0xd800 && point <= 0xdfff;
 
-function putCodePoint(bytes: Uint8Array, at: number, point: number): number {
+/** Writes the UTF-8 of a code point at `at`, and returns its end. */
+export function putCodePoint(bytes: Uint8Array, at: number, point: number): number {
   if (point < 0x80) {
     bytes[at] = point;
     return at + 1;
@@ -102,7 +103,7 @@ export function isUtf8(bytes: Uint8Array, from = 0, to = bytes.length): boolean 
  * Bytes of the well-formed sequence at `at`, or minus the bytes of the maximal ill-formed part.
  * Only the second byte has a range that depends on the first (RFC 3629, section 4).
  */
-function sequenceSize(bytes: Uint8Array, at: number, to: number): number {
+export function sequenceSize(bytes: Uint8Array, at: number, to: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;
   if (first < 0xc2 || first > 0xf4) return -1;
@@ -116,7 +117,8 @@ function sequenceSize(bytes: Uint8Array, at: number, to: number): number {
   return size;
 }
 
-function codePointAt(bytes: Uint8Array, at: number, size: number): number {
+/** The code point of the well-formed sequence of `size` bytes at `at`. */
+export function codePointAt(bytes: Uint8Array, at: number, size: number): number {
   if (size === 1) return bytes[at]!;
   let point = bytes[at]! & (0x7f >>> size);
   for (let tail = 1; tail < size; tail++) point = (point << 6) | (bytes[at + tail]! & 0x3f);

@@ -160,6 +160,8 @@ const FIRST_LEVELS = {
   valkeyRules: 7,
   /** Followers replay the effects of scripts instead of running their Lua. */
   scriptEffects: 7,
+  /** [JSON documents](../develop/json.md), and rights for commands with a dot in their names. */
+  json: 7,
 };
 
 /** The first feature level that has each capability. */

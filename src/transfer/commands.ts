@@ -1,6 +1,7 @@
 /** The commands that build a collection from its parts. */
 
 import type { Word } from '../../clients/js/apex_kv.mjs';
+import { JSON_TYPE } from '../core/rdb/parts.ts';
 import {
   idNumber,
   type Part,
@@ -26,6 +27,7 @@ export class CollectionCommands {
 
   *of(part: Exclude<Part, { type: 'string' }>): Generator<Template> {
     if (part.type === 'stream') return yield* this.#ofStream(part);
+    if (part.type === JSON_TYPE) return yield ['JSON.SET', KEY, '$', part.value];
     const { type, elements } = part;
     const width = type === 'hash' || type === 'zset' ? 2 : 1;
     let words: Uint8Array[] = [];

@@ -28,12 +28,16 @@ export interface Server {
 export class KeyChanged extends Error {}
 
 export const hasChanged = (reply: RespReply): boolean =>
-  reply.kind === '-' && /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(textOf(reply)!);
+  reply.kind === '-' &&
+  /^(WRONGTYPE|NOGROUP|ERR no such key|Existing key has wrong)/.test(textOf(reply)!);
 
 /** A cluster may list a key above the limit, and refuse commands that name it. */
 export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KEY_TOO_LARGE';
 
 export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
+
+/** The types that can be read in pages. */
+export type PagedType = Exclude<Part, { value: Uint8Array }>['type'];
 
 const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
 
@@ -59,7 +63,7 @@ export class Pages {
   }
 
   /** Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. */
-  of(type: Exclude<Part['type'], 'string'>): AsyncGenerator<Part> {
+  of(type: PagedType): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
     return type === 'list' ? this.#list() : this.#scan(type);
   }

@@ -1,8 +1,9 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
 
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
-import type { Produced, Window } from '../core/rdb/parts.ts';
+import { JSON_TYPE, type Produced, type Window } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
+import { whyNoDocument } from './documents.ts';
 
 type Bytes = Uint8Array;
 
@@ -10,11 +11,17 @@ export type KeyType = Part['type'];
 
 export type Part =
   | { readonly type: 'string'; readonly value: Bytes }
+  /** A JSON document has one part, with its text. */
+  | { readonly type: typeof JSON_TYPE; readonly value: Bytes }
   | { readonly type: 'list' | 'set'; readonly elements: readonly Bytes[] }
   | HashPart
   /** The elements of a sorted set alternate: a member, then its score as text. */
   | { readonly type: 'zset'; readonly elements: readonly Bytes[] }
   | StreamPart;
+
+/** Whether a key of this type has one part with a `value`, and never pages. */
+export const isOneValue = (type: string): type is 'string' | typeof JSON_TYPE =>
+  type === 'string' || type === JSON_TYPE;
 
 export interface HashPart {
   readonly type: 'hash';
@@ -116,6 +123,7 @@ export function whyTooLarge(key: Bytes, part: Part): string | null {
   if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   if (part.type === 'string')
     return part.value.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : null;
+  if (part.type === JSON_TYPE) return whyNoDocument(part.value);
   if (part.type === 'stream') {
     const isLarge = ({ fields }: StreamEntry): boolean =>
       bytesIn(fields) + ENTRY_WORD_BYTES * fields.length > VALUE_BYTES_MAX;

@@ -5,6 +5,7 @@
  */
 
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
+import { JSON_TYPE } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Commands } from './connection.ts';
@@ -15,11 +16,12 @@ import {
   KeyChanged,
   PAGE_BYTES,
   PAGE_ELEMENTS,
+  type PagedType,
   Pages,
   type Server,
   valuesOf,
 } from './pages.ts';
-import { type HashPart, type KeyType, type Part, whyTooLarge } from './parts.ts';
+import { type HashPart, isOneValue, type KeyType, type Part, whyTooLarge } from './parts.ts';
 
 const STAR = 0x2a;
 const PAGE_KEYS = 1000;
@@ -76,8 +78,6 @@ export interface ReaderOptions {
   readonly note: (text: string) => void;
 }
 
-type CollectionType = Exclude<KeyType, 'string'>;
-
 interface Found {
   readonly key: Uint8Array;
   readonly type: KeyType;
@@ -91,6 +91,8 @@ const LENGTHS: ReadonlyMap<string, string> = new Map([
   ['set', 'SCARD'],
   ['zset', 'ZCARD'],
   ['stream', 'XLEN'],
+  // A document counts as one element.
+  [JSON_TYPE, 'EXISTS'],
 ]);
 
 const READS: Record<Exclude<KeyType, 'stream'>, (key: Uint8Array) => Word[]> = {
@@ -99,6 +101,7 @@ const READS: Record<Exclude<KeyType, 'stream'>, (key: Uint8Array) => Word[]> = {
   list: (key) => ['LRANGE', key, '0', '-1'],
   set: (key) => ['SMEMBERS', key],
   zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
+  [JSON_TYPE]: (key) => ['JSON.GET', key],
 };
 
 export class KeyReader {
@@ -158,7 +161,7 @@ export class KeyReader {
     let bytes = 0;
     for (const found of await this.#measure(keys, batch.skipped)) {
       const { key, type, length } = found;
-      if (type !== 'string' && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES)) {
+      if (!isOneValue(type) && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES)) {
         batch.large.push({ key, type, length, parts: this.#pagesOf(found) });
         continue;
       }
@@ -189,12 +192,12 @@ export class KeyReader {
     const types = (await this.#ask(others.map((at) => ['TYPE', keys[at]!]))).map((reply) =>
       isKeyRefused(reply) ? 'key' : textOf(reply),
     );
-    const collections: { key: Uint8Array; type: CollectionType }[] = [];
+    const collections: { key: Uint8Array; type: KeyType }[] = [];
     for (const [row, at] of others.entries()) {
       const [key, type] = [keys[at]!, types[row]!];
       if (type === 'none') continue;
       const reason = await this.#whySkipped(key, type, lengths[at]!);
-      if (reason === null) collections.push({ key, type: type as CollectionType });
+      if (reason === null) collections.push({ key, type: type as KeyType });
       else skipped.push({ key, type, reason });
     }
     return [...strings, ...(await this.#measureCollections(collections))];
@@ -222,7 +225,7 @@ export class KeyReader {
 
   async *#pagesOf({ key, type, length, bytes }: Found): AsyncGenerator<Part> {
     const pages = new Pages(this.#server, key, bytes / Math.max(1, length));
-    for await (const part of pages.of(type as CollectionType)) {
+    for await (const part of pages.of(type as PagedType)) {
       if (part.type !== 'hash') yield part;
       else yield* (await this.#fieldTimes.addTo([{ key, part }])).filter(hasFields);
     }
@@ -242,7 +245,7 @@ export class KeyReader {
       const { key, type } = found;
       if (got!.kind === '-') batch.skipped.push({ key, type, reason: CHANGED });
       else if (got!.value !== null || got!.items.length > 0) {
-        const part = type === 'string' ? { value: got!.value! } : { elements: valuesOf(got!) };
+        const part = isOneValue(type) ? { value: got!.value! } : { elements: valuesOf(got!) };
         const whole = { type, ...part } as Part;
         const expiry = this.#expiryIn(times);
         if (whole.type === 'hash') hashes.push({ ...found, part: whole, expiry });

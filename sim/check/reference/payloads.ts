@@ -1,6 +1,7 @@
 /** Makes and reads whole payloads of DUMP at once, with the codec of the real store. */
 import { concatBytes } from '../../../src/base/bytes.ts';
-import { damageIn, type Job, type Meter } from '../../../src/core/rdb/format.ts';
+import { damageIn, ENCODING, expect, type Job, type Meter } from '../../../src/core/rdb/format.ts';
+import { moduleReaderOf } from '../../../src/core/rdb/modules.ts';
 import { RdbOutput } from '../../../src/core/rdb/output.ts';
 import type { Part, ValueType } from '../../../src/core/rdb/parts.ts';
 import { inputOf, openPayload } from '../../../src/core/rdb/payload.ts';
@@ -43,13 +44,21 @@ export function partsOf(
 ): { type: ValueType; parts: Part[] } | string | null {
   const payload = finish(openPayload(bytes, UNMETERED));
   if (payload === null) return null;
-  const reader = readerOf(payload.body[0] ?? -1, payload.version);
-  if (reader === null) return 'its encoding is unknown';
   const input = inputOf(payload, UNMETERED, 0x100_0000);
   input.isBeforeRedis8 = isBeforeRedis8;
   const parts: Part[] = [];
-  finish(input.byte());
-  const damage = finish(damageIn(reader.read(input, (part) => void parts.push(part))));
+  const found = { type: 'string' as ValueType };
+  function* read(): Job {
+    const encoding = yield* input.byte();
+    const isModule = encoding === ENCODING.MODULE;
+    const reader = isModule
+      ? moduleReaderOf(yield* input.u64())
+      : readerOf(encoding, payload!.version);
+    expect(reader !== null, 'its encoding is unknown');
+    found.type = reader.type;
+    yield* reader.read(input, (part) => void parts.push(part));
+  }
+  const damage = finish(damageIn(read()));
   if (damage !== null) return damage;
-  return finish(input.isAtEnd()) ? { type: reader.type, parts } : 'bytes follow the value';
+  return finish(input.isAtEnd()) ? { type: found.type, parts } : 'bytes follow the value';
 }

@@ -8,6 +8,7 @@ import { ROWS } from '../../check/reference/words/table.ts';
 import type { Stream } from '../../world/streams.ts';
 import { drawDatabase } from '../replies/checked-keys.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
+import { JSON_CALLS, JSON_PAYLOADS } from './calls/json.ts';
 import { withToken } from './calls/leases.ts';
 import { LARGE_PAYLOADS, SMALL_PAYLOADS, timedPayload } from './calls/payloads.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
@@ -104,6 +105,8 @@ const GENERAL_TEMPLATES = [
 
 const TYPE_TEMPLATES = TYPE_CALLS.flatMap(({ templates }) => templates);
 export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
+/** With those that only a favourite draws. */
+export const ALL_TEMPLATES = [...TEMPLATES, ...JSON_CALLS.templates];
 /** What also happens to the large collections. */
 const ON_LARGE =
   /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY|DUMP|RESTORE )/;
@@ -178,6 +181,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   cursor: ['0', '0', '4503599627370496', '?'],
   scanning: ['', 'COUNT number', 'MATCH pattern', 'TYPE STRING', 'TYPE LIST'],
   flushing: ['', '', 'ASYNC', '?'],
+  ...JSON_CALLS.choices,
   ...Object.assign({}, ...TYPE_CALLS.map(({ choices }) => choices)),
 };
 
@@ -242,7 +246,7 @@ export interface DrawnCall {
 export const nameOf = (database: number, key: string): string => `${database} ${key}`;
 
 const READS = new Set(
-  TEMPLATES.filter((template) => {
+  ALL_TEMPLATES.filter((template) => {
     const words = [...template.split(' '), ...Array<string>(8).fill('')];
     const isWrite = words.some((_, last) => mayWrite(words.slice(0, last + 1)));
     return !isWrite && !TIMED.test(template);
@@ -321,6 +325,8 @@ export function expand(stream: Stream, setting: CallSetting, template: string): 
     if (word === '') return [];
     if (word === 'empty') return [''];
     if (word === 'payload') return [stream.pick(setting.isLarge ? LARGE_PAYLOADS : SMALL_PAYLOADS)];
+    if (word === 'json-payload') return [stream.pick(JSON_PAYLOADS)];
+    if (word === 'json-long' && setting.isInScript) return ['""'];
     if (word === 'timed-payload') {
       const time = Math.max(1, setting.wall + stream.pick(TIMES_MS));
       return [timedPayload([null, ...Array<number>(stream.pick([0, 1, 7])).fill(time)])];

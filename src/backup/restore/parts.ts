@@ -8,6 +8,7 @@ import {
   TYPE,
   viewOf,
 } from '../../core/commands/collections/collection.ts';
+import { textOf } from '../../core/commands/json/document.ts';
 import { Group, groupsOf, NOBODY, UNKNOWN } from '../../core/commands/streams/groups.ts';
 import { formatId, type Id, idIn } from '../../core/commands/streams/ids.ts';
 import { Producers } from '../../core/commands/streams/producers.ts';
@@ -18,6 +19,7 @@ import {
   wordsOfEntry,
 } from '../../core/commands/streams/stream.ts';
 import { scoreIn } from '../../core/commands/zsets/scores.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { type Digest, digestOf } from '../../transfer/follow/digests.ts';
 import type {
   HashPart,
@@ -64,6 +66,9 @@ export function* partsOf(
   now = Number.NEGATIVE_INFINITY,
 ): Generator<Exclude<Part, { type: 'string' }>> {
   if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
+  if (collection.type.code === TYPE.JSON) {
+    return yield { type: JSON_TYPE, value: viewOf(textOf(collection)) };
+  }
   if (collection.expiring !== null) return yield* expiringParts(collection, now);
   const [type, read] = ELEMENTS[collection.type.code]!;
   for (const page of pagesOf(collection.cells, read)) yield { type, elements: page.flat() };

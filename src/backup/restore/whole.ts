@@ -8,6 +8,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import { TYPE } from '../../core/commands/collections/collection.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
@@ -332,6 +334,13 @@ class WholeRestore {
     this.#bytes[CATALOG_GROUP]! += GRANT_BYTES * leases.length;
   }
 
+  #demandTypeOf({ value }: Item): void {
+    const isDocument = !(value instanceof Uint8Array) && value.type.code === TYPE.JSON;
+    if (!isDocument || (this.#status.level ?? 0) >= SINCE.json) return;
+    const detail = `the backup has JSON documents, which need level ${SINCE.json}`;
+    throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
+  }
+
   #takeKeys({ state, time, now }: Loaded) {
     const items = () => itemsOf(state, time, () => true, this.#status.level);
     const fateOf = ({ key, endsAt, isLeased }: Item) => {
@@ -345,6 +354,7 @@ class WholeRestore {
       this.report[fate]++;
       if (fate === 'tooLong') this.#job.progress.say(`note: ${longKeyText(key, database)}`);
       if (fate !== 'keys') continue;
+      this.#demandTypeOf(item);
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }

@@ -23,10 +23,10 @@ export interface Image {
   readonly stream: StreamImage | null;
 }
 
-/** Returns null for a small collection, which is rewritten whole after each change. */
+/** Returns null for a small collection or a JSON document, which is rewritten whole after each change. */
 export function imageOf(collection: Collection): Image | null {
   const { type, cells, sequences, expiring } = collection;
-  if (sequences.every(({ isSmall }) => isSmall)) return null;
+  if (type.code === TYPE.JSON || sequences.every(({ isSmall }) => isSmall)) return null;
   return {
     type: type.code,
     cells: leavesOf(cells),

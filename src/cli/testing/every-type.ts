@@ -39,6 +39,7 @@ const READS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   set: ['SMEMBERS'],
   zset: ['ZRANGE', '0', '-1', 'WITHSCORES'],
   stream: ['XINFO STREAM', 'FULL', 'COUNT', '0'],
+  'ReJSON-RL': ['JSON.GET'],
 };
 
 /** A restore does not keep when a consumer was last seen. */

@@ -52,11 +52,14 @@ export const OPEN_CATEGORIES: readonly string[] = ['connection', 'transaction'];
 
 const words = (text: string): string[] => text.split(' ');
 
+/** The categories of Redis' modules. Rules can name them from the capability `json` on. */
+export const MODULE_CATEGORIES: readonly string[] = ['json', 'bloom', 'search'];
+
 /** In Redis' order. */
 export const CATEGORY_NAMES: readonly string[] = words(
   'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin ' +
     'fast slow blocking dangerous connection transaction scripting backup',
-);
+).concat(MODULE_CATEGORIES);
 
 /** The categories that are not called like their group. */
 const OF_GROUP: ReadonlyMap<string, string> = new Map([

@@ -11,10 +11,12 @@
  * 5. `+client` and `+sentinel` do not grant the subcommands that can stall a cluster. Programs were
  *    given those rules before the subcommands existed.
  */
+import { SINCE } from '../capabilities.ts';
 import {
   CATEGORY_NAMES,
   CLASS_CATEGORIES,
   classOf,
+  MODULE_CATEGORIES,
   type Named,
   OPEN_CATEGORIES,
   parentOf,
@@ -27,7 +29,7 @@ export const COMMAND_RULE_BYTES_MAX = 64;
 
 export const UNKNOWN_NAME = 'Unknown command or category name in ACL';
 
-const COMMAND_RULE = /^[+-][a-z][\w-]*(\|[a-z][\w-]*)?$/;
+const COMMAND_RULE = /^[+-][a-z][\w.-]*(\|[a-z][\w-]*)?$/;
 
 const STALLING: readonly string[] = ['client|pause', 'client|unpause', 'sentinel|failover'];
 
@@ -52,19 +54,21 @@ export const isClassRule = (rule: string): boolean =>
   CLASS_CATEGORIES.has(categoryIn(rule)) ||
   (rule[0] === '+' && OPEN_CATEGORIES.includes(categoryIn(rule)));
 
-function faultOf(rule: string, hasCommandRights: boolean): string | null {
+function faultOf(rule: string, level: number): string | null {
   if (isClassRule(rule)) return null;
-  if (!hasCommandRights) {
+  if (level < SINCE.commandRights) {
     const names = [...CLASS_CATEGORIES.keys()].join(', @');
     return `Commands are allowed only by these categories: @${names}`;
   }
+  const isOfModule = rule.includes('.') || MODULE_CATEGORIES.includes(categoryIn(rule));
+  if (isOfModule && level < SINCE.json) return UNKNOWN_NAME;
   const isCommand = COMMAND_RULE.test(rule) && rule.length <= COMMAND_RULE_BYTES_MAX;
   return isCommand || CATEGORY_NAMES.includes(categoryIn(rule)) ? null : UNKNOWN_NAME;
 }
 
 /** `rule` is in lower case, and starts with a sign. Returns why it is refused, or null. */
-export function applyCommandRule(held: CommandRules, rule: string, hasCommandRights: boolean) {
-  const fault = faultOf(rule, hasCommandRights);
+export function applyCommandRule(held: CommandRules, rule: string, level: number) {
+  const fault = faultOf(rule, level);
   if (fault !== null) return fault;
   const category = categoryIn(rule);
   const others = held.exceptions.filter((old) => old.slice(1) !== rule.slice(1));
@@ -117,7 +121,7 @@ function classRules(classes: number): string[] {
   const held: CommandRules = { classes: 0, exceptions: [] };
   const add = (rule: string): void => {
     rules.push(rule);
-    applyCommandRule(held, rule, false);
+    applyCommandRule(held, rule, SINCE.users);
   };
   const isRich = (classes & RIGHT.READ) !== 0 && (classes & RIGHT.WRITE) !== 0;
   add(isRich ? '+@all' : '-@all');

@@ -53,8 +53,10 @@ export class RightsDecoder {
 
 function parse(text: string): Decoded | null {
   const rules = text.split(' ');
-  const older = text.length <= GRANTS_BYTES_MAX ? accountOf(rules, SINCE.users) : null;
-  const account = older ?? accountOf(rules, SINCE.commandRights);
-  if (account === null) return null;
-  return { rights: rightsOf(account), level: older === null ? SINCE.commandRights : SINCE.users };
+  for (const level of [SINCE.users, SINCE.commandRights, SINCE.json]) {
+    const fits = level >= SINCE.commandRights || text.length <= GRANTS_BYTES_MAX;
+    const account = fits ? accountOf(rules, level) : null;
+    if (account !== null) return { rights: rightsOf(account), level };
+  }
+  return null;
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { SINCE } from '../capabilities.ts';
 import { latin1Bytes } from '../commands/arguments.ts';
 import { CATEGORY_NAMES } from './categories.ts';
 import { COMMAND_RULES_MAX } from './command-rules.ts';
@@ -125,3 +126,12 @@ test('a login does not pass to a later user of the same name', () => {
   expect(users.load(record(9))).toEqual(['a']);
   expect(users.ofLogin(first)).toBeNull();
 });
+
+test.each(['+json.get', '+@json'])(
+  'the rule %s needs the capability json, also in an entry',
+  (rule) => {
+    expect(accountOf([rule], SINCE.json - 1)).toBe(null);
+    const bytes = encodeRights(rightsOf(accountOf([rule], SINCE.json)!));
+    expect(new RightsDecoder().decode(bytes, 0, bytes.length)?.level).toBe(SINCE.json);
+  },
+);

@@ -103,14 +103,14 @@ export function applyRule(
     Object.assign(account, change);
     return null;
   }
-  if (lower === 'allcommands') return applyCommandRule(account, '+@all', hasCommandRights);
-  if (lower === 'nocommands') return applyCommandRule(account, '-@all', hasCommandRights);
+  if (lower === 'allcommands') return applyCommandRule(account, '+@all', level);
+  if (lower === 'nocommands') return applyCommandRule(account, '-@all', level);
   if (rule[0] === '#' || rule[0] === '!') return applyHash(account, rule);
   const grant = GRANT.exec(rule);
   if (grant !== null && (hasCommandRights || grant[5] === undefined))
     return applyGrant(account, grant);
   if (rule[0] !== '+' && rule[0] !== '-') return 'Syntax error';
-  return applyCommandRule(account, lower, hasCommandRights);
+  return applyCommandRule(account, lower, level);
 }
 
 function applyHash(account: Account, rule: string): string | null {

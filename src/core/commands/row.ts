@@ -199,7 +199,7 @@ export interface Traits {
    * How a lone command runs if it concerns several groups. The parts are not atomic together.
    *
    * - null: it is refused with CROSSSLOT.
-   * - `by-key`: all words after the name are keys, and each group gets its own.
+   * - `by-key`: keys follow the name. Each group gets its own, and any words after the last key.
    * - `to-all`: each group gets the whole command.
    * - `by-prefix`: the same, unless the prefix in word 1 has a tag, and so lies in one group.
    * - `by-cursor`: the cursor in word 1 goes through one group after the other.
@@ -211,6 +211,7 @@ export interface Traits {
    * that lie in several groups here (replayed/effects.ts). Null: the importer refuses it then.
    *
    * - `deletes`, `sets`: it deletes each key, or sets it to the next word with the options at the end.
+   * - `sets-paths`: it is JSON.SET for each key, with the two words after the key.
    * - `renames`, `copies`: the second key gets the value and the expiry of the first.
    * - `moves-member`, `moves-element`: a part of the first set or list goes to the second.
    * - `stores-first`, `stores-last`: it writes only that key, from the values of all its keys.
@@ -218,6 +219,7 @@ export interface Traits {
   readonly effect:
     | 'deletes'
     | 'sets'
+    | 'sets-paths'
     | 'renames'
     | 'copies'
     | `moves-${'member' | 'element'}`
@@ -233,9 +235,10 @@ export interface Traits {
   readonly merge: 'latest' | 'sum' | 'join' | 'in-key-order' | 'random-key' | 'pages' | 'indexes';
   /**
    * What its work grows with: the `values` of its keys, the `cells` of their collections, a `copy`
-   * of either, a `page` of an index, or a `script`. The default follows from the row's group.
+   * of either, the JSON `documents` that it parses, a `page` of an index, or a `script`. The default
+   * follows from the row's group.
    */
-  readonly cost: 'values' | 'cells' | 'copy' | 'page' | 'script';
+  readonly cost: 'values' | 'cells' | 'copy' | 'documents' | 'page' | 'script';
   /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
   readonly portion: Portion | null;
   /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
@@ -352,7 +355,16 @@ const DEFAULT_TRAITS: Traits = {
 /** For a command that only asks about a key. */
 export const NO_USE = { isUse: false } as const;
 
-const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo'];
+const COST_OF_GROUP: Partial<Record<string, Traits['cost']>> = {
+  hash: 'cells',
+  list: 'cells',
+  set: 'cells',
+  'sorted-set': 'cells',
+  stream: 'cells',
+  geo: 'cells',
+  json: 'documents',
+  scripting: 'script',
+};
 
 export interface Command<Translator = Translate> extends Traits {
   /** In lower case, and unique. A subcommand is `client|id`. */
@@ -389,8 +401,7 @@ type Row<Action> = readonly [
 
 function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]: Row<unknown>) {
   const [name, ...syntax] = usage.split(' ');
-  const other = group === 'scripting' ? 'script' : 'values';
-  const cost: Traits['cost'] = COLLECTION_GROUPS.includes(group) ? 'cells' : other;
+  const cost = COST_OF_GROUP[group] ?? 'values';
   const isUse = (flags & READS) !== 0;
   const all = traits?.audit ? flags | COMMAND.AUDITED : flags;
   const fields = {

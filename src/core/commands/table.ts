@@ -26,6 +26,7 @@ import { FUNCTION_COMMANDS } from './functions/table.ts';
 import { GEO_MEMBER_COMMANDS } from './geo/members.ts';
 import { GEO_SEARCH_COMMANDS } from './geo/search.ts';
 import { GROUP_COMMANDS } from './groups.ts';
+import { JSON_COMMANDS } from './json/table.ts';
 import { LISTING_COMMANDS } from './key-scans.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS, SWAP_COMMANDS } from './keys.ts';
 import { LEASE_COMMANDS } from './leases.ts';
@@ -77,6 +78,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...GEO_MEMBER_COMMANDS,
   ...GEO_SEARCH_COMMANDS,
   ...STREAM_COMMANDS,
+  ...JSON_COMMANDS,
   ...SORT_COMMANDS,
   ...LEASE_COMMANDS,
   ...RANGE_COMMANDS,

@@ -61,6 +61,16 @@ export class RespWriter {
     this.bulk(source, at, bytes);
   }
 
+  /** A bulk string with a JSON array whose only element has this text. */
+  bracketed({ source, at, bytes }: Span): void {
+    const start = this.#header(0x24, bytes + 2, bytes + 4);
+    const target = this.arena.bytes;
+    target[start] = 0x5b;
+    copyBytes(target, start + 1, source, at, bytes);
+    target[start + bytes + 1] = 0x5d;
+    this.#line(start + bytes + 2, source, at, 0);
+  }
+
   /** A place in the output, for `insertHeader`. */
   get mark(): number {
     return this.arena.pendingBytes;

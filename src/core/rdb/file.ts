@@ -4,6 +4,7 @@ import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import { CRC_BYTES } from './crc64.ts';
 import { ENCODING, expect, isKnownVersion, type Job, OPCODE, VERSION } from './format.ts';
 import type { RdbInput } from './input.ts';
+import { moduleNameOf, moduleReaderOf, skipModuleItems } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import type { Part } from './parts.ts';
 import { readerOf } from './values.ts';
@@ -17,8 +18,10 @@ export interface KeyStart {
   readonly kind: 'key';
   readonly database: number;
   readonly name: Uint8Array;
-  /** A ValueType. Any other type has no parts: `array`, or the name that a module has given it. */
+  /** A ValueType, `array`, or the name that a module has given its type. */
   readonly type: string;
+  /** The type, or this version of a module's type, does not exist here. The key then has no parts. */
+  readonly isUnread: boolean;
   readonly expiresAtMs: number | null;
 }
 
@@ -35,9 +38,7 @@ export type FileEvent =
 
 export type FileSink = (event: FileEvent) => void;
 
-const MODULE_ITEM = { END: 0, SIGNED: 1, UNSIGNED: 2, FLOAT: 3, DOUBLE: 4, STRING: 5 } as const;
 const ARRAY_ITEM = { STRING: 0, INTEGER: 1, DOUBLE: 2, SHORT_STRING: 3 } as const;
-const MODULE_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
 /** Null: these are not the first bytes of an RDB file. */
 export function versionIn(start: Uint8Array): number | null {
@@ -75,9 +76,15 @@ export function* readFile(input: RdbInput, sink: FileSink, isPreamble = false): 
     } else if (first >= OPCODE.ATTACHMENT) yield* readOther(input, first, version, sink);
     else {
       const start = { kind: 'key', ...key, name: yield* input.string() } as const;
-      const reader = readerOf(first, version);
-      sink({ ...start, type: reader?.type ?? (yield* skipValue(input, first, version)) });
-      if (reader !== null) yield* reader.read(input, sink);
+      const id = first === ENCODING.MODULE ? yield* input.u64() : null;
+      const reader = id === null ? readerOf(first, version) : moduleReaderOf(id);
+      if (reader === null) {
+        yield* id === null ? skipArray(input, first, version) : skipModuleItems(input);
+        sink({ ...start, type: id === null ? 'array' : moduleNameOf(id), isUnread: true });
+      } else {
+        sink({ ...start, type: reader.type, isUnread: false });
+        yield* reader.read(input, sink);
+      }
       sink({ kind: 'end' });
       key.expiresAtMs = null;
     }
@@ -148,9 +155,7 @@ const LENGTHS_AFTER: Readonly<Record<number, number>> = {
   [OPCODE.SLOT_SIZES]: 3,
 };
 
-/** Returns the name of its type. */
-function* skipValue(input: RdbInput, encoding: number, version: number): Job<string> {
-  if (encoding === ENCODING.MODULE) return yield* skipModule(input);
+function* skipArray(input: RdbInput, encoding: number, version: number): Job {
   const isArray = encoding === ENCODING.ARRAY && version !== VERSION.VALKEY;
   expect(isArray, `a value has the unknown encoding ${encoding}`);
   const count = yield* input.length();
@@ -163,32 +168,6 @@ function* skipValue(input: RdbInput, encoding: number, version: number): Job<str
     const isNumber = kind === ARRAY_ITEM.INTEGER || kind === ARRAY_ITEM.DOUBLE;
     yield* isNumber ? input.bytes(8) : input.string();
   }
-  return 'array';
-}
-
-function* skipModule(input: RdbInput): Job<string> {
-  const id = yield* input.u64();
-  yield* skipModuleItems(input);
-  return moduleNameOf(id);
-}
-
-/** An id has nine letters of six bits, and ten bits of a version. */
-function moduleNameOf(id: bigint): string {
-  const letterAt = (at: number) => MODULE_LETTERS[Number((id >> BigInt(58 - 6 * at)) & 63n)];
-  return Array.from({ length: 9 }, (_, at) => letterAt(at)).join('');
-}
-
-/** Returns the number of items other than the integer 0. */
-function* skipModuleItems(input: RdbInput): Job<number> {
-  let count = 0;
-  for (let kind = yield* input.length(); kind !== MODULE_ITEM.END; kind = yield* input.length()) {
-    expect(kind <= MODULE_ITEM.STRING, 'a module has an item of an unknown form');
-    if (kind === MODULE_ITEM.STRING) yield* input.string();
-    else if (kind > MODULE_ITEM.UNSIGNED) yield* input.bytes(kind === MODULE_ITEM.FLOAT ? 4 : 8);
-    else if ((yield* input.length()) === 0) continue;
-    count++;
-  }
-  return count;
 }
 
 /** By default it writes for Redis 7.2. A hash must then have no times, and a stream nothing of Redis 8. */
@@ -210,7 +189,7 @@ export class FileWriter {
 
   /** False: Valkey 9.1 and Redis 8.8 misread the value (see `writeValue`). */
   *key(
-    { database, name, expiresAtMs }: Omit<KeyStart, 'kind' | 'type'>,
+    { database, name, expiresAtMs }: Omit<KeyStart, 'kind' | 'type' | 'isUnread'>,
     value: Value,
   ): Job<boolean> {
     const output = this.#output;

@@ -1,11 +1,14 @@
 /** A value of any encoding, as the small parts in which it is read and written. */
 
-export type ValueType = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream';
+/** What TYPE replies for a JSON document. */
+export const JSON_TYPE = 'ReJSON-RL';
+
+export type ValueType = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream' | typeof JSON_TYPE;
 
 /** A stream's id: 64 bits of milliseconds, then 64 of a sequence number. */
 export type StreamId = bigint;
 
-/** A string's whole value, an element of a list, or a member of a set. */
+/** A string's whole value, the text of a JSON document, an element of a list, or a member of a set. */
 export interface Element {
   readonly kind: 'element';
   readonly value: Uint8Array;

@@ -84,7 +84,8 @@ test('a mutated payload is refused and changes nothing, or gives a sound value',
   const search = new Search({
     seed: Number(RDB_FUZZ_SEED),
     runs: Number(RDB_FUZZ_ROUNDS),
-    share: 1,
+    // The parsers of JSON get the rest.
+    share: 2 / 3,
   });
   const prng = newPrng([search.seed]);
   const replica = started();

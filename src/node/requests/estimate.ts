@@ -46,6 +46,9 @@ const SCRIPT_WORDS_MAX = 16;
 const EDIT_WORK = 14 * WORK.KEY;
 /** Smaller entries slow a pipeline down, which pays only if another client has sent a request so lately. */
 const SHARED_MS = 100;
+/** For each byte of a JSON text with short strings and numbers. */
+const DOCUMENT_BYTE_WORK = 2 * WORK.STEP;
+
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
@@ -106,6 +109,7 @@ export class Estimator {
     if (command.cost === 'page') return this.#pageWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
     if (command.cost === 'cells') return WORK.KEY + this.#cellsWork(node, command, args);
+    if (command.cost === 'documents') return WORK.KEY + this.#documentsWork(node, command, args);
     return WORK.KEY + this.#valuesWork(node, command, args);
   }
 
@@ -217,6 +221,23 @@ export class Estimator {
     const isFew = visitsMax <= FEW_CELLS;
     if (!sizes.hasLarge(node) && (isFew || !this.#mayFindManyCells(node))) return work;
     return Math.min(work + this.#visitsWork(node, command, args, visitsMax), WORK_MAX);
+  }
+
+  /** The words may be JSON text, and a path makes the command parse the stored documents. */
+  #documentsWork(node: RequestsView, command: Command, args: Arguments): number {
+    const { sizes } = this;
+    const [first, , step] = command.keys;
+    const last = lastKey(command, args);
+    const isWrite = hasFlag(command, COMMAND.WRITES);
+    let bytes = args.spanBytes;
+    let keys = 0;
+    for (let word = first; word <= last; word += step, keys++) {
+      const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
+      if (sizes.hasLarge(node)) bytes += Math.min(sizes.cellsOf(node, key).bytes, VALUE_BYTES_MAX);
+      const added = first === last ? args.spanBytes : (args.bytes[word + 2] ?? 0);
+      if (isWrite && added >= LARGE_BYTES) sizes.noteAppend(node, key, added);
+    }
+    return Math.min(2 * WORK.KEY * keys + DOCUMENT_BYTE_WORK * bytes, WORK_MAX);
   }
 
   #pendingWork(node: RequestsView, command: Command, args: Arguments): number {

@@ -5,6 +5,7 @@ import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
 import { mergeOf } from '../../core/commands/ranges/merge.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { lastKey } from '../../core/commands/row.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
@@ -67,13 +68,17 @@ function splitKeys({ ring }: SpreadingView, summary: Summary): Spread {
   const words: Uint8Array[][] = [];
   /** By key. */
   const partOf: number[] = [];
-  for (let word = 1; word < args.count; word++) {
+  const last = lastKey(summary.command!, args);
+  for (let word = 1; word <= last; word++) {
     const key = args.view(word);
     const group = ring!.ownerOf(key, 0, key.length);
     if (!groups.includes(group)) words[groups.push(group) - 1] = [args.view(0)];
     const part = groups.indexOf(group);
     words[part]!.push(key);
     partOf.push(part);
+  }
+  for (let word = last + 1; word < args.count; word++) {
+    for (const ofPart of words) ofPart.push(args.view(word));
   }
   const parts = groups.map(
     (group, at): Part => ({ group, command: summary.withWords(words[at]!) }),

@@ -2,6 +2,7 @@
 
 import { Glob } from '../../base/glob.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import {
   hasExpiringFields,
@@ -116,6 +117,10 @@ export class FileImport {
       if (level < SINCE.collections && (db !== 0 || part.type !== 'string')) {
         const what = db === 0 ? `a ${part.type}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
+      }
+      if (level < SINCE.json && part.type === JSON_TYPE) {
+        const remedy = `kv config set feature-level ${SINCE.json}`;
+        throw new FileFault(`a JSON document needs feature level ${SINCE.json} (${remedy})`, line);
       }
       if (level < SINCE.expiringFields && hasExpiringFields(part)) {
         const remedy = 'kv config set feature-level 5';

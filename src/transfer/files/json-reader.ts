@@ -1,5 +1,7 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
-import type { KeyType, Part } from '../parts.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { whyNoDocument } from '../documents.ts';
+import { isOneValue, type KeyType, type Part } from '../parts.ts';
 import { StreamLines } from './json-stream.ts';
 import {
   bytesOf,
@@ -25,7 +27,7 @@ import type { TextFile } from './text-file.ts';
 
 /** An exported line has at most 15 MiB of data, each byte in up to six characters. */
 const LINE_LENGTH_MAX = 128 * 1024 * 1024;
-const TYPES: readonly KeyType[] = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+const TYPES: readonly KeyType[] = ['string', 'hash', 'list', 'set', 'zset', 'stream', JSON_TYPE];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
 const LOST = /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index)",/;
@@ -94,7 +96,7 @@ class LineParser {
       { at: fields.text('expiresAt'), ttl: fields.text('ttl') },
       this.#note,
     );
-    if (end === 'more' && (type === 'string' || expiresAt !== null)) {
+    if (end === 'more' && (isOneValue(type) || expiresAt !== null)) {
       throw new FileFault('"more" is only for a collection, and its last line has the expiry');
     }
     if (end !== 'gone' && open === null && 'elements' in part && part.elements.length === 0) {
@@ -114,6 +116,8 @@ class LineParser {
     switch (type) {
       case 'string':
         return { type, value: stringOf(value) };
+      case JSON_TYPE:
+        return { type, value: documentOf(value) };
       case 'hash':
         return hashOf(value, what, this.#note);
       case 'zset': {
@@ -165,7 +169,8 @@ function jsonOf(text: string): Json {
 }
 
 function typeOf(text: string): KeyType {
-  const type = TYPES.find((each) => each === (text.trim().toLowerCase() || 'string'));
+  const name = text.trim().toLowerCase() || 'string';
+  const type = name === 'json' ? JSON_TYPE : TYPES.find((each) => each.toLowerCase() === name);
   if (type !== undefined) return type;
   throw new FileFault(`the type ${shown(text)} is not one of ${TYPES.join(', ')}`);
 }
@@ -176,6 +181,19 @@ function stringOf(value: Json): Uint8Array {
   throw new FileFault(
     'the value is no text. Name a "type" such as hash or list, or quote the JSON',
   );
+}
+
+/** A document is quoted, because tools that read the line would round its numbers and sort its names. */
+function documentOf(value: Json): Uint8Array {
+  if (typeof value !== 'string') {
+    throw new FileFault(
+      "a JSON document must be quoted. Convert it with: jq -c '.value |= tojson'",
+    );
+  }
+  const text = bytesOf(value, 'the value');
+  const fault = whyNoDocument(text);
+  if (fault === null) return text;
+  throw new FileFault(`the document cannot be stored: ${fault}`);
 }
 
 function scoreOf(json: Json): Uint8Array {

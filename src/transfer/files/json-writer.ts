@@ -44,7 +44,7 @@ function scoreOf(word: Uint8Array): number | string {
 }
 
 function contentOf(part: Part): object {
-  if (part.type === 'string') return { value: textOf(part.value) };
+  if ('value' in part) return { value: textOf(part.value) };
   if (part.type === 'stream') return streamOf(part);
   const { type, elements } = part;
   if (type === 'list' || type === 'set') return { value: elements.map(textOf) };

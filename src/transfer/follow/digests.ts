@@ -1,6 +1,8 @@
 /** Short forms of keys, which are equal if a client cannot tell the keys apart. */
 import { hash } from 'node:crypto';
 import { latin1 } from '../../core/commands/arguments.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { comparableText } from '../documents.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part, StreamPart } from '../parts.ts';
 import { type Batch, CHANGED, type Expiry, type KeyReader } from '../reader.ts';
@@ -99,6 +101,7 @@ class Sum {
 
   add(part: Part): void {
     if (part.type === 'string') this.#item(...withoutCache(part.value));
+    else if (part.type === JSON_TYPE) this.#item(comparableText(part.value));
     else if (part.type === 'stream') this.#addStream(part);
     else if (part.type === 'list') for (const it of part.elements) this.#item(this.#rank++, it);
     else if (part.type === 'set') for (const member of part.elements) this.#item(member);

@@ -5,18 +5,18 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import type { ReadRecord } from '../files/records.ts';
-import { type Part, whyTooLarge } from '../parts.ts';
+import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
 import type { RdbFile } from './rdb-file.ts';
 import { StreamTails } from './stream-tails.ts';
 
-const TYPES: readonly string[] = ['string', 'list', 'set', 'zset', 'hash', 'stream'];
 const NOTHING: Part = { type: 'string', value: new Uint8Array(0) };
 const NAME_BYTES_SHOWN = 256;
 
@@ -93,7 +93,7 @@ export class RdbRecords implements RecordSource {
     const end = event.kind === 'end' ? 'last' : 'more';
     this.position += pages.bytes;
     const part = event.kind === 'gap' ? null : pages.take(end === 'last');
-    const tooLong = `${type === 'string' ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
+    const tooLong = `${isOneValue(type) ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
     const reason = part === null ? tooLong : whyTooLarge(key, part);
     if (reason === null) return { db, key, part: part!, expiresAt, end, line };
     this.#skip(pages.start, reason, pass);
@@ -125,8 +125,9 @@ export class RdbRecords implements RecordSource {
   }
 }
 
-function whyNotTaken({ name, type, database }: KeyStart): string | null {
-  if (!TYPES.includes(type)) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
+function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | null {
+  if (isUnread && type === JSON_TYPE) return 'another format of the JSON module';
+  if (isUnread) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
   if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   return database < DATABASES ? null : 'database over 15';
 }

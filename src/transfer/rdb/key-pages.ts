@@ -2,7 +2,7 @@
 import { formatDouble } from '../../base/double.ts';
 import type { KeyStart } from '../../core/rdb/file.ts';
 import { byteLengthOf, type Part as RdbPart, type StreamId } from '../../core/rdb/parts.ts';
-import { idText, type Part, type StreamEntry } from '../parts.ts';
+import { idText, isOneValue, type Part, type StreamEntry } from '../parts.ts';
 import type { Tail } from './stream-tails.ts';
 
 const PAGE_ITEMS = 1000;
@@ -61,7 +61,7 @@ export class KeyPages {
     const elements = this.#elements;
     if (this.#times.some((ms) => ms !== null))
       return { type: 'hash', elements, expiresAt: this.#times };
-    return type === 'string' ? { type, value: elements[0]! } : { type, elements };
+    return isOneValue(type) ? { type, value: elements[0]! } : { type, elements };
   }
 
   #streamPage({ head, pending }: Tail, isLast: boolean): Part {

@@ -163,7 +163,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
   store(node, Buffer.concat([file, Buffer.from('0f'.repeat(20))]));
   const listed = [
     'ReJSON-RL\tmodule\tdata outside its keys',
-    'm\tReJSON-RL\ttype of a module',
+    'm\tReJSON-RL\tanother format of the JSON module',
     'r\tarray\ttype of Redis 8.8',
     'l\tlist\telement over 8 MiB',
     'b\tstring\tdatabase over 15\tdatabase 16\n',

@@ -30,8 +30,8 @@ const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!])
 /** Only operators and other servers send these commands. */
 const OF_OPERATORS =
   /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
-/** The modules that are built into Redis and Valkey. */
-const BUILT_IN_MODULES = ['lua', 'vectorset'];
+/** The modules that are built into Redis and Valkey, or whose keys and commands a cluster has. */
+const BUILT_IN_MODULES = ['lua', 'vectorset', 'ReJSON', 'json'];
 
 export class RedisCheck {
   /** Keys, modules and commands that would not work after a move. */

@@ -2,6 +2,7 @@
 
 import { encodeUtf8 } from '../../base/text.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';
@@ -94,7 +95,7 @@ export class RedisImport {
   async #copyDatabase(pattern: string): Promise<number> {
     const before = this.copied + this.skipped;
     for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
-      await this.#copySmall(await this.#adapted(items));
+      await this.#copySmall(await this.#adapted(await this.#withKnownTypes(items)));
       for (const each of skipped) this.#skip(each);
       for (const each of large) await this.#copyLarge(each);
       this.#progress.show(this.#counts, 0, 0);
@@ -118,6 +119,18 @@ export class RedisImport {
       `note: only strings are copied. Any other type ${NEEDS_LEVEL}; then import again`,
     );
     return 'needs feature level 4';
+  }
+
+  /** Skips the JSON documents if the cluster's feature level lacks them. */
+  async #withKnownTypes(items: readonly Item[]): Promise<readonly Item[]> {
+    const isDocument = ({ parts }: Item): boolean => parts[0]!.type === JSON_TYPE;
+    if (!items.some(isDocument)) return items;
+    this.#level ??= await this.#target.connection.level();
+    if (this.#level >= SINCE.json) return items;
+    for (const { key } of items.filter(isDocument)) {
+      this.#skip({ key, type: JSON_TYPE, reason: `needs feature level ${SINCE.json}` });
+    }
+    return items.filter((item) => !isDocument(item));
   }
 
   /** Skips the hashes that the cluster cannot take. */
@@ -202,7 +215,7 @@ export class RedisImport {
       for await (const read of parts) {
         const part = await this.#byClusterClock(key, read);
         reason = part === null ? NEEDS_FIELD_EXPIRY : whyTooLarge(key, part);
-        if (part === null || reason !== null || part.type === 'string') break;
+        if (part === null || reason !== null || 'value' in part) break;
         await upload.add(part);
         fieldsEndAt = earliestEnd(fieldsEndAt, part);
         if (part.type === 'stream') count += part.entries.length;

@@ -4,12 +4,28 @@ import {
   type CollectionType,
 } from '../../core/commands/collections/collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/commands/collections/quota.ts';
-import { HASH, LIST, SET, STREAM, ZSET } from '../../core/commands/collections/types.ts';
+import {
+  HASH,
+  JSON_DOCUMENT,
+  LIST,
+  SET,
+  STREAM,
+  ZSET,
+} from '../../core/commands/collections/types.ts';
 import { SCORE_BYTES } from '../../core/commands/zsets/scores.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { SMALL, SMALL_HASH } from '../../core/store/collections/open-collection.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
-const TYPES = { hash: HASH, list: LIST, set: SET, zset: ZSET, stream: STREAM, string: null };
+const TYPES = {
+  hash: HASH,
+  list: LIST,
+  set: SET,
+  zset: ZSET,
+  stream: STREAM,
+  string: null,
+  [JSON_TYPE]: JSON_DOCUMENT,
+};
 /** The cells are in docs/internals/formats/collections.md. A pending entry has two of them. */
 const STREAM_BYTES = { ENTRY: 17, WORD: 1, PENDING: 70 };
 const PENDING_SEQUENCE = 3;
@@ -23,6 +39,7 @@ export class QuotaEstimate {
   add(part: Part): void {
     this.#type = TYPES[part.type];
     if (part.type === 'string') this.#count(0, 0, part.value.length);
+    else if (part.type === JSON_TYPE) this.#count(0, 1, part.value.length);
     else if (part.type === 'stream') this.#addStream(part);
     else if (part.type === 'hash') this.#addHash(part);
     else if (part.type === 'zset') {

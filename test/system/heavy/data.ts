@@ -14,6 +14,14 @@ export const scaled = (full: number, scale: number): number =>
 /** Digits, so that a short one is also a number. */
 export const valueOfSize = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(0x31);
 
+const JSON_ITEM = `{"a":[${'1,'.repeat(19)}1],"b":true,"c":0.5,"d":"${'1'.repeat(20)}"}`;
+
+/** A JSON array of many small objects. It has at least one, and otherwise at most `bytes`. */
+export function documentOfSize(bytes: number): Uint8Array {
+  const count = Math.max(1, Math.floor((bytes - 1) / (JSON_ITEM.length + 1)));
+  return Buffer.from(`[${`${JSON_ITEM},`.repeat(count - 1)}${JSON_ITEM}]`);
+}
+
 export const shortKey = (n: number): string => n.toString(36);
 
 /** A pattern of `bytes` bytes that nearly matches at every place of a long key. */
@@ -55,6 +63,11 @@ export function storeElements(address: Address, group: string, key: Word, count:
 
 /** Gives the keys values for this group of commands: many small elements, and one large value. */
 export async function storeFor(group: string, address: Address, keys: Words, bytes: number) {
+  if (group === 'json') {
+    const text = documentOfSize(bytes);
+    for (const key of keys) await succeed(address, repeated(['JSON.SET', key, '$', text], 1));
+    return;
+  }
   if (!isOnCollections(group)) return await store(address, keys, bytes);
   for (const key of keys) {
     await succeed(address, repeated(['DEL', key], 1));
@@ -91,6 +104,9 @@ export const storeShortKeys = (address: Address, count: number): Promise<void> =
 
 /** Gives the first `count` short keys one element each, of the type for this group of commands. */
 export function storeSmallKeys(address: Address, group: string, count: number): Promise<void> {
+  if (group === 'json') {
+    return forShortKeys(address, count, (keys) => keys.map((key) => ['JSON.SET', key, '$', '1']));
+  }
   if (!isOnCollections(group)) return storeShortKeys(address, count);
   const creating = (key: string): Words[] => [
     ...ADDING[group]!(key, ['1'], 'v'),

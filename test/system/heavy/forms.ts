@@ -23,6 +23,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   end: ['-1'],
   'key-digest': ['0'.repeat(64)],
   numkeys: ['0'],
+  path: ['$', '$..a'],
   'password-rule': ['resetpass'],
   protover: ['3'],
   setting: ['hash-max-listpack-entries'],

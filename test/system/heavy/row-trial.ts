@@ -13,6 +13,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { demand } from '../harness/verdict.ts';
 import {
   dataGroupOf,
+  documentOfSize,
   isOnCollections,
   MIB,
   shortKey,
@@ -50,9 +51,10 @@ const MULTI = encodeCommands([['MULTI'], ['SET', 'logged', '1']]);
 const EXEC = encodeCommands([['EXEC']]);
 const BAD_WORDS =
   /syntax|wrong number|unknown|unbalanced|invalid|must match|not an? (integer|valid)/i;
-const TOO_LONG = /TOO_LARGE|WORK_LIMIT|too (many|large|long|big)|at most|exceeds/i;
+const TOO_LONG =
+  /TOO_LARGE|WORK_LIMIT|would be larger|longer than|too (many|large|long|big)|at most|exceeds/i;
 /** A command that needs its key gets such an error while the key is missing. */
-const MISSING_KEY = /^NOGROUP|no such key|key to exist/i;
+const MISSING_KEY = /^NOGROUP|no such key|key to exist|key that doesn't exist|created at the root/i;
 
 const sameWord: WordOf = ({ word }) => word;
 const otherKey: WordOf = (slot, time) => (slot.kind === 'key' ? shortKey(time) : slot.word);
@@ -192,6 +194,9 @@ export class RowTrial {
   async #sendLargestWord(form: Form, slot: Slot): Promise<void> {
     const candidates: readonly (readonly [string, Word])[] = [
       [`${VALUE_BYTES_MAX} bytes`, valueOfSize(VALUE_BYTES_MAX)],
+      ...(slot.name === 'json'
+        ? [['the largest document', documentOfSize(VALUE_BYTES_MAX)] as const]
+        : []),
       ['a slow pattern', slowPattern(PATTERN_BYTES_MAX)],
       ['the last bit', `${8 * VALUE_BYTES_MAX - 64}`],
       ['the last byte', `${VALUE_BYTES_MAX - 1}`],

@@ -75,6 +75,7 @@ function* factsOf({ value }: Item, time: number): Generator<Fact> {
       yield* streamFacts(part);
       continue;
     }
+    if ('value' in part) return yield [part.type, part.value];
     const { type, elements } = part;
     const width = type === 'hash' || type === 'zset' ? 2 : 1;
     for (let at = 0; at < elements.length; at += width) {

@@ -30,9 +30,13 @@ const CREATING: Readonly<Record<string, string>> = {
   lease: 'lease|grant',
 };
 
+/** The same for later groups. Only their own commands get such keys, so the recorded seeds keep their draws. */
+const LATER_CREATING: Readonly<Record<string, string>> = { json: 'json.set' };
+const ALL_CREATING = { ...CREATING, ...LATER_CREATING };
+
 /** These placeholders stand for any bytes. Most others stand for a number. */
 const BYTES =
-  /value|field$|member|element|expected|pivot|group|consumer|channel|message|prefix|pattern|script|argument|word|^[pi]?id$/;
+  /value|json|field$|member|element|expected|pivot|group|consumer|channel|message|prefix|pattern|script|argument|word|^[pi]?id$/;
 /** Lua's `unpack` gives no more values. */
 const UNPACKED_MAX = 7900;
 /** A word in a log entry has its length before it. */
@@ -73,7 +77,9 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   if (isHuge && isInScript && stream.permille(600)) return drawLargestDraft(stream, circumstances);
   const row = drawRow(stream, circumstances);
   const group =
-    row.group in CREATING && stream.permille(950) ? row.group : stream.pick(Object.keys(CREATING));
+    row.group in ALL_CREATING && stream.permille(950)
+      ? row.group
+      : stream.pick(Object.keys(CREATING));
   const form = stream.pick(formsOf(row));
   const isMany = isHuge || stream.permille(450);
   const several =
@@ -81,7 +87,7 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
       ? (['first key', 'later keys'] as const)
       : [];
   const stretch: Stretch = {
-    key: tag + 'sbphltzgxe'[Object.keys(CREATING).indexOf(group)],
+    key: tag + 'sbphltzgxej'[Object.keys(ALL_CREATING).indexOf(group)],
     numbered: isMany
       ? stream.pick(['nothing', 'keys', 'keys', 'keys', 'elements', 'elements', ...several])
       : 'nothing',
@@ -225,7 +231,7 @@ function prepare(stream: Stream, group: string, stretch: Stretch, count: number)
   const own: Stretch = isMatched
     ? stretch
     : { ...stretch, numbered: stream.pick(['nothing', 'elements']) };
-  const forms = formsOf(storeCommandNamed(CREATING[group]!));
+  const forms = formsOf(storeCommandNamed(ALL_CREATING[group]!));
   const form = forms.at(group === 'hyperloglog' || group === 'stream' ? -1 : 0)!;
   const pieces = piecesOf(form, own);
   const wanted = isMatched

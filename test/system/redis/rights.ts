@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
+import { MODULE_CATEGORIES } from '../../../src/core/access/categories.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { AnyCommand } from '../../../src/core/protocol/resp/local.ts';
 import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
@@ -181,7 +182,11 @@ async function compareCategories(sides: Sides, shared: readonly AnyCommand[], fa
 async function compare(sides: Sides, random: Prng, count: number): Promise<string> {
   const [ours, theirs] = sides;
   const categories = textsOf(await theirs.call('ACL', 'CAT'));
-  assert.deepEqual(textsOf(await ours.call('ACL', 'CAT')), [...categories, 'backup']);
+  assert.deepEqual(textsOf(await ours.call('ACL', 'CAT')), [
+    ...categories,
+    'backup',
+    ...MODULE_CATEGORIES,
+  ]);
   const lists = await theirs.pipeline(categories.map((name) => ['ACL', 'CAT', name]));
   const members = new Map(categories.map((name, at) => [name, textsOf(lists[at]!)]));
   const known = textsOf(await theirs.call('COMMAND', 'LIST'));

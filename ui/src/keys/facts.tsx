@@ -48,10 +48,10 @@ export function Facts({ facts }: { facts: KeyFacts | null | undefined }) {
   return (
     <div class="key-facts">
       <small class={`type ${KINDS[type].colour}`} title={KINDS[type].title}>
-        {type}
+        {type === 'ReJSON-RL' ? 'json' : type}
       </small>
       <small title={sizeText(facts)}>
-        {type === 'string' ? size(facts.size) : compact(facts.size)}
+        {KINDS[type].one === 'byte' ? size(facts.size) : compact(facts.size)}
       </small>
       <small title={left === null ? 'Never expires' : `Expires in ${left}`}>
         {left?.split(' ', 2).join(' ') ?? NONE}

@@ -1,6 +1,9 @@
 /** The key that is open, or a new one: its name, and the editor for its type. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { COLLECTION_TYPES, type KeyType } from '../../../src/runtime/api/collections/types.ts';
+import {
+  COLLECTION_TYPES,
+  type CollectionType,
+} from '../../../src/runtime/api/collections/types.ts';
 import { Select } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';
 import { Collection } from './collections/collection.tsx';
@@ -27,7 +30,7 @@ interface OpenKeyProps {
 
 export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyProps) {
   const [typed, setTyped] = useState(plainKey(prefix));
-  const [type, setType] = useState<KeyType>('string');
+  const [type, setType] = useState<'string' | CollectionType>('string');
   const [other, setOther] = useState<'collection' | 'lease' | null>(null);
   const place = { db, key: name ?? typedKey(typed) };
   const canSave = name !== null || typed !== '';

@@ -5,13 +5,16 @@
 
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
-import type { Part, ValueType } from '../../../../src/core/rdb/parts.ts';
+import { spanOf, viewOf } from '../../../../src/core/commands/collections/collection.ts';
+import { compactText } from '../../../../src/core/commands/json/parse.ts';
+import { JSON_TYPE, type Part, type ValueType } from '../../../../src/core/rdb/parts.ts';
 import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
-import { partsOf, payloadOf } from '../payloads.ts';
+import { finish, partsOf, payloadOf, UNMETERED } from '../payloads.ts';
 import { OpenHash } from './hash-value.ts';
+import { documentAt, storeDocument } from './json.ts';
 import { LIST_ROWS } from './lists.ts';
 import {
   ErrorReply,
@@ -88,6 +91,7 @@ function hashValueOf(draft: Draft, key: string): Value {
 function collectionAt(draft: Draft, key: string, type: string): Value {
   if (type === 'hash') return hashValueOf(draft, key);
   if (type === 'stream') return streamValueOf(streamAt(draft, key)!);
+  if (type === JSON_TYPE) return { type, value: bytesOf(documentAt(draft, key)!) };
   if (type === 'set') return { type, ...counted(setAt(draft, key).keys.map(bytesOf)) };
   if (type === 'list') {
     return { type, ...counted((run(draft, 'LRANGE', key, '0', '-1') as string[]).map(bytesOf)) };
@@ -144,10 +148,16 @@ function wordOf(part: Part): string {
   return part.kind === 'element' ? latin1(part.value) : '';
 }
 
+function compacted(json: string): string {
+  const text = finish(compactText(spanOf(bytesOf(json)), UNMETERED));
+  return typeof text === 'string' ? fail(`${BAD_FORMAT}: ${text.slice(4)}`) : latin1(viewOf(text));
+}
+
 /** The key is missing. */
 function fill(draft: Draft, key: string, type: ValueType, parts: readonly Part[]): void {
   const words = parts.map(wordOf);
   if (type === 'string') draft.put(key, words[0]!, NEVER);
+  else if (type === JSON_TYPE) storeDocument(draft, key, compacted(words[0]!));
   else if (type === 'stream') draft.put(key, streamOf(parts), NEVER);
   else if (type === 'zset') {
     const members = parts.map((it, at) => [words[at]!, 'score' in it ? it.score : 0] as const);
@@ -199,6 +209,8 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
   const parts = read.parts.filter((it) => it.kind !== 'field' || (it.expiresAtMs ?? NEVER) > now);
   const names = new Set(parts.map(wordOf));
   if (type !== 'list' && type !== 'stream' && names.size < parts.length) fail(BAD_FORMAT);
+  if (type === JSON_TYPE && draft.level < SINCE.json) fail(BAD_FORMAT);
+  if (type === JSON_TYPE) compacted(wordOf(parts[0]!));
   const isAbsolute = options.has('ABSTTL');
   draft.remove(key);
   if (time > 0n && isAbsolute && time <= now) return OK;

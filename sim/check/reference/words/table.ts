@@ -25,6 +25,7 @@ import { GEO_ROWS } from './geo.ts';
 import { GROUP_ROWS } from './groups.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { HYPERLOGLOG_ROWS } from './hyperloglog.ts';
+import { JSON_ROWS } from './json.ts';
 import { KEY_ROWS } from './keys.ts';
 import { LEASE_ROWS, SKIPPED } from './leases.ts';
 import { LIST_ROWS } from './lists.ts';
@@ -80,6 +81,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...SET_ROWS,
     ...ZSET_ROWS,
     ...STREAM_ROWS,
+    ...JSON_ROWS,
     ...SORT_ROWS,
     ...LEASE_ROWS,
     ...RANGE_ROWS,

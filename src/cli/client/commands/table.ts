@@ -113,6 +113,7 @@ const TITLES: Readonly<Record<string, string>> = {
   set: 'Sets',
   'sorted-set': 'Sorted sets',
   stream: 'Streams',
+  json: 'JSON',
   pubsub: 'Pub/sub',
 };
 const titleOf = (group: string): string =>

@@ -78,7 +78,16 @@ export interface Cells {
 }
 
 /** The first byte of a typed record's value. A string has none, and counts as 0. */
-export const TYPE = { STRING: 0, HASH: 1, LIST: 2, SET: 3, ZSET: 4, STREAM: 5, LEASE: 6 } as const;
+export const TYPE = {
+  STRING: 0,
+  HASH: 1,
+  LIST: 2,
+  SET: 3,
+  ZSET: 4,
+  STREAM: 5,
+  LEASE: 6,
+  JSON: 7,
+} as const;
 
 export interface CollectionType {
   readonly code: number;

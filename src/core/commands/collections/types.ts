@@ -1,4 +1,5 @@
 /** The shape of each type. It is part of the stored format. */
+import { JSON_TYPE } from '../../rdb/parts.ts';
 import { type CollectionType, ORDER, TYPE } from './collection.ts';
 
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
@@ -36,5 +37,22 @@ export const LEASE: CollectionType = {
   staysEmpty: true,
 };
 
+/** json/document.ts has its only cell. */
+export const JSON_DOCUMENT: CollectionType = {
+  code: TYPE.JSON,
+  name: JSON_TYPE,
+  orders: [POSITION],
+  ...PLAIN,
+};
+
 /** By code. */
-export const COLLECTION_TYPES = [null, HASH, LIST, SET, ZSET, STREAM, LEASE] as const;
+export const COLLECTION_TYPES = [
+  null,
+  HASH,
+  LIST,
+  SET,
+  ZSET,
+  STREAM,
+  LEASE,
+  JSON_DOCUMENT,
+] as const;

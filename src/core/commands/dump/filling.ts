@@ -1,7 +1,7 @@
 /** Builds a fresh collection from the parts of an RDB value. A name that occurs twice is damage. */
 
 import { expect } from '../../rdb/format.ts';
-import type { Field, Part, Sink, ValueType } from '../../rdb/parts.ts';
+import type { Field, Part, Sink } from '../../rdb/parts.ts';
 import { Arguments } from '../arguments.ts';
 import { type Collection, EMPTY, spanOf, TYPE } from '../collections/collection.ts';
 import { HASH, LIST, SET, STREAM, ZSET } from '../collections/types.ts';
@@ -25,7 +25,7 @@ export class Filling {
   /** The owner of its latest pending entry. */
   #owner: { readonly name: Uint8Array; readonly number: number } | null = null;
 
-  constructor(keys: KeySpace, type: Exclude<ValueType, 'string'>) {
+  constructor(keys: KeySpace, type: keyof typeof TYPES) {
     this.#keys = keys;
     this.collection = keys.fresh(TYPES[type]);
   }

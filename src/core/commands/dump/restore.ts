@@ -8,13 +8,18 @@
  */
 
 import { SINCE } from '../../capabilities.ts';
-import { damageIn, expect, type Job, type Meter } from '../../rdb/format.ts';
-import { byteLengthOf, type Part, type Sink } from '../../rdb/parts.ts';
+import { damageIn, ENCODING, expect, type Job, type Meter } from '../../rdb/format.ts';
+import type { RdbInput } from '../../rdb/input.ts';
+import { moduleReaderOf } from '../../rdb/modules.ts';
+import { byteLengthOf, JSON_TYPE, type Part, type Sink, type ValueType } from '../../rdb/parts.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
-import { readerOf } from '../../rdb/values.ts';
+import { readerOf, type ValueReader } from '../../rdb/values.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../arguments.ts';
-import { CELL_PART_BYTES_MAX, type Collection } from '../collections/collection.ts';
+import { CELL_PART_BYTES_MAX, type Collection, spanOf } from '../collections/collection.ts';
+import { JSON_DOCUMENT } from '../collections/types.ts';
+import { storeText } from '../json/document.ts';
+import { compactText } from '../json/parse.ts';
 import type { KeySpace } from '../key-space.ts';
 import { PAIR_BYTES_MAX } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
@@ -80,23 +85,51 @@ function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection
   const meter = meterOf(keys);
   const payload = yield* openPayload(bytes, meter);
   if (payload === null) return WRONG_FRAME_TEXT;
-  const reader = readerOf(payload.body[0] ?? -1, payload.version);
-  if (reader === null) return BAD_FORMAT;
+  const type = yield* typeIn(payload, meter, keys.level);
+  if (type === null) return BAD_FORMAT;
   const size = new Size();
   const damage = yield* damageIn(read(payload, meter, size.add, keys.level));
   if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
   if (size.last === null) return BAD_FORMAT;
-  if (reader.type === 'string') return size.last.kind === 'element' ? size.last.value : BAD_FORMAT;
-  const { add, collection } = new Filling(keys, reader.type);
+  if (type === 'string' || type === JSON_TYPE) {
+    if (size.last.kind !== 'element') return BAD_FORMAT;
+    return type === 'string' ? size.last.value : yield* documentOf(size.last.value, keys);
+  }
+  const { add, collection } = new Filling(keys, type);
   return (yield* damageIn(read(payload, meter, add, keys.level))) === null
     ? collection
     : BAD_FORMAT;
 }
 
+/** Null: the value's type does not exist at this feature level. */
+function* typeIn(payload: Payload, meter: Meter, level: number): Job<ValueType | null> {
+  const found = { type: null as ValueType | null };
+  function* look(): Job {
+    found.type = (yield* openValue(inputOf(payload, meter, 0), payload, level))?.type ?? null;
+  }
+  yield* damageIn(look());
+  return found.type;
+}
+
+/** Reads what precedes the parts of the value. */
+function* openValue(input: RdbInput, { version }: Payload, level: number): Job<ValueReader | null> {
+  const encoding = yield* input.byte();
+  if (encoding !== ENCODING.MODULE) return readerOf(encoding, version);
+  return level >= SINCE.json ? moduleReaderOf(yield* input.u64()) : null;
+}
+
+function* documentOf(json: Uint8Array, keys: KeySpace): Job<Collection | string> {
+  const text = yield* compactText(spanOf(json), meterOf(keys));
+  if (typeof text === 'string') return `${BAD_FORMAT}: ${text.slice('ERR '.length)}`;
+  const document = keys.fresh(JSON_DOCUMENT);
+  storeText(document, text, keys);
+  return document;
+}
+
 function* read(payload: Payload, meter: Meter, sink: Sink, level: number): Job {
   const input = inputOf(payload, meter, CONTAINER_BYTES_MAX);
   input.isBeforeRedis8 = level < SINCE.redis8;
-  const reader = readerOf(yield* input.byte(), payload.version)!;
+  const reader = (yield* openValue(input, payload, level))!;
   if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
   yield* reader.read(input, sink);
   expect(yield* input.isAtEnd(), 'bytes follow the value');

@@ -1,8 +1,10 @@
 /** A stored collection, as the writer of RDB takes it. Its items move the collection's cells. */
 
 import type { Job, Meter } from '../../rdb/format.ts';
+import { JSON_TYPE } from '../../rdb/parts.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../collections/collection.ts';
+import { textOf } from '../json/document.ts';
 import { Group, groupsOf, NEVER, type Ranks } from '../streams/groups.ts';
 import { idIn } from '../streams/ids.ts';
 import { Producers } from '../streams/producers.ts';
@@ -56,6 +58,7 @@ export function storedValueOf(collection: Collection, state: Redis8State): Value
   if (type.code === TYPE.LIST) return { type: 'list', ...each(cells, () => viewOf(cells.value)) };
   if (type.code === TYPE.SET) return { type: 'set', ...each(cells, () => viewOf(cells.key)) };
   if (type.code === TYPE.STREAM) return streamOf(collection, state);
+  if (type.code === TYPE.JSON) return { type: JSON_TYPE, value: viewOf(textOf(collection)) };
   if (type.code === TYPE.HASH) return hashOf(collection);
   const ordered = orderedOf(collection);
   const read = () => ({ member: viewOf(memberOf(ordered)), score: scoreIn(ordered.key) });

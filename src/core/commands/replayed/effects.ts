@@ -54,6 +54,8 @@ export function effectsOf(change: Change, groupOf: GroupOf): Effect[] | null {
       );
       return forKeys((key, word) => ['SET', key, args.view(word + 1), ...options]);
     }
+    case 'sets-paths':
+      return forKeys((key, word) => ['JSON.SET', key, args.view(word + 1), args.view(word + 2)]);
     case 'moves-member':
       return [plain(two, 'SADD', two, args.view(3)), plain(one, 'SREM', one, args.view(3))];
     case 'renames':

@@ -4,6 +4,7 @@ import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { FIELD_CALLS, HASH_CALLS } from '../../../../sim/workloads/draws/calls/hashes.ts';
+import { JSON_CALLS } from '../../../../sim/workloads/draws/calls/json.ts';
 import { LEASE_CALLS, noteTokens } from '../../../../sim/workloads/draws/calls/leases.ts';
 import { LIST_CALLS } from '../../../../sim/workloads/draws/calls/lists.ts';
 import { SET_CALLS } from '../../../../sim/workloads/draws/calls/sets.ts';
@@ -42,6 +43,7 @@ test.each([
   { favourite: SET_CALLS, wanted: [/^:\d{3}/m] },
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
+  { favourite: JSON_CALLS, level: 7, wanted: [/^\+ReJSON-RL/m, /e{17000}/, /^\+\{/m] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },
 ])('commands on keys with the letter $favourite.letter', ({ favourite, level = 5, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);

@@ -5,7 +5,11 @@ import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { structureOf } from '../../../../sim/check/reference/witness.ts';
 import { ROWS } from '../../../../sim/check/reference/words/table.ts';
-import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/workloads/draws/random-calls.ts';
+import {
+  ALL_TEMPLATES,
+  drawCall,
+  encodeCall,
+} from '../../../../sim/workloads/draws/random-calls.ts';
 import { NO_SCRIPTS } from '../../../../sim/workloads/draws/random-scripts.ts';
 import { drawTransaction } from '../../../../sim/workloads/draws/random-transactions.ts';
 import { drawDatabase } from '../../../../sim/workloads/replies/checked-keys.ts';
@@ -198,6 +202,6 @@ test('the reference knows every command on keys, and the workload sends it', () 
   expect(known.filter((name) => ROWS.get(name)!.access === 'free')).toHaveLength(freeing);
   const isSent = (name: string) =>
     /^(EVAL|SCRIPT|FCALL|FUNCTION)/.test(name) ||
-    TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
+    ALL_TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);
 });

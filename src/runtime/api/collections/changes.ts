@@ -13,6 +13,7 @@ import {
   type CollectionType,
   type Content,
   type ElementChange,
+  isCollection,
 } from './types.ts';
 
 const ATTEMPTS_MAX = 16;
@@ -93,7 +94,7 @@ async function edit(key: StoredKey, change: Edit, match: Uint8Array | null): Pro
     const facts = await key.facts();
     if (facts === null) return CHANGED;
     const { type, size, revision } = facts;
-    if (type === 'string' || type === 'lease') return noCollection(type);
+    if (!isCollection(type)) return noCollection(type);
     const old = await findAgain(key, { type, match }, change);
     if (old === null) return CHANGED;
     const isRemoval = change.op === 'remove';

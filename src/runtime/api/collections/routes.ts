@@ -13,6 +13,7 @@ import {
   type Descriptions,
   type ElementChange,
   type ElementPage,
+  isCollection,
 } from './types.ts';
 
 const MIB = 1024 * 1024;
@@ -57,7 +58,7 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
   const facts = await key.facts();
   if (facts === null) return MISSING;
   const { type, size } = facts;
-  if (type === 'string' || type === 'lease') return noCollection(type);
+  if (!isCollection(type)) return noCollection(type);
   const [ref, from] = [query.get('ref'), query.get('from')];
   if (ref !== null) {
     const found = await findAgain(key, { type, match }, { ref, digest: query.get('digest') ?? '' });

@@ -6,9 +6,16 @@ import {
   type Word,
 } from '../../../../clients/js/apex_kv.mjs';
 import { encodeKey } from '../key-text.ts';
-import type { CollectionType, KeyFacts } from './types.ts';
+import type { KeyFacts } from './types.ts';
 
-const LENGTHS = { hash: 'HLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD', stream: 'XLEN' };
+const LENGTHS = {
+  hash: ['HLEN'],
+  list: ['LLEN'],
+  set: ['SCARD'],
+  zset: ['ZCARD'],
+  stream: ['XLEN'],
+  'ReJSON-RL': ['JSON.DEBUG', 'MEMORY'],
+};
 
 const LEASE_VALUE_BYTES = 256;
 
@@ -30,8 +37,10 @@ export class StoredKey {
     const [length, ttl] = (await this.#client.transaction([], reads, { db: this.#db })).results;
     if (length!.status === 'NOT_FOUND') return null;
     if (length!.type === 'lease') return await this.#leaseFacts(ttl!.revision);
-    const type = length!.type as CollectionType | undefined;
-    const size = Number(type === undefined ? length!.value : await this.call([LENGTHS[type], key]));
+    const type = length!.type as keyof typeof LENGTHS | undefined;
+    const size = Number(
+      type === undefined ? length!.value : await this.call([...LENGTHS[type], key]),
+    );
     const ttlMs = Number(ttl!.value);
     return {
       type: type ?? 'string',

@@ -4,7 +4,15 @@ import { Glob } from '../../../base/glob.ts';
 import type { Connector } from '../../../client/connector.ts';
 import { escapePattern, splitPattern } from '../../../core/access/rights.ts';
 
-export const SCANNED_TYPES: readonly string[] = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+export const SCANNED_TYPES: readonly string[] = [
+  'string',
+  'hash',
+  'list',
+  'set',
+  'zset',
+  'stream',
+  'ReJSON-RL',
+];
 
 interface Filter {
   readonly db: number;

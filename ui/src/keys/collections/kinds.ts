@@ -10,6 +10,7 @@ export const KINDS = {
   set: { title: 'Set', colour: 'series-5', one: 'member', many: 'members', columns: ['Member'] },
   zset: { title: 'Sorted set', colour: 'series-3', one: 'member', many: 'members', columns: ['Rank', 'Member', 'Score'] },
   stream: { title: 'Stream', colour: 'warn', one: 'entry', many: 'entries', columns: ['Id', 'Fields'] },
+  'ReJSON-RL': { title: 'JSON', colour: 'series-2', one: 'byte', many: 'bytes', columns: [] },
   lease: { title: 'Lease', colour: 'series-1', one: 'attached key', many: 'attached keys', columns: [] },
 } as const;
 

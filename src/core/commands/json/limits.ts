@@ -1,0 +1,46 @@
+/** The bounds of JSON commands, and how their code refuses a request. All are replicated behaviour. */
+import type { Job } from '../../rdb/format.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
+
+/** The size of a document's compact text. Any stored document fits into one JSON.SET. */
+export const DOCUMENT_BYTES_MAX = VALUE_BYTES_MAX;
+/** How many arrays and objects may enclose each other. Redis has the same limit. */
+export const DEPTH_MAX = 128;
+export const NUMBER_BYTES_MAX = 1024;
+export const PATH_BYTES_MAX = 16 * 1024;
+/** How deeply the filters and parentheses of a path, or the groups of a pattern, may be nested. */
+export const NESTING_MAX = 32;
+/** How many values a path may match after each of its steps. */
+export const MATCHES_MAX = 1_000_000;
+/** At how many places one command may change a document. */
+export const EDITS_MAX = 100_000;
+/** The size of a regular expression, after its counted repetitions have been written out. */
+export const PATTERN_STATES_MAX = 4096;
+
+export const TOO_LARGE = `ERR the JSON document would be larger than ${DOCUMENT_BYTES_MAX} bytes`;
+export const TOO_DEEP = `ERR the JSON document would be nested deeper than ${DEPTH_MAX} levels`;
+
+/**
+ * Ends a command before it has changed anything. Its message is the error reply. Only code in this
+ * folder sees it: the functions that others call return the message instead.
+ */
+export class Refusal extends Error {}
+
+export function refuse(reply: string): never {
+  throw new Refusal(reply);
+}
+
+/** Returns the message of a refusal, and throws any other error again. */
+export function replyOf(error: unknown): string {
+  if (error instanceof Refusal) return error.message;
+  throw error;
+}
+
+/** Returns the result of the job, or the message of its refusal. */
+export function* orRefusal<Result>(job: Job<Result>): Job<Result | string> {
+  try {
+    return yield* job;
+  } catch (error) {
+    return replyOf(error);
+  }
+}

@@ -1,0 +1,41 @@
+/** What the tools need to know about the text of a JSON document. */
+import { latin1 } from '../core/commands/arguments.ts';
+import { type Span, spanOf, viewOf } from '../core/commands/collections/collection.ts';
+import { compactText } from '../core/commands/json/parse.ts';
+import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from '../core/commands/json/tree.ts';
+import type { Job, Meter } from '../core/rdb/format.ts';
+import { VALUE_BYTES_MAX } from '../core/types.ts';
+
+/** A job with this meter never yields. */
+const UNMETERED: Meter = { spend() {}, isDue: false };
+const resultOf = <Result>(job: Job<Result>): Result => job.next().value as Result;
+
+const compacted = (json: Uint8Array): Span | string =>
+  resultOf(compactText(spanOf(json), UNMETERED));
+
+/** Returns why a cluster refuses the document, or null. */
+export function whyNoDocument(json: Uint8Array): string | null {
+  if (json.length > VALUE_BYTES_MAX) return 'value over 8 MiB';
+  const text = compacted(json);
+  return typeof text === 'string' ? text.slice('ERR '.length) : null;
+}
+
+/**
+ * Returns a text that equal documents share. It ignores the order of members, because two servers
+ * need not agree on that after a member was deleted.
+ */
+export function comparableText(json: Uint8Array): string {
+  const text = compacted(json);
+  return typeof text === 'string' ? latin1(json) : sorted(resultOf(treeOf(text, UNMETERED)), ROOT);
+}
+
+function sorted(tree: JsonTree, parent: Node): string {
+  const textOf = (node: Node): string => latin1(viewOf(tree.text(node)));
+  if (tree.first(parent) === NO_NODE) return textOf(parent);
+  const items: string[] = [];
+  for (let child = tree.first(parent); child !== NO_NODE; child = tree.next(parent, child)) {
+    const name = tree.isObject(parent) ? `${textOf(tree.name(child))}:` : '';
+    items.push(name + sorted(tree, child));
+  }
+  return tree.isObject(parent) ? `{${items.sort().join()}}` : `[${items.join()}]`;
+}

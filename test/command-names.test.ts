@@ -7,6 +7,10 @@ import { productFiles } from './sources.ts';
 
 /** The file of each check and its reason. What several commands share belongs in a flag or a trait. */
 const ALLOWED = [
+  // Where workers pop with BRPOP, RPUSH puts a job back. Of all writes of strings, only SET NX takes a lock.
+  'after-pop.ts',
+  'after-pop.ts',
+  'arrival.ts',
   // Scripts get another error for Redis' commands about a connection, also for those that have no row.
   'callable.ts',
   // POST and Host: are no commands. They show that a browser has sent HTTP.

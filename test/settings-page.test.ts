@@ -2,17 +2,17 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { SETTING_TABLE, type Setting, settingText } from '../src/core/setting-table.ts';
+import { defaultOf, SETTING_TABLE, type Setting, settingText } from '../src/core/setting-table.ts';
 
 const PAGE = fileURLToPath(new URL('../docs/reference/settings.md', import.meta.url));
 const HEAD =
   '| setting, and its name in JSON | default | means | value | restore | standby |\n|---|---|---|---|---|---|\n';
 
 function rowOf(setting: Setting): string {
-  const { key, name, page, usual, summary, kind, isFixed, restore, standby } = setting;
+  const { key, name, page, summary, kind, isFixed, restore, standby } = setting;
   const cells = [
     `[\`${name}\`](../${page})${key === name ? '' : `, \`${key}\``}`,
-    settingText(setting, usual ?? ''),
+    settingText(setting, defaultOf(setting) ?? ''),
     `${summary}.${isFixed ? ' It is fixed when the cluster forms.' : ''}`,
     kind.help.replace(/[*$]/g, '\\$&'),
     restore === null ? 'own' : 'copied',

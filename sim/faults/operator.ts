@@ -30,7 +30,7 @@ const UNCERTAIN_MS = 3_000;
 /** The chances in each poll. */
 const RESTART_PERMILLE = 200;
 const WIPE_PERMILLE = 60;
-const PASSING = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|MISCONF|ERR FEATURE_LEVEL)/;
+const PASSING = /^(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|MISCONF|ERR FEATURE_LEVEL)/;
 
 type Wanted = Pick<MemberLine, 'id' | 'role' | 'address'>;
 

@@ -218,17 +218,15 @@ const SWEEP_MS =`,
       },
       {
         file: 'src/node/routing/timeouts.ts',
-        find: `  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
-    const { index, term, writes, reads } = group.proposals.waiting.shift()!;
-    group.proposals.lastTimedOut = { index, term };
-    endUnknown(writes);`,
+        find: '  expireProposals(node, group, before);',
         replace: `  while (group.proposals.waiting.length > 0) {
-    const { index, term, since } = group.proposals.waiting[0]!;
-    const isGone = termAt(group.raft.log, index) !== term;
-    if (!isGone && since >= before) break;
+    const { index, term } = group.proposals.waiting[0]!;
+    if (termAt(group.raft.log, index) === term) break;
     const { writes, reads } = group.proposals.waiting.shift()!;
-    if (isGone) refuse(node, writes, 'UNAVAILABLE');
-    else endUnknown(writes);`,
+    refuse(node, writes, 'UNAVAILABLE');
+    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
+  expireProposals(node, group, before);`,
       },
     ],
   },

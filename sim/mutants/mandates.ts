@@ -136,7 +136,7 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   }),
   mutant('MANDATE22', 'a forwarded write that times out does not stop a follower’s rounds', {
     file: 'src/node/forwarding/follower.ts',
-    find: '    node.direct.mandate.noteUncertainForward(node.feeds.round);\n    for',
-    replace: '    for',
+    find: '    node.direct.mandate.noteUncertainForward(node.feeds.round);\n    if',
+    replace: '    if',
   }),
 ];

@@ -125,4 +125,44 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+  {
+    id: 'RESP11',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a refusal says LOADING although an earlier write of its pipeline has run',
+    edits: [
+      {
+        file: 'src/node/clients/retry-words.ts',
+        find: 'connection.slots.possibleWrites === 0 && ',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'RESP12',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a write in doubt is answered with LOADING',
+    edits: [
+      {
+        file: 'src/node/clients/reply-writer.ts',
+        find: 'isRetriedByClients(code) && saysLoadingTo(connection, this.#local.outage)',
+        replace:
+          "this.#local.outage.saysLoading && (code === 'UNCERTAIN' || isRetriedByClients(code))",
+      },
+    ],
+  },
+  {
+    id: 'RESP13',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a former leader refuses a write in doubt before a later term has begun',
+    edits: [
+      {
+        file: 'src/node/routing/timeouts.ts',
+        find: 'group.store.appliedTerm > term',
+        replace: 'group.store.appliedTerm >= term',
+      },
+    ],
+  },
 ]);

@@ -191,9 +191,8 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
       },
       {
         file: 'src/node/routing/timeouts.ts',
-        find: 'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {',
-        replace:
-          'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before && group.proposals.waiting[0]!.index > group.install.lastIndex) {',
+        find: 'waiting[at]!.since < before;',
+        replace: 'waiting[at]!.since < before && waiting[at]!.index > group.install.lastIndex;',
       },
     ],
   },

@@ -14,6 +14,7 @@ import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
+import { withLoading } from './outage-reply.ts';
 import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
 import { uniformWorld } from './uniform-world.ts';
 
@@ -171,7 +172,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const hasOperator = members.permille(share) && size >= 3 && !isUniform;
   const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
   const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
-  const tagged = withTagPatterns(whole, streams.stream('stars'));
+  const tagged = withTagPatterns(withLoading(whole, streams), streams.stream('stars'));
   const full = isUniform ? tagged : withSetBacks(tagged, streams.stream('disk-copy'), schedule.off);
   return overrides.faults === null ? full : restrict(full, overrides.faults);
 }

@@ -1,4 +1,4 @@
-/** Restarts one node after the other in order, while Redis clients work at all the others. */
+/** Restarts one node after the other in order, while Redis clients work at all nodes. */
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { isTransferring } from '../../src/node/group.ts';
 import { startScenario } from './directed.ts';
@@ -74,6 +74,36 @@ class Counting {
   }
 }
 
+/** A client of the node that stops. It sends one write after the other, until the node turns it away. */
+class Leaving {
+  readonly faults: string[] = [];
+  readonly #client: ScriptedRedisClient;
+  readonly #command: string;
+  #isWaiting = false;
+  #isOver = false;
+
+  constructor(client: ScriptedRedisClient, command: string) {
+    this.#client = client;
+    this.#command = command;
+  }
+
+  send(): void {
+    for (const reply of this.#client.texts()) {
+      this.#isWaiting = false;
+      this.#isOver = reply.startsWith('-');
+      if (/^-(?!CLUSTERDOWN)/.test(reply)) this.faults.push(`${this.#command}: ${reply}`);
+    }
+    if (this.#isWaiting || this.#isOver || this.#client.isClosed) return;
+    this.#isWaiting = true;
+    this.#client.send([this.#command]);
+  }
+
+  finish(): void {
+    this.send();
+    if (this.#isWaiting) this.faults.push(`${this.#command} has no reply`);
+  }
+}
+
 /** The first wrong reply of each connection. */
 export function restartInOrder(seed: number, { nodes, groups, rounds }: Shape): string[] {
   const settings = { groupCount: groupCountFor(groups) };
@@ -82,12 +112,17 @@ export function restartInOrder(seed: number, { nodes, groups, rounds }: Shape): 
   scenario.converge({ stepUs: 20_000 });
   addJitter(scenario, seed);
   return scenario.world.nodes.flatMap((stopped) => {
-    const clients = scenario.others(stopped).flatMap((id) =>
+    const staying = scenario.others(stopped).flatMap((id) =>
       rounds.map((round, at) => {
         const keys = keysOfAll(scenario, `${stopped}.${id}.${at}.`);
         return new Counting(new ScriptedRedisClient(scenario, id), keys, round);
       }),
     );
+    const own = keysOfAll(scenario, `${stopped}.own.`);
+    const leaving = [...own.map((key) => `INCR ${key}`), `DEL ${own.join('x ')}x`].map(
+      (command) => new Leaving(new ScriptedRedisClient(scenario, stopped), command),
+    );
+    const clients = [...staying, ...leaving];
     const work = (ms: number): void => {
       for (let step = 0; step < ms / STEP_MS; step++) {
         for (const client of clients) {
@@ -101,7 +136,10 @@ export function restartInOrder(seed: number, { nodes, groups, rounds }: Shape): 
     scenario.shutDown(stopped);
     work(24);
     const isBack = (): boolean => (scenario.cluster.node(stopped)?.state.nonce ?? nonce) !== nonce;
-    scenario.until(isBack);
+    scenario.until(() => {
+      for (const client of leaving) client.send();
+      return isBack();
+    });
     // The node gets groups to lead again.
     const hasTransfer = () => scenario.replicas().some(isTransferring);
     const endUs = scenario.nowUs() + scenario.timeouts(8) * 1_000;

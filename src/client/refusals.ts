@@ -25,6 +25,7 @@ const CODE_OF_WORD: ReadonlyMap<string, RefusalCode> = new Map([
   ['NOAUTH', 'AUTH_REQUIRED'],
   ['WRONGPASS', 'AUTH_FAILED'],
   ['NOPERM', 'FORBIDDEN'],
+  ['LOADING', 'UNAVAILABLE'],
   ['CLUSTERDOWN', 'UNAVAILABLE'],
   ['TRYAGAIN', 'UNAVAILABLE'],
   ['REFUSED', 'UNAVAILABLE'],

@@ -162,6 +162,12 @@ const FIRST_LEVELS = {
   scriptEffects: 7,
   /** [JSON documents](../develop/json.md), and rights for commands with a dot in their names. */
   json: 7,
+  /** The setting `outage-reply`. */
+  outageReply: 7,
+  /** At a full quota, [the writes that follow a pop](../develop/queues.md#a-full-quota) may use half of the margin. */
+  marginAfterPop: 7,
+  /** The scripts that only EVAL has loaded take little room from keys. */
+  fewQueuedScripts: 7,
 };
 
 /** The first feature level that has each capability. */

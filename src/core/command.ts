@@ -24,6 +24,8 @@ export const COMMAND_FLAG = {
   NO_GROWTH: 2,
   /** From feature level 5 on: the key says who sent it, for the audit trail (commands/audit). */
   AUTHOR: 4,
+  /** From feature level 7 on: a queue's worker has sent these COMMANDS. They may use half of the margin. */
+  AFTER_POP: 8,
 } as const;
 
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */

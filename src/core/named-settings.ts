@@ -7,7 +7,8 @@
  * 1. Such rows ascend by field. They end a list of changes, a formation and a snapshot's head.
  * 2. A formation and a head hold only the values that are not usual, so most have no row.
  * 3. Below level 5 nothing is stored, and the values are NAMED_BEFORE. A cluster that is upgraded
- *    keeps those, while one that forms at level 5 starts with USUAL_NAMED.
+ *    keeps those, while one that forms at level 5 starts with USUAL_NAMED. A new cluster's formation
+ *    stores those values of INITIAL_NAMED that its level knows.
  * 4. Fields, bounds and usual values are part of the format.
  * 5. Nothing that is stored or applied below the level of a row shows that the row exists.
  */
@@ -21,6 +22,7 @@ import { VALUE_BYTES_MAX } from './setting-kinds.ts';
 import {
   type AllValues,
   acceptedValue,
+  defaultOf,
   type SETTING_ROWS,
   SETTING_TABLE,
   type Setting,
@@ -64,6 +66,7 @@ const valuesBy = (choose: (row: Row) => unknown): NamedSettings =>
   Object.fromEntries(NAMED_KEYS.map((key) => [key, choose(ROWS[key])])) as NamedSettings;
 
 export const USUAL_NAMED = valuesBy(({ usual }) => usual);
+export const INITIAL_NAMED = valuesBy(defaultOf);
 export const NAMED_BEFORE = valuesBy(({ usual, before }) => before ?? usual);
 
 export const isNamedKey = (name: string): name is NamedKey => Object.hasOwn(ROWS, name);

@@ -33,6 +33,8 @@ interface Row {
   readonly kind: Kind<unknown>;
   /** The default. Null: it depends on the cluster, and the summary says how. */
   readonly usual: unknown;
+  /** What a new cluster gets, if not `usual`. An upgraded cluster has `usual`, which is part of the format. */
+  readonly initial?: unknown;
   /** How a cluster below level 5 behaves, if not as `usual` says. */
   readonly before?: unknown;
   /** The first feature level at which it can be set: a capability, or 0 for every level. */
@@ -157,6 +159,9 @@ export const SETTING_ROWS = {
   followerRole: { name: 'follower-role', kind: choice('master', 'replica'), usual: 'master',
     level: SINCE.sentinelControl, store: 'named', field: 281, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#reading-from-replicas',
     summary: 'The role that a follower reports in INFO, ROLE and HELLO. A follower serves every command in either role' },
+  outageReply: { name: 'outage-reply', kind: choice('clusterdown', 'loading'), usual: 'clusterdown', initial: 'loading',
+    level: SINCE.outageReply, store: 'named', field: 290, restore: null, standby: 'copied', page: 'develop/redis.md#outages',
+    summary: 'The error that Redis clients get during an outage. Celery and RQ outlive only loading. An upgraded cluster may still have the value clusterdown' },
   tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
     level: SINCE.tagPatterns, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
     summary: 'Keys that start with the same match of a pattern stay in one group' },
@@ -221,6 +226,9 @@ export type Assignment = readonly [setting: Setting, value: SettingValue];
 export const SETTING_TABLE: readonly Setting[] = (Object.keys(SETTING_ROWS) as SettingKey[]).map(
   (key) => ({ key, ...SETTING_ROWS[key] }),
 );
+
+/** The default that a new cluster gets. */
+export const defaultOf = ({ initial, usual }: Setting): unknown => initial ?? usual;
 
 export const isCopied = ({ standby }: Setting): boolean => standby.startsWith('copied');
 

@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
+import { INITIAL_NAMED } from '../core/named-settings.ts';
 import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { isFormed } from '../core/raft/configurations.ts';
 import { initialSettings } from '../core/setting-stores.ts';
@@ -102,7 +103,10 @@ function newDaemon(listeners: Listeners, directory: string, { log, groups }: Nod
       ids: [ID],
       addresses: new Map([[ID, `${HOST}:${listeners.ports.port}`]]),
       server: `${SERVICE}/${VERSION}`,
-      settings: initialSettings(DEFAULT_SETTINGS, { quota: defaultQuotaBytes(groups), ...asked }),
+      settings: initialSettings(
+        { ...DEFAULT_SETTINGS, named: INITIAL_NAMED },
+        { quota: defaultQuotaBytes(groups), ...asked },
+      ),
       replicas: 1,
     },
     listeners,

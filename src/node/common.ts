@@ -49,6 +49,8 @@ export type ProposalFailure = Refusal | 'no-room' | 'disk-full' | 'lost';
 /** A graceful stop (lifecycle/stopping.ts). */
 export interface Stopping {
   readonly transferUntil: Millis;
+  /** Both are null until the node begins to close. Busy connections stay open until `refuseUntil`. */
+  refuseUntil: Millis | null;
   closeUntil: Millis | null;
 }
 
@@ -137,3 +139,10 @@ export function failNode(node: CommonView, failure: Failure): void {
 /** A closing node refuses new requests. */
 export const isClosing = (stopping: Stopping | null): boolean =>
   stopping !== null && stopping.closeUntil !== null;
+
+/** A closing node needs this long to send its last replies. */
+export const LAST_REPLIES_MS = 100;
+
+/** The node stops in a moment, so its requests can wait no longer. */
+export const isAboutToStop = ({ stopping, now }: CommonView): boolean =>
+  isClosing(stopping) && now >= stopping!.closeUntil! - LAST_REPLIES_MS;

@@ -64,6 +64,8 @@ export interface NodeConfig extends RaftTuning {
   readonly balanceMs: number;
   /** The users until the cluster has some, as core/access/record.ts has them. Empty: only `default`. */
   readonly firstUsers: string;
+  /** Whether the node says LOADING until it knows the cluster's present settings (routing/outage.ts). */
+  readonly saysLoadingAtStart: boolean;
   readonly segmentBytes: number;
   /** With less free disk space than this, commands that grow the state are refused. */
   readonly diskReserveBytes: number;
@@ -168,6 +170,7 @@ export const NODE_DEFAULTS = {
   capacityBytes: 0,
   balanceMs: 500,
   firstUsers: '',
+  saysLoadingAtStart: false,
   electionTimeoutMs: 500,
   heartbeatMs: 100,
   appendBytesMax: MIB,
@@ -221,7 +224,7 @@ export const NODE_DEFAULTS = {
   forwardKeptBytesMax: 256 * MIB,
   turnValueBytesMax: 256 * MIB,
   turnWorkMax: 4 * MIB,
-  parkedMax: 10_000,
+  parkedMax: 100_000,
   waitingBytesMax: 64 * MIB,
   subscriptionBytesMax: 256 * MIB,
   messageBytesMax: 64 * MIB,

@@ -139,6 +139,7 @@ export class Node implements NodeDriver {
           takesWords: () => takesWords(state),
           members: () => listMembers(state),
           secretWord: () => ports.entropy.word(),
+          outage: { saysLoading: config.saysLoadingAtStart, isStarting: true },
           directory: directoryServer(() => state),
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),

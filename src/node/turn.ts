@@ -37,6 +37,7 @@ import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
 import { detectPause } from './replication/freshness.ts';
 import { persistRecords } from './replication/persist.ts';
 import { sendReplies } from './requests/replies.ts';
+import { followOutage } from './routing/outage.ts';
 import { routeRequests } from './routing/route-requests.ts';
 import { expireRequests } from './routing/timeouts.ts';
 import { followUsers, invalidateStaleUsers } from './routing/users.ts';
@@ -92,6 +93,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
     applySettings(node); // put changed settings into effect
     followUsers(node); // put changed users into effect
     followMembers(node); // and changed members
+    followOutage(node); // choose the error word for outages
   }
   permitReads(node); // tell the reader what it may answer
 

@@ -60,6 +60,7 @@ import { Watch } from './log/state-changes.ts';
 import { FlagWatch } from './members/flag-watch.ts';
 import { RevocationHost } from './members/revocation-host.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
+import { SavedOutage } from './members/saved-outage.ts';
 import { loadRoster } from './members/saved-roster.ts';
 import { type Collector, openCollector } from './memory/collector.ts';
 import { warnOfSmallHeap } from './memory/heap.ts';
@@ -161,6 +162,7 @@ export class Daemon {
   readonly #watch: Watch;
   readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
+  readonly #outage: SavedOutage;
   readonly #flags: FlagWatch;
   readonly #refusals: RefusalWatch;
   readonly #revocations: RevocationHost | null;
@@ -179,8 +181,10 @@ export class Daemon {
     this.#options = options;
     this.tls = options.tls ?? null;
     const { listeners, directory, log } = options;
+    this.#outage = new SavedOutage(directory, log, options.config);
     const config = {
       ...options.config,
+      saysLoadingAtStart: this.#outage.saysLoadingAtStart,
       capacityBytes: options.config.capacityBytes || capacityBytes(memoryLimitBytes()),
       savedRoster: loadRoster(directory, log),
       arePeersCertified: this.tls?.isRequiredOfPeers ?? false,
@@ -285,7 +289,8 @@ export class Daemon {
     this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
-    await Promise.all([this.#roster.close(), this.#revocations?.close(), this.#disk.close()]);
+    const files = [this.#roster.close(), this.#outage.close(), this.#revocations?.close()];
+    await Promise.all([...files, this.#disk.close()]);
   }
 
   #build(config: NodeConfig): { readonly node: Node; readonly driver: NodeDriver } {
@@ -467,6 +472,7 @@ export class Daemon {
   #afterHousekeeping(now: number): void {
     this.#watch.look(now);
     this.#roster.look(now);
+    this.#outage.look(this.node.state);
     if (now >= this.#flags.lookAt) this.#flags.look(now);
     if (now >= this.#refusals.lookAt) this.#refusals.look(now);
     this.#revocations?.look(now);

@@ -5,6 +5,7 @@
  *    have done all that needs no timer, such as committing a write.
  * 2. Nothing here reads a real clock. The same seed and the same calls give the same run.
  */
+
 import { createHash } from 'node:crypto';
 import { calmWorldConfig, type WorldConfig } from '../../sim/world/config.ts';
 import { simulatedEtcdFiles } from '../../sim/world/etcd-files.ts';
@@ -14,6 +15,7 @@ import type { ClientSink } from '../../sim/world/net-connection.ts';
 import { World } from '../../sim/world/world.ts';
 import { type NodeId, nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
+import { INITIAL_NAMED } from '../core/named-settings.ts';
 import { lastIndex } from '../core/raft/log.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
@@ -267,7 +269,8 @@ export class Nodes {
       ids,
       addresses: new Map(ids.map((each) => [each, this.#options.address])),
       server: `${SERVICE}/${VERSION}`,
-      settings: { ...DEFAULT_SETTINGS, groupCount },
+      settings: { ...DEFAULT_SETTINGS, groupCount, named: INITIAL_NAMED },
+      saysLoadingAtStart: true,
       replicas: ids.length,
       // Leaders change only when a test asks for it.
       balanceMs: 0,

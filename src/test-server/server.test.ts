@@ -91,7 +91,7 @@ describe('nodes', () => {
   test('without a quorum they refuse, and they keep their data through a stop of all', async () => {
     await ask(cluster, 'SET key value');
     for (const node of [1, 2]) await cluster.stop(node);
-    expect(await ask(cluster, 'GET key')).toMatch(/^error CLUSTERDOWN/);
+    expect(await ask(cluster, 'GET key')).toMatch(/^error LOADING/);
     await expect(cluster.stop()).rejects.toMatchObject({ code: 'NO_LEADER' });
     await cluster.stop(3);
     expect(await ask(cluster, 'GET key')).toBe(CLOSED);

@@ -24,7 +24,8 @@ export class ClusterConnection {
 
   /** Tries each address once, so that a wrong one fails at once. `flag` names the cluster. */
   async open(flag: string): Promise<void> {
-    await this.#caller.call([['PING']], { isRepeatable: true }).catch((error) => {
+    // A node that is starting refuses PING, but it can be reached.
+    await this.#caller.call([['ECHO', '']], { isRepeatable: true }).catch((error) => {
       if (!(error instanceof Unserved)) throw error;
       if (error.code === 'TLS_FAILED') throw new AccessError(error.code, error.detail);
       const message = `no node can be reached (${error.reasons}). Name the cluster with ${flag}.`;

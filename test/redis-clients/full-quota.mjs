@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 
-const UNAVAILABLE = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /;
+const UNAVAILABLE = /^(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /;
 const connection = { host: '127.0.0.1', port: Number(process.argv[2]) };
 const queue = new Queue('full', { connection });
 const KINDS = [{}, { priority: 5 }, { delay: 1 }, { attempts: 2, backoff: 1 }];

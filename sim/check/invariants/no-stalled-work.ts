@@ -18,7 +18,11 @@
 
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
-import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
+import {
+  type ForwardStream,
+  isCrowded,
+  outlastsSilence,
+} from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
@@ -80,7 +84,8 @@ export class StalledWorkCheck {
 
   #checkParked(node: NodeState, route: Route): void {
     const { parked, stream } = route.routing;
-    const isHeld = route.replica !== null && holdsPatientRequests(route.replica);
+    const isHeld =
+      isCrowded(node, route) || (route.replica !== null && holdsPatientRequests(route.replica));
     const leader = leaderOf(node, route);
     if (leader === null || isHeld || !node.connections.logins.users.isKnown) {
       this.#led.delete(parked);

@@ -15,6 +15,7 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { findGroup } from '../../../src/node/common.ts';
+import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
 import type { Requester } from '../../../src/node/requester.ts';
 import type { Rows } from '../../../src/node/requests/batch.ts';
@@ -129,7 +130,9 @@ export function checkAnswered(
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (!slots.isOpen(slot) || isWaiting(protocol, slot)) continue;
       const waitedMs = now - Math.floor(slots.since[slots.at(slot)]! / 1_000);
-      if (waitedMs > limitMs && waitedMs - pausedMs(waitedMs) > limitMs) {
+      const isInDoubt = connections.outage.saysLoading && slots.possibleWrites > 0;
+      const mostMs = limitMs + (isInDoubt ? DOUBT_TIMEOUTS * config.requestTimeoutMs : 0);
+      if (waitedMs > mostMs && waitedMs - pausedMs(waitedMs) > mostMs) {
         violate('liveness', `node ${config.id} left a request open for ${waitedMs} ms`);
       }
       break;
@@ -144,12 +147,10 @@ export function checkAnswered(
 const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | undefined)[] =>
   [
     routing.parked,
-    replica?.proposals.waiting,
     replica?.readRounds.safe,
     replica?.readRounds.stale,
     isSwept ? replica?.readRounds.expiring : [],
     replica?.readRounds.requested,
-    routing.stream?.outstanding,
     routing.stream?.held.batches,
   ].map((rows) => rows?.[0]?.since);
 
@@ -157,11 +158,23 @@ const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | unde
 export function checkRequestTimeouts(node: NodeState): void {
   const { config, routes, now, nextSweep, phase, requestTimeout } = node;
   if (phase !== 'serving') return;
+  const patienceMs = requestTimeout.patienceMs();
+  const doubtMs = node.connections.outage.saysLoading
+    ? DOUBT_TIMEOUTS * config.requestTimeoutMs
+    : 0;
+  const check = (since: number | undefined, limitMs: number): void => {
+    if (now - (since ?? now) <= limitMs + SWEEP_MS) return;
+    violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
+  };
   for (const route of routes) {
-    for (const since of oldestOf(route, nextSweep === now + SWEEP_MS)) {
-      if (now - (since ?? now) <= requestTimeout.patienceMs() + SWEEP_MS) continue;
-      violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
-    }
+    for (const since of oldestOf(route, nextSweep === now + SWEEP_MS)) check(since, patienceMs);
+    // Only writes whose leader was lost may wait longer.
+    const { replica, routing } = route;
+    const [proposed, stream] = [replica?.proposals.waiting[0], routing.stream];
+    const isLed = replica?.raft.leading !== null && replica?.raft.currentTerm === proposed?.term;
+    check(proposed?.since, isLed ? patienceMs : Math.max(patienceMs, doubtMs));
+    const wasLost = (stream?.leaderMissedAt ?? null) !== null;
+    check(stream?.outstanding[0]?.since, wasLost ? Math.max(patienceMs, doubtMs) : patienceMs);
   }
 }
 

@@ -74,7 +74,9 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const isId = operation === OPERATION.OPEN_SESSION && value.length === 8;
   if ((!rule.hasValue && value !== '' && !isId) || databaseOf(command, settings) >= DATABASES)
     return false;
-  const rest = operation === OPERATION.COMMANDS ? flags & ~COMMAND_FLAG.NO_GROWTH : flags;
+  const afterPop = settings.featureLevel >= SINCE.marginAfterPop ? COMMAND_FLAG.AFTER_POP : 0;
+  const rest =
+    operation === OPERATION.COMMANDS ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop) : flags;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }
 

@@ -277,6 +277,7 @@ export class ReferenceStore {
   #write(command: TextCommand, run: (draft: Draft) => Answer): Answer {
     const draft = new Draft(this);
     draft.database = databaseOf(command, this.settings);
+    draft.request.isAfterPop = (command.flags & COMMAND_FLAG.AFTER_POP) !== 0;
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     for (const { database, old } of draft.ended) this.#release(database, old);
@@ -305,6 +306,7 @@ export class ReferenceStore {
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
       const ceiling = this.etcd.ceilingOfOthers(quotaBytes);
       if (bytes <= ceiling + (draft.request.hasMargin ? margin : 0)) return result;
+      if (draft.request.isAfterPop && bytes <= ceiling + Math.floor(margin / 2)) return result;
       throw new Stopped(STATUS.QUOTA_EXCEEDED);
     } catch (thrown) {
       if (!(thrown instanceof Stopped)) throw thrown;

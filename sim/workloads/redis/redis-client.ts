@@ -26,9 +26,9 @@ const REDIS_EVENT = eventKind('redis');
 /** Bounds the client's share of a run's cost. */
 const REQUESTS_MAX = 600;
 const IN_FLIGHT_MAX = 24;
-const REFUSALS = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|OOM|MISCONF|ERR FEATURE_LEVEL_TOO_LOW) /;
+const REFUSALS = /^(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|OOM|MISCONF|ERR FEATURE_LEVEL_TOO_LOW) /;
 
-const RETRIED = /^(CLUSTERDOWN|TRYAGAIN) /;
+const RETRIED = /^(LOADING|CLUSTERDOWN|TRYAGAIN) /;
 const WRITES = /^(SET|DEL|INCR|APPEND)/;
 
 export interface RedisClientOptions {

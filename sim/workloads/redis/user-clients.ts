@@ -24,7 +24,8 @@ const USER_EVENT = eventKind('user');
 const INTERVALS_MS = [0, 0, 60, 200];
 const REQUESTS_MAX = 300;
 const DENIED = /^(NOPERM|WRONGPASS) /;
-const NO_VERDICT = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN|NOAUTH|OOM|MISCONF|ERR FEATURE_LEVEL)/;
+const NO_VERDICT =
+  /^(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN|NOAUTH|OOM|MISCONF|ERR FEATURE_LEVEL)/;
 
 /** A client on one connection, with one request at a time. */
 interface Client {

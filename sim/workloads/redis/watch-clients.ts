@@ -140,7 +140,7 @@ export class WatchClients {
     const asked = [watch.check.committed()];
     const begin = (reply: RespReply): void => {
       if (reply.kind === '+') watch.running = { reader: new WatchReader(), asked };
-      else if (!/^(CLUSTERDOWN|REFUSED|TRYAGAIN) /.test(textOf(reply)!)) {
+      else if (!/^(LOADING|CLUSTERDOWN|REFUSED|TRYAGAIN) /.test(textOf(reply)!)) {
         violate('watch', `a watch is refused: ${textOf(reply)}`);
       }
     };

@@ -7,7 +7,7 @@ import type { Failure } from '../../base/errors.ts';
 import { exactSizeText } from '../../base/quantities.ts';
 import { addressText } from '../../client/address.ts';
 import { writeAddress } from '../../core/roster/record.ts';
-import { findSetting, settingText } from '../../core/setting-table.ts';
+import { defaultOf, findSetting, settingText } from '../../core/setting-table.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import {
@@ -81,7 +81,7 @@ function valueText(option: Option, value: unknown, flags: ServeFlags): string | 
   const name = option.name();
   const setting = findSetting(name);
   if (setting !== null) {
-    const usual = name === 'quota' ? defaultQuotaBytes(flags.settings.groups) : setting.usual;
+    const usual = name === 'quota' ? defaultQuotaBytes(flags.settings.groups) : defaultOf(setting);
     return (value ?? usual) === null ? null : settingText(setting, value ?? usual);
   }
   if (name === 'peers') return flags.peers.map((it) => `${writeAddress(it)}:${it.id}`).join();

@@ -196,4 +196,9 @@ function judgeVersions(
   } else if (level > 0 && versions.size === 1) {
     to.note('versions', null, `${examined[0]!.version}, feature level ${level}`);
   }
+  if (examined.some(({ couldSayLoading }) => couldSayLoading)) {
+    const detail =
+      'Redis clients get CLUSTERDOWN in an outage, and workers of Celery and RQ exit on it';
+    to.find('OUTAGE_REPLY_OLD', null, detail);
+  }
 }

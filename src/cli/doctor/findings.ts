@@ -51,6 +51,7 @@ export const FINDINGS = {
   TLS_MODES_DIFFER: ['certificates', 'warning', 'Restart the nodes with the same --tls, one at a time.'],
   VERSIONS_DIFFER: ['versions', 'warning', 'Upgrade the older nodes, one at a time.'],
   LEVEL_LOW: ['versions', 'warning', raiseLevelText('LEVEL')],
+  OUTAGE_REPLY_OLD: ['versions', 'warning', 'Run `kv config set outage-reply loading`, unless a program of yours looks for the word CLUSTERDOWN or TRYAGAIN.'],
   GROUP_UNAVAILABLE: ['groups', 'error', 'Start the missing nodes on their original directories. Do not empty any directory.'],
   HEALING_STOPPED: ['groups', 'warning', 'Start the dead nodes, add a node, or take those that are gone for good out with `kv member remove`.'],
   HEALING_PAUSED: ['groups', 'warning', 'Run `kv group resume-healing` when the maintenance is over.'],

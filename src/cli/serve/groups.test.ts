@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { INITIAL_NAMED } from '../../core/named-settings.ts';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
@@ -20,7 +21,10 @@ test('the flags of groups reach the node, which has one more group for the catal
   const config = nodeConfigOf(flags, '1');
   expect(config).toMatchObject({ zone: 'eu-1a', replicas: 5, healAfterMs: 5_400_000 });
   expect(config.settings.groupCount).toBe(13);
-  expect(nodeConfigOf(serveFlagsOf('--groups', '1'), '1').settings).toEqual(DEFAULT_SETTINGS);
+  expect(nodeConfigOf(serveFlagsOf('--groups', '1'), '1').settings).toEqual({
+    ...DEFAULT_SETTINGS,
+    named: INITIAL_NAMED,
+  });
 });
 
 test('groups share the default quota, and each has one that is named', () => {

@@ -3,6 +3,7 @@
 import { hostname } from 'node:os';
 import type { NodeId } from '../../base/units.ts';
 import { addressText, isLoopback } from '../../client/address.ts';
+import { INITIAL_NAMED } from '../../core/named-settings.ts';
 import { writeAddress } from '../../core/roster/record.ts';
 import { initialSettings } from '../../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
@@ -37,6 +38,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     settings: initialSettings(
       {
         ...DEFAULT_SETTINGS,
+        named: INITIAL_NAMED,
         quotaBytes: defaultQuotaBytes(groups),
         awaitsRestore: flags.awaitRestore,
       },

@@ -8,6 +8,7 @@ import { isNamedKey, NAMED_SETTINGS } from '../../core/named-settings.ts';
 import { integer } from '../../core/setting-kinds.ts';
 import {
   type Assignment,
+  defaultOf,
   parseSetting,
   SETTING_TABLE,
   type Setting,
@@ -25,9 +26,9 @@ const NEW_LEVELS = integer(SINCE.commandWords, FEATURE_LEVEL_MAX);
 export const serveSettingOptions = (): Option[] => SETTING_TABLE.map(optionOf);
 
 function optionOf(setting: Setting): Option {
-  const { key, name, usual, summary } = setting;
+  const { key, name, summary } = setting;
   const kind = key === 'featureLevel' ? NEW_LEVELS : setting.kind;
-  const usualText = settingText(setting, usual ?? '');
+  const usualText = settingText(setting, defaultOf(setting) ?? '');
   const help = summary[0]!.toLowerCase() + summary.slice(1);
   const option = new Option(
     `--${name} <${kind.noun}>`,

@@ -1,9 +1,9 @@
 /**
  * Our error codes in Redis' words.
  *
- * Clients act on an error's first word, and some retry after CLUSTERDOWN and TRYAGAIN. So an error
- * after which the command may have been applied always starts with UNCERTAIN. Some retry the whole
- * pipeline, so a refusal starts with REFUSED if later writes may run.
+ * Clients act on an error's first word, and some retry after LOADING, CLUSTERDOWN and TRYAGAIN.
+ * So an error after which the command may have been applied always starts with UNCERTAIN. Some retry
+ * the whole pipeline, so a refusal starts with REFUSED if later writes may run.
  */
 import { assert } from '../../base/assert.ts';
 import { ERROR_CODES, type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
@@ -50,6 +50,10 @@ export const failureText = (code: ErrorCode): string => TEXTS.get(code)!;
 
 export const isRetriedByClients = (code: ErrorCode): boolean =>
   WORDS[code] === 'CLUSTERDOWN' || WORDS[code] === 'TRYAGAIN';
+
+/** The text of such an error, with the only word after which redis-py tries again. */
+export const loadingText = (code: ErrorCode): string =>
+  failureText(code).replace(/^\w+/, 'LOADING');
 
 /** The text of such an error, with a word that no client retries by itself. */
 export const refusalText = (code: ErrorCode): string =>

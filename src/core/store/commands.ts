@@ -61,8 +61,10 @@ export function execute(
 ): void {
   const isHolding = state.scratch.transaction.draft.held !== null;
   if (isHolding && view.operation !== OPERATION.COMMANDS) releaseKey(state);
+  const { flags } = view;
   const isEarly =
-    (view.flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < SINCE.auditTrail;
+    ((flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < SINCE.auditTrail) ||
+    ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && state.settings!.featureLevel < SINCE.marginAfterPop);
   if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {

@@ -8,7 +8,7 @@ import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../command.ts';
 import { AUTHOR_BYTES_MAX } from '../commands/audit/record.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
-const { SESSION, NO_GROWTH, AUTHOR } = COMMAND_FLAG;
+const { SESSION, NO_GROWTH, AUTHOR, AFTER_POP } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
 /** The flags that each operation allows; UNKNOWN if the operation is not a write. */
@@ -22,7 +22,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
-  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR;
+  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.EVICT] = 0;
   table[OPERATION.ETCD] = 0;

@@ -28,6 +28,7 @@ function incompletenessAt({ groups, routes }: AdminView): string | null {
 
 export function serverStatus(node: AdminView): ServerStatus {
   const { config, connections, groups, routes } = node;
+  const { outage } = connections;
   const figures = routes.map(figuresOf);
   const sum = (at: number): number => figures.reduce((all, it) => all + (it.databases[at] ?? 0), 0);
   const first = routes[CATALOG_GROUP]?.replica ?? undefined;
@@ -38,7 +39,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     syncedReplicas: syncedReplicas(routes),
     isDurable: (first?.store.settings?.durability ?? 'unsafe') !== 'unsafe',
     appliedIndex: first?.store.appliedIndex ?? 0,
-    isLoading: node.phase !== 'serving',
+    isLoading: node.phase !== 'serving' || (outage.isStarting && outage.saysLoading),
     isCutOff: isCutOff(node),
     leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
     incompleteness: () => incompletenessAt(node),

@@ -18,6 +18,7 @@ import type { Millis, NodeId } from '../../base/units.ts';
 import { mayMonitor } from '../../core/access/check.ts';
 import { type Estimate, ProtocolOut } from '../../core/protocol/requests.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
+import type { Outage } from '../../core/protocol/resp/server.ts';
 import { isResumable } from '../../core/protocol/state.ts';
 import { commandRow } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
@@ -51,7 +52,9 @@ import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
 import { ReplySender } from './reply-sender.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
+import { isRedisClient } from './retry-words.ts';
 import { SEVERAL, SLOT } from './slots.ts';
+import { WorkerHosts } from './worker-hosts.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
@@ -60,6 +63,8 @@ const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
 
 export class Connections {
   readonly out: ProtocolOut;
+  readonly outage: Outage;
+  readonly workers = new WorkerHosts();
   readonly stages: SlowStages;
   readonly admission: Admission;
   readonly intake: Intake;
@@ -99,6 +104,7 @@ export class Connections {
   }) {
     this.out = new ProtocolOut(options.local, clientsOf(this, options.net, options.nodeId));
     this.out.estimate = options.estimate;
+    this.outage = options.local.outage;
     this.admission = new Admission(options.net);
     this.logins = new Logins(this, options.access);
     this.loans = new Loans(this, options.reader ?? null);
@@ -173,6 +179,7 @@ export class Connections {
     this.intake.forget(connection);
     this.sender.forget(connection);
     this.loans.forget(connection);
+    if (connection.isWorker) this.workers.forget(connection);
     this.#activity.monitors.connections.delete(id);
     const { resp, http } = connection.protocol;
     if (http !== null) this.http.forget(connection, http);
@@ -301,6 +308,15 @@ export class Connections {
 
   get hasReplies(): boolean {
     return this.#dirty.length > 0 || this.out.ready.length > 0;
+  }
+
+  /** Whether a Redis client waits for a reply in a pipeline whose writes may have run. */
+  get hasOpenRedisWrites(): boolean {
+    for (const connection of this.#rows.values()) {
+      const { pending, possibleWrites } = connection.slots;
+      if (pending > 0 && possibleWrites > 0 && isRedisClient(connection)) return true;
+    }
+    return false;
   }
 
   /** The request was proposed or forwarded. If it is lost now, its outcome is unknown. */

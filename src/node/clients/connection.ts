@@ -69,6 +69,10 @@ export interface Connection {
   /** These two are for a native client. A Redis client has them in its protocol state. */
   database: number;
   lastCommand: number;
+  /** It has sent a blocking pop (worker-hosts.ts). */
+  isWorker: boolean;
+  /** It may have taken an element that it has not pushed to a list yet (requests/after-pop.ts). */
+  mayHoldElement: boolean;
   /** Null until it has sent a read that the reader could answer. */
   borrower: Borrower | null;
 }
@@ -111,13 +115,19 @@ export function newConnection(requester: Requester, now: Millis, address: string
     bytesOut: 0,
     database: 0,
     lastCommand: 0,
+    isWorker: false,
+    mayHoldElement: false,
     borrower: null,
   };
 }
 
 export function noteHeard(connection: Connection, now: Millis): void {
   connection.heardAt = now;
-  connection.firstSlotHeard = connection.slots.tail;
+  const { slots, protocol } = connection;
+  connection.firstSlotHeard = slots.tail;
+  // A client that has all its replies begins a new pipeline (retry-words.ts, rule 5).
+  const isAnswered = slots.head >= connection.requests;
+  if (isAnswered && protocol.tail.used + protocol.backlog.length === 0) slots.possibleWrites = 0;
 }
 
 export function noteReplies(connection: Connection, bytes: number, now: Millis): void {

@@ -6,7 +6,9 @@
  * 2. Other replies are written to an arena. Only one of the two places has pending bytes at a time.
  * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
+
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { REPLIES } from '../../core/commands/replies.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
@@ -34,6 +36,7 @@ import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import { Latencies } from '../metrics/latencies.ts';
 import type { Connection } from './connection.ts';
 import { type ReplyCounter, resultError } from './reply-counter.ts';
+import { saysLoadingTo } from './retry-words.ts';
 import { SLOT, type Slots } from './slots.ts';
 
 /** This many pending RESP bytes are sent before the next reply, because a growing arena copies them. */
@@ -180,7 +183,11 @@ export class ReplyWriter {
       answers.result(reply, slots.command[at]!, slots.lane[at]!, slots.row[at]!);
       this.#note(slots, at);
     } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
-    else answers.failure(slots.failure[at]!.code, slots.failure[at]!.detail);
+    else {
+      const { code, detail } = slots.failure[at]!;
+      const isLoading = isRetriedByClients(code) && saysLoadingTo(connection, this.#local.outage);
+      answers.failure(code, detail, isLoading);
+    }
     const from = arena.start + before;
     // Only the last page of KEYS has a reply, and a long EXEC gets its reply later.
     if (from === arena.used) return;

@@ -1,18 +1,25 @@
 /**
  * Decides whether a refusal may start with a word that Redis clients retry by themselves.
  *
- * go-redis sends a whole pipeline again if its first reply is CLUSTERDOWN or TRYAGAIN. So such a word
- * promises that no later write that the client has already sent has run or will run.
+ * go-redis sends a whole pipeline again if its first reply is LOADING, CLUSTERDOWN or TRYAGAIN. So
+ * such a word promises that no later write that the client has already sent has run or will run.
  *
  * 1. The refusal starts with REFUSED if a later write has run or may run, or if input is unparsed.
  * 2. The rest of a pipeline may still be in the network. So the refusal waits until the connection
  *    has been silent for a while. If more arrives first, it starts with REFUSED.
  * 3. It need not wait if nothing more can run: the connection or the node is closing.
+ * 4. redis-py sends a whole pipeline again if any of its replies is LOADING. So that word also promises
+ *    that no earlier write of the pipeline has run. If one may have, the refusal keeps the word
+ *    CLUSTERDOWN or TRYAGAIN, after which redis-py does not retry.
+ * 5. A pipeline ends when the client has been sent all its replies and has begun no further command.
  */
+
 import { errorRow } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
+import type { Outage } from '../../core/protocol/resp/server.ts';
 import { commandRow } from '../../core/protocol/wire.ts';
 import { isRead } from '../../core/types.ts';
+import { HTTP_ADDRESS } from '../config.ts';
 import type { Connection } from './connection.ts';
 import { SLOT, type Slots } from './slots.ts';
 
@@ -43,3 +50,11 @@ export function hasUnseenInput(
   if (isHalfClosed || now - heardAt >= SILENCE_MS) return false;
   return slot < firstSlotHeard || 'wait';
 }
+
+/** The node's own connections for HTTP are no clients of Redis. */
+export const isRedisClient = ({ protocol, address }: Connection): boolean =>
+  protocol.resp !== null && address !== HTTP_ADDRESS;
+
+/** Whether a refusal that clients retry starts with LOADING (rule 4). */
+export const saysLoadingTo = (connection: Connection, { saysLoading }: Outage): boolean =>
+  saysLoading && connection.slots.possibleWrites === 0 && isRedisClient(connection);

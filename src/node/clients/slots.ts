@@ -7,12 +7,16 @@
  * A slot's number counts from the connection's first request and never wraps; its row in the ring
  * is number & mask. Replies leave from the head; one that is done early waits for those before it.
  */
+
 import { assert } from '../../base/assert.ts';
+import { errorRow } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Reply } from '../../core/commands/replies.ts';
 import type { Trace } from '../../core/protocol/resp/activity/slow-log.ts';
+import { commandRow } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
+import { isRead } from '../../core/types.ts';
 
 export const SLOT = {
   PENDING: 0,
@@ -34,6 +38,12 @@ export const SLOT = {
 export const SEVERAL = 0xffff;
 
 const ROWS_INITIAL = 16;
+
+/** By command byte: 1 for a write. */
+const WRITES = Uint8Array.from({ length: 256 }, (_, command) => {
+  const operation = commandRow(command)?.operation ?? 0;
+  return Number(operation !== 0 && !isRead(operation));
+});
 
 export class Slots {
   head = 0;
@@ -60,6 +70,8 @@ export class Slots {
   tag = new Uint16Array(ROWS_INITIAL);
   trace: (Trace | null)[] = new Array(ROWS_INITIAL).fill(null);
 
+  /** The writes of the client's current pipeline that have run or may run, whether answered or not. */
+  possibleWrites = 0;
   /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
   /** By group: the newest slot with a part that has run there. */
@@ -124,6 +136,7 @@ export class Slots {
     const at = slot & (this.seq.length - 1);
     this.seq[at] = seq;
     this.command[at] = command;
+    this.possibleWrites += WRITES[command]!;
     this.flags[at] = flags;
     this.since[at] = since;
     this.state[at] = SLOT.PENDING;
@@ -147,6 +160,8 @@ export class Slots {
     const at = this.at(slot);
     this.state[at] = SLOT.FAILED;
     this.failure[at] = failure;
+    const isRefused = errorRow(failure.code).outcome === 'not-applied';
+    if (isRefused) this.possibleWrites -= WRITES[this.command[at]!]!;
     this.dropParts(slot);
   }
 

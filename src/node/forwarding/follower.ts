@@ -11,7 +11,8 @@
  * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While
  *    the window is full, later batches wait here and clients that write are not read
  *    (back-pressure.ts).
- * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused.
+ * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused. Those of
+ *    patient clients are parked before that (to-leader.ts).
  * 6. Most reads do not enter the stream (follower-reads.ts).
  */
 
@@ -52,6 +53,7 @@ import {
   holdRead,
   recallReads,
 } from './follower-reads.ts';
+import { endImpatientRows, mayStayInDoubt } from './in-doubt.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
@@ -76,6 +78,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
     leader,
     term: termOf(route),
     isCurrent: true,
+    leaderMissedAt: null,
     askAt: 0,
     replyDueAt: 0,
     seenIndex: route.replica?.store.appliedIndex ?? ZERO_INDEX,
@@ -291,15 +294,29 @@ function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: numb
   return refused;
 }
 
-/** When a stream's oldest batch times out, all its requests end as unknown. */
+/** When a stream's oldest batch times out, all its requests end as unknown. in-doubt.ts has an exception. */
 export function expireForwards(node: ForwardingView, before: number): void {
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     recallReads(node, route);
     node.direct.mandate.noteUncertainForward(node.feeds.round);
+    if (staysInDoubt(node, stream, before)) continue;
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.
     route.routing.stream = null;
   }
+}
+
+/** A leader that is heard again gets another timeout to answer. */
+function staysInDoubt(node: ForwardingView, stream: ForwardStream, before: number): boolean {
+  const { outstanding } = stream;
+  if (!stream.isCurrent) stream.leaderMissedAt = node.now;
+  const isLost = stream.leaderMissedAt !== null && stream.leaderMissedAt >= before;
+  if (!isLost || !mayStayInDoubt(node, outstanding[0]!.since)) return false;
+  let isOpen = false;
+  for (const { since, requests } of outstanding) {
+    if (since >= before || endImpatientRows(node, requests.rows)) isOpen = true;
+  }
+  return isOpen;
 }

@@ -17,12 +17,14 @@
  * 6. With several groups this node may lack the log, so it also asks the new leader (ask-outcomes.ts).
  *    That answer has no reads, and after a transfer it may come before the former leader's reply. So
  *    rule 3 refuses a request only an election timeout after it was sent.
+ * 7. A node that stops looks for outcomes to its last moment. If it says LOADING, a client whose write is
+ *    still in doubt then only loses its connection, as with a Redis that stops.
  */
 
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
-import { isClosing } from '../common.ts';
+import { isAboutToStop } from '../common.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
 import type { Answering } from '../requests/replies.ts';
@@ -99,12 +101,12 @@ export function endTracking({ outstanding }: ForwardStream): void {
  * need not wait for their outcome. Returns whether others still wait.
  */
 export function awaitOutcomes(node: ForwardingView, route: Route, stream: ForwardStream): boolean {
-  if (route.replica?.store.appliedIndex !== stream.seenIndex || isClosing(node.stopping)) {
-    endTracking(stream);
-  }
+  // Rule 7.
+  const givesUp = isAboutToStop(node) && !node.connections.outage.saysLoading;
+  if (route.replica?.store.appliedIndex !== stream.seenIndex || givesUp) endTracking(stream);
   askForOutcomes(node, route, stream);
   for (const batch of stream.outstanding) {
-    if (isClosing(node.stopping)) batch.isKept = false;
+    if (givesUp) batch.isKept = false;
     const left = mayLearn(batch) ? 'patient' : 'none';
     if (batch.waitingClients === left) continue;
     batch.waitingClients = left;

@@ -44,6 +44,8 @@ export interface ForwardStream {
   readonly term: Term;
   /** At the start of this turn, its leader was still known to lead. */
   isCurrent: boolean;
+  /** When the stream was last found to be overdue and without its leader (in-doubt.ts). */
+  leaderMissedAt: Millis | null;
   /** When a later leader may be asked for outcomes again. */
   askAt: number;
   /** Until then a read that cannot run again waits for the former leader's reply (outcomes.ts). */
@@ -78,6 +80,14 @@ export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
   const oldest = outstanding[0];
   return oldest === undefined ? 0 : nextSequence - oldest.sequence;
 }
+
+/**
+ * Whether new requests should wait for replies. Each turn sends a batch, so the window fills while a
+ * leader transfers its leadership or has a slow disk. The last quarter is for recalled reads.
+ */
+export const isCrowded = ({ config }: ForwardingView, { routing }: Route): boolean =>
+  routing.stream !== null &&
+  windowOf(routing.stream) >= config.forwardsMax - (config.forwardsMax >> 2);
 
 /**
  * Whether the stream goes on although its leader has been silent for an election timeout.

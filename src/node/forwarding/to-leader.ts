@@ -1,4 +1,5 @@
 /** Takes a request to its group's leader, which may be this node. */
+
 import { isLeading } from '../group.ts';
 import { addToBatch } from '../proposals/propose.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
@@ -8,6 +9,7 @@ import { Errand } from '../spreading/spread.ts';
 import { forward } from './follower.ts';
 import { isAwaitingOutcomes } from './outcomes.ts';
 import { holdsPatientRequests, isPatient } from './patience.ts';
+import { isCrowded } from './stream.ts';
 import type { ForwardingView } from './view.ts';
 
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
@@ -21,7 +23,8 @@ export function execute(node: ForwardingView, route: Route, request: RoutedReque
   } else {
     const { stream } = routing;
     const leader = stream?.isCurrent === true ? stream.leader : leaderOf(node, route);
-    if (leader !== null && request.requester.kind === 'client') {
+    const mustWait = isCrowded(node, route) && mayWait(node, request);
+    if (leader !== null && request.requester.kind === 'client' && !mustWait) {
       forward(node, route, leader, request);
     } else park(node, route, request);
   }

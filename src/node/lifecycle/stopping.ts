@@ -6,14 +6,20 @@
  *
  * Each stage has a deadline, so a stop never hangs on a cluster that cannot take over. The stages
  * are in charts/lifecycle.ts. A node that is still booting skips the transfer.
+ *
+ * A stop must leave no write in doubt. So closing may use the time that the transfers have left over
+ * while a Redis client's write is open, and a request that may have run in part is not refused.
  */
+
 import { millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
-import { advance, type Stopping } from '../common.ts';
+import { advance, isAboutToStop, LAST_REPLIES_MS, type Stopping } from '../common.ts';
+import { isPatient } from '../forwarding/patience.ts';
 import { transferLeadership, transferTarget } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { stepGossip } from '../membership/gossip.ts';
 import { endThrottle } from '../proposals/throttle.ts';
+import type { Requester } from '../requester.ts';
 import { refuseParked } from '../requests/park.ts';
 import type { LifecycleView } from './view.ts';
 
@@ -27,7 +33,7 @@ const POLL_MS = 10;
 export function beginStopping(node: LifecycleView): void {
   if (node.stopping !== null) return;
   const span = TRANSFER_TIMEOUTS * node.config.electionTimeoutMs;
-  node.stopping = { transferUntil: millis(node.now + span), closeUntil: null };
+  node.stopping = { transferUntil: millis(node.now + span), refuseUntil: null, closeUntil: null };
   advance(node, 'stop');
 }
 
@@ -38,21 +44,40 @@ export function continueStopping(node: LifecycleView): void {
   const isTransferring = node.lifecycle.state === 'serving.transferring';
   if (isTransferring && !finishTransfers(node, stopping)) return;
   if (stopping.closeUntil === null) {
+    stopping.refuseUntil = millis(node.now + REFUSE_MS);
     stopping.closeUntil = millis(node.now + CLOSE_MS);
     endThrottle(node);
     stepGossip(node, { kind: 'leave' });
   }
-  refuseParked(node);
-  const refuseUntil = stopping.closeUntil - CLOSE_MS + REFUSE_MS;
+  if (
+    node.now >= stopping.closeUntil - 2 * LAST_REPLIES_MS &&
+    node.connections.hasOpenRedisWrites
+  ) {
+    const until = Math.min(node.now + 2 * LAST_REPLIES_MS, stopping.transferUntil + CLOSE_MS);
+    stopping.closeUntil = millis(Math.max(stopping.closeUntil, until));
+  }
+  if (isAboutToStop(node)) refuseParked(node);
+  else refuseParked(node, ({ requester }) => mayHaveRunInPart(node, requester));
+  const refuseUntil = stopping.refuseUntil!;
   // A booting node has refused its clients all along, so it closes them at once.
   if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeIdle(node.now);
   else node.connections.closeAll();
+  // The replies of the last moment get their time to leave.
+  if (isAboutToStop(node) && node.now < stopping.closeUntil) return;
   if (isDrained(node)) advance(node, 'closed');
   else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
 }
 
 const isDrained = ({ connections, waiters }: LifecycleView): boolean =>
   connections.count === 0 && !waiters.mayHoldElements;
+
+/** Whether the request is split over groups, or its pipeline has other writes. */
+function mayHaveRunInPart(node: LifecycleView, requester: Requester): boolean {
+  const slots = node.connections.find(requester.id)?.slots;
+  if (slots === undefined || !isPatient(node, requester)) return false;
+  const isOneOfSeveral = requester.whole !== undefined || slots.pending > 1;
+  return slots.possibleWrites > (isOneOfSeveral ? 0 : 1);
+}
 
 function finishTransfers(node: LifecycleView, { transferUntil }: Stopping): boolean {
   const isOverdue = node.now >= transferUntil;
@@ -81,6 +106,6 @@ export function stoppingDeadline(node: LifecycleView): number {
   if (stopping === null || isOver) return Number.POSITIVE_INFINITY;
   if (stopping.closeUntil === null) return Math.min(stopping.transferUntil, node.now + POLL_MS);
   // The last connection may have closed at the end of this turn.
-  if (isDrained(node)) return node.now;
+  if (isDrained(node) && !isAboutToStop(node)) return node.now;
   return Math.min(stopping.closeUntil, node.now + POLL_MS);
 }

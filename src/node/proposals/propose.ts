@@ -12,6 +12,7 @@ import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
+import { hasCapability } from '../../core/store/databases.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { evictAhead } from '../cache/evictor.ts';
 import { wake } from '../common.ts';
@@ -57,7 +58,11 @@ const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest
   levelRefusal(node, group, request) === null;
 
 export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
-  const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
+  const flags = given.source[given.at + FLAGS_AT]!;
+  // A group copies a new feature level from the catalog a moment later.
+  if ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && !hasCapability(group.store, SINCE.marginAfterPop))
+    given.source[given.at + FLAGS_AT] = flags & ~COMMAND_FLAG.AFTER_POP;
+  const isSigned = (flags & COMMAND_FLAG.AUTHOR) !== 0;
   const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
   const request = isEarly ? forLowerLevel(group, given) : given;
   const { source, at, bytes, requester, slot } = request;

@@ -10,10 +10,11 @@
  */
 
 import { SINCE } from '../../core/capabilities.ts';
-import { failureText } from '../../core/commands/failures.ts';
+import { failureText, loadingText } from '../../core/commands/failures.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { saysLoadingTo } from '../clients/retry-words.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { isFollowed, isLeaderless, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
@@ -185,7 +186,10 @@ function isUpToDate(node: PubsubView, route: Route): boolean {
   return replica!.store.appliedTerm === replica!.raft.currentTerm;
 }
 
-/** A node that replays old entries must not get a subscriber. */
+/**
+ * A node that replays old entries must not get a subscriber. The error is part of the reply to an EXEC
+ * that has run, so it never starts with LOADING.
+ */
 function immediateFault(node: PubsubView): string | null {
   for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   const isCurrent = node.routes.every((route) => isUpToDate(node, route));
@@ -196,7 +200,10 @@ function immediateFault(node: PubsubView): string | null {
 /** Client libraries subscribe again after a lost connection, but not after an error. */
 function turnAway(node: PubsubView, subscriber: Subscriber): void {
   subscriber.isLastReply = true;
-  refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
+  const code = isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE';
+  const connection = node.connections.find(subscriber.listener.connection);
+  const isLoading = connection !== null && saysLoadingTo(connection, node.connections.outage);
+  refuse(node, subscriber, isLoading ? loadingText(code) : failureText(code));
 }
 
 function refuse(node: PubsubView, subscriber: Subscriber, text: string): void {

@@ -61,10 +61,15 @@ export function requestOf({ requester, slot, operation, command }: Parked): Rout
   return { requester, slot, operation, source: command, at: 0, bytes: command.length };
 }
 
-/** A closing node refuses its parked requests, so that clients try another node. */
-export function refuseParked(node: RequestsView): void {
+/** A closing node refuses its parked requests, so that clients try another node. Some may stay. */
+export function refuseParked(node: RequestsView, stays = (_: Parked): boolean => false): void {
   node.heldPublishes.refuseAll(node);
-  for (const route of node.routes) refuseParkedOf(route, 'UNAVAILABLE', null);
+  for (const route of node.routes) {
+    for (const parked of takeParked(route)) {
+      if (stays(parked)) park(node, route, requestOf(parked), parked.since);
+      else parked.requester.refuse(parked.slot, 'UNAVAILABLE', null);
+    }
+  }
 }
 
 export function refuseParkedOf(route: Route, code: ErrorCode, detail: string | null): void {

@@ -199,6 +199,13 @@ export class Summary {
     this.#visitor = null;
   }
 
+  /** Like `read`, and it shows the request's steps or commands to `visitor`. */
+  visitRequest(request: RoutedRequest, visitor: RequestVisitor): void {
+    this.#visitor = visitor;
+    this.read(request);
+    this.#visitor = null;
+  }
+
   /** After `read`: the request with other commands in place of its only one, which is no script. */
   withWords(...commands: (readonly Uint8Array[])[]): Uint8Array {
     const head = this.#head;

@@ -35,7 +35,8 @@ export function batchAlike(
   if (isCommandList(request.operation)) {
     const isShort = spaceRefusal(node, group, request.operation) !== null;
     const isUnsure = offeredLevel(node) > (group.store.settings?.featureLevel ?? 0);
-    if (isShort || isUnsure || connection.protocol.resp === null) return row;
+    const isNearlyFull = connections.workers.needMargin && !isGet;
+    if (isShort || isNearlyFull || isUnsure || connection.protocol.resp === null) return row;
   }
   const isStale = isGet && (requests.flags[row]! & FLAG.STALE) !== 0;
   if (!isLast((isStale ? staleReads : isGet ? reads : writes).rows, request)) return row;

@@ -16,11 +16,13 @@ import { SEVERAL } from '../clients/slots.ts';
 import { isClosing, wake } from '../common.ts';
 import { hold } from '../directory/polls.ts';
 import { endStaleStreams } from '../forwarding/follower.ts';
+import { isCrowded } from '../forwarding/stream.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import { type Group, isCatchingUp, isLeading, isTied } from '../group.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
+import { markIfAfterPop } from '../requests/after-pop.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { park, requestOf, takeParked } from '../requests/park.ts';
 import { refuseOne } from '../requests/replies.ts';
@@ -106,6 +108,8 @@ function routeCommand(
     const isExec = (flags & RESP_FLAG.EXEC) !== 0;
     node.crossings.noteRequest(request, { isExec, isPop: wait?.kind === 'pop' });
   }
+  if (node.connections.workers.needMargin && operation === OPERATION.COMMANDS && wait === null)
+    markIfAfterPop(node, connection, request);
   // A pop may wait for keys of several groups.
   const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';
   const plan = isPlanned ? node.planner.plan(node, request, row) : CATALOG_GROUP;
@@ -222,6 +226,7 @@ function faultOf(group: Group): Failure | null {
 /** Once there is a leader and the users are current, parked requests run before new ones. */
 function unpark(node: RoutingView, route: Route): void {
   if (route.routing.parked.length === 0 || !hasLeader(node, route)) return;
+  if (isCrowded(node, route)) return;
   for (const parked of takeParked(route)) {
     // A request that was refused meanwhile must not be applied.
     if (parked.requester.isOpen(parked.slot)) execute(node, route, requestOf(parked));

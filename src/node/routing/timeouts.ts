@@ -2,16 +2,19 @@
  * Times out requests and closes slow readers.
  *
  * A read, or a request that was never proposed or forwarded, was certainly not applied. A proposed
- * write may still be applied. Its outcome is unknown, and the node does not retry it.
+ * write may still be applied. Its outcome is unknown, and the node does not retry it. Redis clients may
+ * wait longer for it (forwarding/in-doubt.ts).
  */
 
 import { millis } from '../../base/units.ts';
 import { sweepDirectory } from '../directory/step.ts';
 import { expireForwards } from '../forwarding/follower.ts';
-import type { Group } from '../group.ts';
+import { endImpatientRows, mayStayInDoubt } from '../forwarding/in-doubt.ts';
+import { type Group, isLeading } from '../group.ts';
 import { sampleStatus } from '../metrics/data-figures.ts';
 import { refuseBlockedReads } from '../reads/blocked-reads.ts';
 import { refuseExpiring } from '../reads/expiring-reads.ts';
+import { watchRoomForWorkers } from '../requests/after-pop.ts';
 import { endUnknown, refuse } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import { closeIdleClients } from './idle-clients.ts';
@@ -31,6 +34,7 @@ export function expireRequests(node: RoutingView): void {
   node.connections.loans.expire(before);
   node.connections.loans.count();
   sampleStatus(node);
+  watchRoomForWorkers(node);
   node.connections.out.call.activity.pause.expire(node.now);
   closeIdleClients(node);
   node.connections.admission.closeSilent(node.now);
@@ -46,12 +50,7 @@ function expireGroup(node: RoutingView, group: Group, before: number): void {
   const hasReadExpired =
     group.proposals.waiting.some(({ since, reads }) => since < before && reads !== null) ||
     (group.readRounds.requested[0]?.since ?? before) < before;
-  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
-    const { index, term, writes, reads } = group.proposals.waiting.shift()!;
-    group.proposals.lastTimedOut = { index, term };
-    endUnknown(writes);
-    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
-  }
+  expireProposals(node, group, before);
   while (group.readRounds.requested.length > 0 && group.readRounds.requested[0]!.since < before) {
     refuse(node, group.readRounds.requested.shift()!.reads.rows, 'UNAVAILABLE');
   }
@@ -69,6 +68,27 @@ function expireGroup(node: RoutingView, group: Group, before: number): void {
   }
   refuseExpiring(node, group, before);
   group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);
+}
+
+function expireProposals(node: RoutingView, group: Group, before: number): void {
+  const { waiting } = group.proposals;
+  for (let at = 0; at < waiting.length && waiting[at]!.since < before; ) {
+    const { index, term, since, writes, reads } = waiting[at]!;
+    const hasSteppedDown = !isLeading(group) || group.raft.currentTerm > term;
+    if (hasSteppedDown && mayStayInDoubt(node, since)) {
+      // An entry never commits behind one of a later term.
+      if (group.store.appliedTerm > term) refuse(node, writes, 'UNAVAILABLE');
+      else if (endImpatientRows(node, writes)) {
+        if (reads !== null) endImpatientRows(node, reads.rows);
+        at++;
+        continue;
+      }
+    }
+    waiting.splice(at, 1);
+    group.proposals.lastTimedOut = { index, term };
+    endUnknown(writes);
+    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
 }
 
 function expireParked(node: RoutingView, { id, routing }: Route, before: number): void {

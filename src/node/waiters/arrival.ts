@@ -38,6 +38,8 @@ export function addWaiter(
   const payload = source.slice(view.valueAt, view.valueAt + view.valueBytes);
   const waiter = new Waiter({ connection, slot, wait, payload }, waiters.due);
   connection.protocol.resp!.waiting = waiter;
+  if (!connection.isWorker && wait.type !== TYPE.STREAM)
+    node.connections.workers.add(connection, wait.command.name === 'brpop');
   node.usesWaiters = true;
   waiters.all.add(waiter);
   waiters.arrived.add(waiter);

@@ -1,6 +1,8 @@
 /** The ways in which a wait ends. */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Reply } from '../../core/commands/replies.ts';
+import { watchRoomForWorkers } from '../requests/after-pop.ts';
 import type { Result } from './requests.ts';
 import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
@@ -21,6 +23,7 @@ export function deliver(node: WaitersView, waiter: Waiter, { lane, row }: Result
   slots.since[at] = sentAt;
   if (trace !== null) trace.arrivedAt = trace.sentAt = sentAt;
   node.connections.complete(connection.id, slot, lane, row);
+  watchRoomForWorkers(node);
   node.waiters.remove(waiter);
 }
 

@@ -59,6 +59,8 @@ export interface Examination {
   readonly levelMax: number;
   /** Null: the node has no settings yet. */
   readonly settings: { readonly featureLevel: number; readonly quotaBytes: number } | null;
+  /** The setting `outage-reply` would make it say LOADING, but is `clusterdown`. Older versions omit it. */
+  readonly couldSayLoading?: boolean;
   /** The groups with keys that it holds, at least 1. Each has the quota. Older versions omit it. */
   readonly groups?: number;
   readonly storedBytes: number;

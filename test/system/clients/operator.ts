@@ -59,7 +59,7 @@ export async function setUser(
 
 /** An election may fail the command. */
 const isPassing = ({ message }: Error): boolean =>
-  /UNCERTAIN|CLUSTERDOWN|TRYAGAIN|REFUSED/.test(message);
+  /UNCERTAIN|LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED/.test(message);
 
 /** The sum of a node's samples whose line matches. NaN if it does not answer. */
 export async function metricOf(cluster: Cluster, id: number, line: RegExp): Promise<number> {

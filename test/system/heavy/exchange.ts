@@ -20,7 +20,7 @@ export const SILENCE_MS_MAX = 120_000;
 const END = 'end-of-the-pipeline';
 const TAIL = encodeCommands([['RESET'], [END]]);
 const UNAVAILABLE =
-  /^(TRYAGAIN|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM(?! too many subscriptions))\b/;
+  /^(TRYAGAIN|LOADING|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM(?! too many subscriptions))\b/;
 const CR = 13;
 const LF = 10;
 const ZERO = 0x30;

@@ -63,7 +63,8 @@ export class Subject {
   async insist(commands: readonly (readonly Word[])[]): Promise<string | null> {
     for (;;) {
       const error = await this.send(commands);
-      if (error === null || !/^(UNCERTAIN|TRYAGAIN|CLUSTERDOWN|no reply)/.test(error)) return error;
+      if (error === null || !/^(UNCERTAIN|TRYAGAIN|LOADING|CLUSTERDOWN|no reply)/.test(error))
+        return error;
       await this.order({ kind: 'settle' });
     }
   }

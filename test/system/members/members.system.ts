@@ -133,7 +133,9 @@ class Operator {
     return async () => {
       const { sum, errors } = await stop();
       const lost = (await this.#lostEntries(id)) - lostBefore;
-      const excused = errors.filter((it) => it.includes('CLUSTERDOWN UNAVAILABLE')).slice(0, lost);
+      const excused = errors
+        .filter((it) => /(LOADING|CLUSTERDOWN) UNAVAILABLE/.test(it))
+        .slice(0, lost);
       assert.deepEqual(errors, excused, `a Redis client saw errors:\n${errors.join('\n')}`);
       for (const error of excused) console.log(`note: a deposed leader lost a write: ${error}`);
       return sum;

@@ -91,7 +91,7 @@ async function exerciseScripts(cluster: Cluster): Promise<void> {
       // On a slow machine, loading the module may cause an election.
       await until(`a script runs at node ${id}`, PATIENCE_MS, async () => {
         const reply = textOf(await connection.call('EVAL', script, '1', 'lua', `${id}`))!;
-        if (/^(CLUSTERDOWN|TRYAGAIN|UNCERTAIN)/.test(reply)) return false;
+        if (/^(LOADING|CLUSTERDOWN|TRYAGAIN|UNCERTAIN)/.test(reply)) return false;
         assert.equal(reply, `[${id + 1}]`);
         return true;
       });

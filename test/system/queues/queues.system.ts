@@ -1,10 +1,12 @@
 /** Blocking commands and job queues on three real nodes. */
-import { shared, systemTest } from '../harness/fixture.ts';
+
+import { shared, sideBySide, systemTest } from '../harness/fixture.ts';
 import { sized } from '../harness/size.ts';
 import { cache } from './cache.ts';
 import { idle } from './idle.ts';
 import { jobs } from './jobs.ts';
 import { moves } from './moves.ts';
+import { fullQuota, outages } from './outages.ts';
 import { quota } from './quota.ts';
 import { replies } from './replies.ts';
 
@@ -18,17 +20,29 @@ const CACHE_PLAN = sized(
 
 const cluster = shared((fixture) => fixture.cluster());
 
-systemTest('replies: blocking commands answer as in Redis', async () => replies(await cluster()));
-systemTest('idle: a thousand waiters add no entry to the log', async () =>
-  idle(await cluster(), sized(2, 15, 60)),
-);
-systemTest('quota: queues drain when the quota is full', async () => quota(await cluster()));
-systemTest('moves: BLMOVE loses no element while leaders are killed', async () =>
-  moves(await cluster(), sized(2000, 20_000, 100_000), KILLS),
-);
-systemTest('jobs: BullMQ completes every job while leaders are killed', async () =>
-  jobs(await cluster(), sized(400, 4000, 20_000), KILLS),
-);
-systemTest('cache: ten quotas pass through a cache prefix, and no job is lost', async () =>
-  cache(await cluster(), CACHE_PLAN),
-);
+const REAL_WORKERS = { from: 'full', needs: ['sidekiq'] } as const;
+
+function onSharedCluster(): void {
+  systemTest('replies: blocking commands answer as in Redis', async () => replies(await cluster()));
+  systemTest('idle: a thousand waiters add no entry to the log', async () =>
+    idle(await cluster(), sized(2, 15, 60)),
+  );
+  systemTest('quota: queues drain when the quota is full', async () => quota(await cluster()));
+  systemTest('moves: BLMOVE loses no element while leaders are killed', async () =>
+    moves(await cluster(), sized(2000, 20_000, 100_000), KILLS),
+  );
+  systemTest('jobs: BullMQ completes every job while leaders are killed', async () =>
+    jobs(await cluster(), sized(400, 4000, 20_000), KILLS),
+  );
+  systemTest('cache: ten quotas pass through a cache prefix, and no job is lost', async () =>
+    cache(await cluster(), CACHE_PLAN),
+  );
+}
+
+/** These tests mostly wait, so they run beside the others. */
+function withRealWorkers(): void {
+  systemTest('workers: five programs outlive restarts and a lost quorum', outages, REAL_WORKERS);
+  systemTest('workers: five programs lose no job at a full quota', fullQuota, REAL_WORKERS);
+}
+
+sideBySide(onSharedCluster, withRealWorkers);

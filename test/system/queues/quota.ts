@@ -18,7 +18,7 @@ export async function setQuota(cluster: Cluster, size: string): Promise<void> {
 }
 
 /** Appends an element to `words`, and sends that until not even an empty one fits. */
-async function fill(cluster: Cluster, ...words: string[]): Promise<void> {
+export async function fill(cluster: Cluster, ...words: string[]): Promise<void> {
   const connection = connect(cluster.address(1));
   try {
     for (const bytes of ELEMENT_BYTES) {

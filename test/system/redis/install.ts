@@ -6,7 +6,15 @@ import { output } from '../harness/programs.ts';
 
 export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
 
-export async function installPackages(): Promise<void> {
+let installing: Promise<void> | null = null;
+
+/** Tests that run side by side share one installation. */
+export function installPackages(): Promise<void> {
+  installing ??= installFromLock();
+  return installing;
+}
+
+async function installFromLock(): Promise<void> {
   const lock = join(CLIENTS, 'package-lock.json');
   const copy = join(CLIENTS, 'node_modules/.installed-lock.json');
   if (existsSync(copy) && readFileSync(copy).equals(readFileSync(lock))) return;

@@ -14,7 +14,7 @@ import { CLIENTS, type Installed } from './install.ts';
 /** Each character that means something in a URL, and two that are not ASCII. */
 const PASSWORD = 'p@ss:w/o?r#d% +&="\'\\ü✓';
 const RIGHTS = ['%RW2~app:*', '+@all', '-@admin'];
-const NO_LEADER = /CLUSTERDOWN|TRYAGAIN|UNCERTAIN|cluster is down/i;
+const NO_LEADER = /LOADING|CLUSTERDOWN|TRYAGAIN|UNCERTAIN|cluster is down/i;
 
 /** Increments the key, and returns what the program says. */
 type Client = (url: string, key: string) => Promise<string>;

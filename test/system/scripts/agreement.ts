@@ -6,7 +6,7 @@ import { demand } from '../harness/verdict.ts';
 
 /** The error blames the cluster, and not the command. */
 export const isUnavailable = (reply: RespReply): boolean =>
-  reply.kind === '-' && /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /.test(textOf(reply)!);
+  reply.kind === '-' && /^(LOADING|CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /.test(textOf(reply)!);
 
 /** Sends a command that may run twice, until it succeeds. */
 export async function insist(cluster: Cluster, id: number, ...words: Word[]): Promise<RespReply> {

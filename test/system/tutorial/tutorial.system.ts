@@ -20,7 +20,7 @@ const SECOND_TERMINAL = '# in a second terminal';
 const WAIT_MS_MAX = 120_000;
 const PAUSE_MS = 200;
 /** An election is under way, or the archive lacks the last second. */
-const TOO_EARLY = /CLUSTERDOWN|TRYAGAIN|NO_LEADER|BACKUP_NOT_FOUND/;
+const TOO_EARLY = /LOADING|CLUSTERDOWN|TRYAGAIN|NO_LEADER|BACKUP_NOT_FOUND/;
 
 /** The page's folder and first port are replaced by these. */
 function environmentOf(folder: string, firstPort: number): NodeJS.ProcessEnv {

@@ -4,6 +4,7 @@ import { SINCE } from '../../../src/core/capabilities.ts';
 import {
   type Assignment,
   assignmentsIn,
+  defaultOf,
   parseSetting,
   type SettingValues,
   settingText,
@@ -57,7 +58,8 @@ function Row({
   assignment: Assignment;
   onEdit: (() => void) | null;
 }) {
-  const { key, name, summary, usual, isFixed } = setting;
+  const { key, name, summary, isFixed } = setting;
+  const usual = defaultOf(setting);
   const [text, usualText] = [value, usual ?? value].map((it) => settingText(setting, it) || 'none');
   const lock = isFixed
     ? 'fixed'

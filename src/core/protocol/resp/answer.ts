@@ -3,7 +3,7 @@
  * to a blocking request may change the connection's state, and lets it resume.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
-import { failureText, refusalText, statusCode } from '../../commands/failures.ts';
+import { failureText, loadingText, refusalText, statusCode } from '../../commands/failures.ts';
 import { OK, REPLIES, type Reply } from '../../commands/replies.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';
@@ -76,9 +76,10 @@ export class RespAnswers {
     return this.out.arena.take();
   }
 
-  failure(code: ErrorCode, detail: string | null = null): void {
+  /** `isLoading`: the node has chosen the word LOADING (node/clients/retry-words.ts). */
+  failure(code: ErrorCode, detail: string | null = null, isLoading = false): void {
     const isFollowed = (this.#flags & RESP_FLAG.WRITES_FOLLOW) !== 0;
-    const text = isFollowed ? refusalText(code) : failureText(code);
+    const text = isFollowed ? refusalText(code) : isLoading ? loadingText(code) : failureText(code);
     this.out.error(detail === null ? text : `${text} (${detail})`);
     if ((this.#flags & RESP_FLAG.BLOCKS) === 0) return;
     const state = this.#state!;

@@ -8,6 +8,14 @@ import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
 import { NO_WATCHING, type Watching } from './watching.ts';
 
+/** How a node meets Redis clients while it cannot serve them. node/routing/outage.ts keeps it current. */
+export interface Outage {
+  /** The setting `outage-reply` is `loading`, and `cluster-mode` is off. */
+  saysLoading: boolean;
+  /** The node has not been able to serve since its start. */
+  isStarting: boolean;
+}
+
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
@@ -21,6 +29,7 @@ export interface Server {
   members(): readonly ListedMember[];
   /** Returns 32 bits that nobody can guess. Null: the machine runs without a node. */
   readonly secretWord: (() => number) | null;
+  readonly outage: Outage;
   readonly directory: Directory;
   readonly pubsub: PubSub;
   readonly watching: Watching;
@@ -154,6 +163,7 @@ export const NO_SERVER: Server = {
   takesWords: () => false,
   members: () => [],
   secretWord: null,
+  outage: { saysLoading: false, isStarting: false },
   directory: NO_DIRECTORY,
   pubsub: NO_PUBSUB,
   watching: NO_WATCHING,

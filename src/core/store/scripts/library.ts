@@ -8,11 +8,14 @@
  *
  * The queue lies in the table too, so snapshots and discarded drafts need no code for it.
  */
+
 import { getU64BE, putU64BE } from '../../../base/bytes.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { SHA_BYTES } from '../../commands/scripts.ts';
 import { SCRIPTS } from '../../types.ts';
+import { isEvictionHeld } from '../cache/evict.ts';
 import type { StoreState } from '../state.ts';
 import { newRecordView, readRecord } from '../table/record.ts';
 import type { Draft, DraftKey } from '../transactions/draft.ts';
@@ -20,6 +23,8 @@ import type { Draft, DraftKey } from '../transactions/draft.ts';
 export const SCRIPTS_BYTES_MAX = 64 * 1024 * 1024;
 /** This much fits even on a full quota or disk. A client must load the script that frees a lock. */
 export const SCRIPTS_BYTES_RESERVED = 1024 * 1024;
+/** The scripts that are not pinned take at most this share of a group's memory, or the reserve. */
+const QUEUED_SHARE = 64;
 export const QUEUE_PLACES = 10_000;
 /** What a script counts towards those limits, besides its source. */
 const OVERHEAD_BYTES = 256;
@@ -50,11 +55,23 @@ export function loadedSource({ tables, slab }: StoreState, sha: Uint8Array): Uin
   return record.bytes.subarray(record.valueAt + PLACE_BYTES, record.valueAt + record.valueBytes);
 }
 
+/** A program that writes its data into each source would otherwise crowd the keys out. */
+function queuedBytesMax(state: StoreState): number {
+  const { settings, eviction, limitBytes } = state;
+  // A restore or an importer must bring every script.
+  if (settings!.featureLevel < SINCE.fewQueuedScripts || isEvictionHeld(state))
+    return SCRIPTS_BYTES_MAX;
+  const shareBytes = eviction?.shareBytes ?? limitBytes;
+  return Math.max(SCRIPTS_BYTES_RESERVED, Math.floor(shareBytes / QUEUED_SHARE));
+}
+
 export class Library {
+  readonly #state: StoreState;
   readonly #draft: Draft;
 
-  constructor(draft: Draft) {
-    this.#draft = draft;
+  constructor(state: StoreState) {
+    this.#state = state;
+    this.#draft = state.scratch.transaction.draft;
   }
 
   /** The SHA-1 is in lower case. Its bytes must last as long as the draft. */
@@ -82,6 +99,8 @@ export class Library {
     const limit = size <= spareBytes ? SCRIPTS_BYTES_MAX : Math.max(SCRIPTS_BYTES_RESERVED, held);
     if (queue.pinnedBytes + size > limit) return false;
     while (queue.pinnedBytes + queue.queuedBytes + size > limit) this.#evictFirst(queue);
+    const queuedMax = isPinned ? SCRIPTS_BYTES_MAX : queuedBytesMax(this.#state);
+    while (queue.queuedBytes > 0 && queue.queuedBytes + size > queuedMax) this.#evictFirst(queue);
     this.#store(queue, script, source, isPinned);
     return true;
   }

@@ -79,7 +79,7 @@ export class ScriptRunner implements Scripts {
   constructor(state: StoreState) {
     this.#state = state;
     this.#context = state.scratch.transaction;
-    this.library = new Library(this.#context.draft);
+    this.library = new Library(state);
     this.#host = new Host(state);
     const { args } = this.#context.list;
     this.#run = newScriptRun({ script: NOTHING, args, firstKey: 3 });

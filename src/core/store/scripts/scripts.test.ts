@@ -303,6 +303,16 @@ describe('loaded scripts', () => {
   });
 
   test.each([
+    [6, ':1 :1 :1'],
+    [7, ':1 :0 :1'],
+  ])('take a small share of the quota from level 7 on, unless pinned: %d', (featureLevel, kept) => {
+    const replica = Replica.formed({ featureLevel, quotaBytes: 2 ** 25 }, configOf(accepting));
+    const [pinned, ...sources] = [...'pabc'].map((it) => it.repeat(0.4 * SCRIPTS_BYTES_RESERVED));
+    run(replica, ['SCRIPT', 'LOAD', pinned!], ...sources.map((it) => evalOf(it)));
+    expect(exist(replica, pinned!, sources[0]!, sources[1]!)).toBe(kept);
+  });
+
+  test.each([
     ['quota', 1, 0],
     ['disk', 2 ** 30, COMMAND_FLAG.NO_GROWTH],
   ])('have a reserve on a full %s, and then replace each other', (_, quotaBytes, flags) => {

@@ -112,6 +112,8 @@ export class Draft {
   scriptBytes = 0;
   /** The request drains a queue, so it may add a little to a full quota or disk. */
   hasMargin = false;
+  /** The request has the flag AFTER_POP. */
+  isAfterPop = false;
   /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota-margins.ts). */
   copiesCluster = false;
   /** The earliest deadline of the stored keys that were found or counted. */
@@ -211,6 +213,7 @@ export class Draft {
     this.addedBytes = 0;
     this.scriptBytes = 0;
     this.hasMargin = false;
+    this.isAfterPop = false;
     this.copiesCluster = false;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;

@@ -14,5 +14,7 @@ export function spareBytes(state: StoreState, draft: Draft, hasMargin: boolean):
   const isLifted = state.limitBytes < quotaBytes && isEvictionHeld(state);
   const limitBytes = isLifted ? quotaBytes : state.limitBytes;
   const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
-  return limitBytes + (hasMargin ? margin : 0) - countedBytes(state, limitBytes) - addedBytes;
+  // A node can only guess which writes are a worker's, so those leave room for pops and moves.
+  const allowed = hasMargin ? margin : draft.isAfterPop ? Math.floor(margin / 2) : 0;
+  return limitBytes + allowed - countedBytes(state, limitBytes) - addedBytes;
 }

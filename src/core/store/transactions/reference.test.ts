@@ -1,4 +1,5 @@
 /** Compares transactions and commands with the reference store. Some have a wrong byte. */
+
 import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
@@ -15,6 +16,7 @@ import { drawTransaction } from '../../../../sim/workloads/draws/random-transact
 import { drawDatabase } from '../../../../sim/workloads/replies/checked-keys.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
+import { SINCE } from '../../capabilities.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
@@ -25,7 +27,7 @@ import { checkWholeStore } from '../check.ts';
 import { logicalBytes, recordsDigest } from '../state.ts';
 import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../testing/fixture.ts';
 
-const { NO_GROWTH } = COMMAND_FLAG;
+const { NO_GROWTH, AFTER_POP } = COMMAND_FLAG;
 
 const NO_SESSION = {
   flags: 0,
@@ -155,7 +157,10 @@ test.each([
     );
     const value = encodeCall(drawn, stream.pick(['', '', '', ...RIGHTS.keys()]));
     const text = textOf(value);
-    const write = { operation: OPERATION.COMMANDS, flags: stream.permille(100) ? NO_GROWTH : 0 };
+    const afterPop =
+      value.length % 3 === 0 && reference.settings.featureLevel >= SINCE.marginAfterPop;
+    const flags = (stream.permille(100) ? NO_GROWTH : 0) | (afterPop ? AFTER_POP : 0);
+    const write = { operation: OPERATION.COMMANDS, flags };
     if (isWrite) reference.beginEntry({ term: 1, stamp: wall });
     const expected = isWrite
       ? reference.apply({ ...NO_SESSION, ...write, value: text })

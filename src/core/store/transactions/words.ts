@@ -84,6 +84,7 @@ export function beginWords(state: StoreState, { operation, flags, valueAt }: Com
   progress.begin(true);
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
+  context.draft.isAfterPop = (flags & COMMAND_FLAG.AFTER_POP) !== 0;
   call.store = state;
   call.runner ??= new ScriptRunner(state);
   call.wholeGroup ??= new DraftGroup(state, context.draft);

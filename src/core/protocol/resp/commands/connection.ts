@@ -9,7 +9,6 @@ import {
   NULL,
   OK,
   type Reply,
-  refusal,
   SYNTAX_ERROR,
   wrongArity,
 } from '../../../commands/replies.ts';
@@ -21,6 +20,7 @@ import {
   inOrder,
   localCommands,
   OF_SENTINEL,
+  refuse,
   SECRET,
   WAIT,
 } from '../local.ts';
@@ -42,6 +42,7 @@ const HELLO_WITHOUT_LOGIN = error(
     'HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select ' +
     'the RESP protocol version at the same time',
 );
+const UNAVAILABLE = { code: 'UNAVAILABLE', text: null } as const;
 const DEFAULT_NAME = latin1Bytes(DEFAULT_USER);
 
 const echo: Answer = ({ args }) => {
@@ -51,6 +52,8 @@ const echo: Answer = ({ args }) => {
 
 const ping: Answer = (call, state) => {
   if (call.args.count > 2) return wrongArity('ping');
+  const { isStarting, saysLoading } = call.server.outage;
+  if (isStarting && saysLoading && call.mayAskStore) return refuse(call, UNAVAILABLE);
   if (!isInSubscribedMode(state)) return call.args.count === 1 ? PONG : echo(call, state);
   const text = call.args.count === 1 ? literal('$0\r\n\r\n') : echo(call, state);
   return (out, rows) => {
@@ -71,7 +74,7 @@ function logIn(call: Call, { login }: RespState, name: Uint8Array, password: Uin
   if (code === null || code === 'wait') return code === null ? OK : WAIT;
   // Clients log in once, and go on whatever the reply. This makes them connect again.
   call.closes = code !== 'AUTH_FAILED';
-  return refusal(code);
+  return refuse(call, { code, text: null });
 }
 
 const auth: Answer = (call, state) => {
@@ -80,7 +83,7 @@ const auth: Answer = (call, state) => {
   if (args.count === 3) return logIn(call, state, args.view(1), args.view(2));
   if (accessControl.users.anonymous === null) return logIn(call, state, DEFAULT_NAME, args.view(1));
   call.closes = !accessControl.users.isKnown;
-  return call.closes ? refusal('UNAVAILABLE') : NO_PASSWORD;
+  return call.closes ? refuse(call, UNAVAILABLE) : NO_PASSWORD;
 };
 
 function isPrintable({ source, at, bytes }: Arguments, word: number): boolean {

@@ -5,9 +5,16 @@ import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { CHANNEL_BYTES_MAX, LONG_CHANNEL, PATTERN_BYTES_MAX } from '../../../commands/publish.ts';
-import { error, type Reply, refusal } from '../../../commands/replies.ts';
+import { error, type Reply } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
-import { type Answer, type AnyCommand, inOrder, localCommands, wrongSubcommand } from '../local.ts';
+import {
+  type Answer,
+  type AnyCommand,
+  inOrder,
+  localCommands,
+  refuse,
+  wrongSubcommand,
+} from '../local.ts';
 import { type Change, TOPIC, type TopicKind, writeConfirmation } from '../pubsub.ts';
 import type { RespState } from '../state.ts';
 import { isExec } from './multi.ts';
@@ -17,7 +24,7 @@ const LIST_WORK_MAX = 32 * 1024 * 1024;
 const NAME_WORK = WORK.KEY / 4;
 
 const LONG_PATTERN = error(`ERR a pattern cannot be longer than ${PATTERN_BYTES_MAX} bytes`);
-const USERS_UNKNOWN = refusal('UNAVAILABLE');
+const USERS_UNKNOWN = { code: 'UNAVAILABLE', text: null } as const;
 const TOO_MANY = error('ERR there are too many channels to list. Use PUBSUB NUMSUB instead.');
 
 /** In RESP2 a subscriber could not tell the replies of other commands from messages. */
@@ -88,7 +95,7 @@ const channels =
     const { args, server } = call;
     if (args.count > 3) return wrongSubcommand(args, 'PUBSUB');
     if (args.count === 3 && args.bytes[2]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
-    if (!call.accessControl.users.isKnown) return USERS_UNKNOWN;
+    if (!call.accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
     const glob = args.count === 3 ? new Glob(args.view(2)) : null;
     // In Redis, even `*` does not match the empty channel.
     const hidesEmpty = args.count === 3 && args.bytes[2]! > 0;
@@ -107,8 +114,9 @@ const channels =
  */
 const numsub =
   (kind: TopicKind): Answer =>
-  ({ args, server, accessControl }, { login, isAtReplica }) => {
-    if (!accessControl.users.isKnown) return USERS_UNKNOWN;
+  (call, { login, isAtReplica }) => {
+    const { args, server, accessControl } = call;
+    if (!accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
     const names: string[] = [];
     for (let word = 2; word < args.count; word++) {
       if (args.bytes[word]! > CHANNEL_BYTES_MAX) return error(LONG_CHANNEL);

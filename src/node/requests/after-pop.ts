@@ -1,0 +1,73 @@
+/**
+ * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
+ * them (ADR 0115). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
+ * Producers must still be refused, or they would use the margin up.
+ *
+ * A write gets the flag AFTER_POP if it is small, comes from a worker's host, and runs no script. Also:
+ *
+ * 1. It adds to no list, as producers do. The exceptions put an element back: a lone RPUSH where workers pop
+ *    from the tail, and a connection's first push after a script or a removal from a sorted set.
+ * 2. A lone command writes to a hash, a set or a sorted set, or takes a lock. Lone writes of other
+ *    strings and of streams are those of caches, sessions and producers.
+ */
+import { SINCE } from '../../core/capabilities.ts';
+import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
+import type { Arguments } from '../../core/commands/arguments.ts';
+import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+import { maxMemoryShare } from '../../core/settings.ts';
+import { countedBytes } from '../../core/store/etcd/share.ts';
+import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import { findGroup } from '../common.ts';
+import type { Route } from '../route.ts';
+import type { RoutedRequest } from './batch.ts';
+import type { RequestsView } from './view.ts';
+
+const REQUEST_BYTES_MAX = 1024 * 1024;
+/** Below this share of its limit a group needs no margin, and no write is examined. */
+const NEARLY_FULL = 3 / 4;
+const RECORD_GROUPS: readonly string[] = ['hash', 'set', 'sorted-set'];
+
+/** Call it when a worker gets an element, and at intervals. */
+export function watchRoomForWorkers(node: RequestsView): void {
+  const { workers } = node.connections;
+  workers.needMargin = false;
+  const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
+  if (!settings || settings.featureLevel < SINCE.marginAfterPop) return;
+  for (const route of node.routes) workers.needMargin ||= isNearlyFull(route, settings);
+}
+
+function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
+  const limitBytes = Math.min(settings.quotaBytes, maxMemoryShare(settings) || Infinity);
+  const bytes = replica === null ? (heard?.bytes ?? 0) : countedBytes(replica.store, limitBytes);
+  return bytes >= NEARLY_FULL * limitBytes;
+}
+
+/** `request` has the operation COMMANDS. */
+export function markIfAfterPop(node: RequestsView, connection: Connection, request: RoutedRequest) {
+  const { source, at, bytes } = request;
+  const host = connection.protocol.resp === null ? null : node.connections.workers.find(connection);
+  if (host === null || bytes > REQUEST_BYTES_MAX) return;
+  const { summary } = node;
+  let isWorkers = true;
+  const words = (command: Command, args: Arguments): void => {
+    const isLone = summary.commands === 1;
+    const isScript = hasFlag(command, COMMAND.SCRIPT);
+    if (isScript || hasFlag(command, COMMAND.FREES)) {
+      connection.mayHoldElement ||= isLone && (isScript || command.group === 'sorted-set');
+      isWorkers &&= !isScript;
+    } else if (hasFlag(command, COMMAND.WRITES) && command.group === 'list') {
+      const putsBack = isLone && host.popsTail && command.name === 'rpush';
+      isWorkers &&= putsBack || connection.mayHoldElement;
+      connection.mayHoldElement = false;
+    } else if (isLone) isWorkers = isRecordOrLock(command, args);
+  };
+  summary.visitRequest(request, { plain() {}, step() {}, words });
+  if (isWorkers) source[at + FLAGS_AT]! |= COMMAND_FLAG.AFTER_POP;
+}
+
+function isRecordOrLock({ group, name }: Command, args: Arguments): boolean {
+  if (name !== 'set') return RECORD_GROUPS.includes(group);
+  for (let word = 3; word < args.count; word++) if (args.is(word, 'NX')) return true;
+  return false;
+}

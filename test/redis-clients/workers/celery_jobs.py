@@ -1,0 +1,22 @@
+"""Celery with its default settings. test/system/queues/workers.ts describes how it is run."""
+
+import os
+import sys
+
+import celery
+
+app = celery.Celery("celery_jobs", broker=os.environ["REDIS_URL"])
+
+
+@app.task(name="note")
+def note(job):
+    print(f"ran {job}", flush=True)
+
+
+if __name__ == "__main__":
+    for line in sys.stdin:
+        try:
+            note.delay(line.strip())
+            print("added", flush=True)
+        except Exception as error:
+            print(f"refused {error!r}", flush=True)

@@ -1,5 +1,6 @@
 /** What every row of the table must keep to. */
 import { describe, expect, test } from 'vitest';
+import { BLOOM_CALLS } from '../sim/workloads/draws/calls/bloom.ts';
 import { SAMPLES } from '../sim/workloads/draws/calls/samples.ts';
 import { latin1 } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
@@ -73,6 +74,8 @@ describe('a BLIND command, which needs no right to read,', () => {
     ],
     ...['RESTORE', 'RESTORE-ASKING'].map((name) => `${name} string 0 ${PAYLOAD} REPLACE`),
     ...['MSETEX 1 string v XX', 'PFADD counter e', 'GEOADD zset CH 1 1 m'],
+    ...['BF.RESERVE new 0.1 9', 'BF.ADD filter e', 'BF.MADD filter e', 'BF.INSERT filter ITEMS e'],
+    `BF.LOADCHUNK filter 1 ${BLOOM_CALLS.choices['bloom-chunk']![0]}`,
   ];
 
   /** The reply of a store whose values, scores and some of whose names are `secret`. */
@@ -90,7 +93,7 @@ describe('a BLIND command, which needs no right to read,', () => {
       ...[`SADD set m ${secret}`, `ZADD zset ${secret} m 0 ${secret}`],
       ...[`XADD stream 1-1 f ${secret}`, 'XGROUP CREATE stream g 0'],
       'XREADGROUP GROUP g c STREAMS stream >',
-      `PFADD counter ${secret}`,
+      ...[`PFADD counter ${secret}`, `BF.ADD filter ${secret}`],
     );
     return run(use);
   }

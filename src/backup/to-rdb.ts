@@ -9,7 +9,7 @@ import { hasRedis8State, storedValueOf } from '../core/commands/dump/stored-valu
 import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
-import { JSON_TYPE } from '../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import type { Value } from '../core/rdb/writer.ts';
 import { type Incompleteness, incompletenessIn } from '../core/store/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -27,6 +27,7 @@ import { SpooledSnapshot } from './spooled-snapshot.ts';
 
 const NEEDS_JSON =
   'note: the file has JSON documents. Only Redis 8, or a server with a JSON module, can load it';
+const NO_FILTERS = 'left out, because the Bloom filters of Redis have another hash function';
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
 
@@ -124,6 +125,8 @@ export class RdbExport {
       stored instanceof Uint8Array
         ? { type: 'string', value: stored }
         : storedValueOf(stored, state);
+    if (value.type === BLOOM_TYPE)
+      return this.#list(database, printable(name), BLOOM_TYPE, NO_FILTERS);
     if (value.type === JSON_TYPE && this.#documents++ === 0) this.#taking.progress.say(NEEDS_JSON);
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');

@@ -168,6 +168,8 @@ const FIRST_LEVELS = {
   marginAfterPop: 7,
   /** The scripts that only EVAL has loaded take little room from keys. */
   fewQueuedScripts: 7,
+  /** [Bloom filters](../reference/data-types.md#bloom-filters), and the modules in MODULE LIST and INFO. */
+  bloomFilters: 7,
 };
 
 /** The first feature level that has each capability. */

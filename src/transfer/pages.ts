@@ -2,8 +2,9 @@
 
 import { codeOf } from '../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
-import { isDefaultWindow } from '../core/rdb/parts.ts';
+import { BLOOM_TYPE, isDefaultWindow } from '../core/rdb/parts.ts';
 import type { Commands } from './connection.ts';
+import { filterParts } from './filters.ts';
 import {
   idNumber,
   idText,
@@ -29,7 +30,7 @@ export class KeyChanged extends Error {}
 
 export const hasChanged = (reply: RespReply): boolean =>
   reply.kind === '-' &&
-  /^(WRONGTYPE|NOGROUP|ERR no such key|Existing key has wrong)/.test(textOf(reply)!);
+  /^(WRONGTYPE|NOGROUP|ERR no such key|ERR not found|Existing key has wrong)/.test(textOf(reply)!);
 
 /** A cluster may list a key above the limit, and refuse commands that name it. */
 export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KEY_TOO_LARGE';
@@ -65,7 +66,12 @@ export class Pages {
   /** Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. */
   of(type: PagedType): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
+    if (type === BLOOM_TYPE) return this.#filter();
     return type === 'list' ? this.#list() : this.#scan(type);
+  }
+
+  async *#filter(): AsyncGenerator<Part> {
+    if (!(yield* filterParts(this.#key, (words) => this.#ask(() => words)))) throw new KeyChanged();
   }
 
   async *#list(): AsyncGenerator<Part> {

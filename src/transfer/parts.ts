@@ -1,7 +1,7 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
 
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
-import { JSON_TYPE, type Produced, type Window } from '../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE, type Produced, type Window } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import { whyNoDocument } from './documents.ts';
 
@@ -17,7 +17,9 @@ export type Part =
   | HashPart
   /** The elements of a sorted set alternate: a member, then its score as text. */
   | { readonly type: 'zset'; readonly elements: readonly Bytes[] }
-  | StreamPart;
+  | StreamPart
+  /** The chunk is one of BF.SCANDUMP, and has been checked. */
+  | { readonly type: typeof BLOOM_TYPE; readonly chunk: Bytes };
 
 /** Whether a key of this type has one part with a `value`, and never pages. */
 export const isOneValue = (type: string): type is 'string' | typeof JSON_TYPE =>
@@ -124,6 +126,7 @@ export function whyTooLarge(key: Bytes, part: Part): string | null {
   if (part.type === 'string')
     return part.value.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : null;
   if (part.type === JSON_TYPE) return whyNoDocument(part.value);
+  if (part.type === BLOOM_TYPE) return null;
   if (part.type === 'stream') {
     const isLarge = ({ fields }: StreamEntry): boolean =>
       bytesIn(fields) + ENTRY_WORD_BYTES * fields.length > VALUE_BYTES_MAX;

@@ -5,11 +5,12 @@
  */
 
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
-import { JSON_TYPE } from '../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Commands } from './connection.ts';
 import { FieldTimes } from './field-times.ts';
+import { FOREIGN_FILTER, isFilterType, isOwnFilter } from './filters.ts';
 import {
   hasChanged,
   isKeyRefused,
@@ -91,11 +92,12 @@ const LENGTHS: ReadonlyMap<string, string> = new Map([
   ['set', 'SCARD'],
   ['zset', 'ZCARD'],
   ['stream', 'XLEN'],
-  // A document counts as one element.
+  // A document or a filter counts as one element.
   [JSON_TYPE, 'EXISTS'],
+  [BLOOM_TYPE, 'EXISTS'],
 ]);
 
-const READS: Record<Exclude<KeyType, 'stream'>, (key: Uint8Array) => Word[]> = {
+const READS: Record<Exclude<KeyType, 'stream' | typeof BLOOM_TYPE>, (key: Uint8Array) => Word[]> = {
   string: (key) => ['GET', key],
   hash: (key) => ['HGETALL', key],
   list: (key) => ['LRANGE', key, '0', '-1'],
@@ -207,7 +209,17 @@ export class KeyReader {
     if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
     if (type === 'string') return length.kind === '-' ? CHANGED : 'value over 8 MiB';
     if (type === 'lease') return 'a lease ends with its holder';
+    const foreign = isFilterType(type) ? await this.#whyForeign(key, type) : null;
+    if (foreign !== null) return foreign;
     return LENGTHS.has(type) ? await this.#options.whyNoCollections() : 'type of a module';
+  }
+
+  /** Redis gives its filters the same type as a cluster does, so only their first chunk tells them apart. */
+  async #whyForeign(key: Uint8Array, type: string): Promise<string | null> {
+    if (type !== BLOOM_TYPE) return FOREIGN_FILTER;
+    const [reply] = await this.#server.send([['BF.SCANDUMP', key, '0']]);
+    if (reply!.kind === '-') return hasChanged(reply!) ? CHANGED : 'BF.SCANDUMP was refused';
+    return isOwnFilter(reply!) ? null : FOREIGN_FILTER;
   }
 
   /** Some hosted servers refuse MEMORY. */
@@ -232,7 +244,7 @@ export class KeyReader {
   }
 
   async #fill(batch: Batch, keys: readonly Found[]): Promise<Batch> {
-    const simple = keys.filter(({ type }) => type !== 'stream');
+    const simple = keys.filter(({ type }) => type in READS);
     const commands = simple.flatMap(({ key, type }) => [
       READS[type as keyof typeof READS](key),
       ...this.#askingExpiry(key),
@@ -255,11 +267,12 @@ export class KeyReader {
     for (const [at, part] of (await this.#fieldTimes.addTo(hashes)).entries()) {
       if (hasFields(part)) addTo(batch, hashes[at]!, [part], hashes[at]!.expiry);
     }
-    for (const found of keys) if (found.type === 'stream') await this.#addStream(batch, found);
+    for (const found of keys) if (!(found.type in READS)) await this.#addPaged(batch, found);
     return batch;
   }
 
-  async #addStream(batch: Batch, found: Found): Promise<void> {
+  /** For the types that no single command reads. */
+  async #addPaged(batch: Batch, found: Found): Promise<void> {
     const { key, type } = found;
     const parts: Part[] = [];
     try {

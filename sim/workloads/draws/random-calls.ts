@@ -7,6 +7,7 @@ import { bytesOf } from '../../check/reference/commands.ts';
 import { ROWS } from '../../check/reference/words/table.ts';
 import type { Stream } from '../../world/streams.ts';
 import { drawDatabase } from '../replies/checked-keys.ts';
+import { BLOOM_CALLS } from './calls/bloom.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { JSON_CALLS, JSON_PAYLOADS } from './calls/json.ts';
 import { withToken } from './calls/leases.ts';
@@ -106,7 +107,7 @@ const GENERAL_TEMPLATES = [
 const TYPE_TEMPLATES = TYPE_CALLS.flatMap(({ templates }) => templates);
 export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
 /** With those that only a favourite draws. */
-export const ALL_TEMPLATES = [...TEMPLATES, ...JSON_CALLS.templates];
+export const ALL_TEMPLATES = [...TEMPLATES, ...JSON_CALLS.templates, ...BLOOM_CALLS.templates];
 /** What also happens to the large collections. */
 const ON_LARGE =
   /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY|DUMP|RESTORE )/;
@@ -183,6 +184,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   flushing: ['', '', 'ASYNC', '?'],
   ...JSON_CALLS.choices,
   ...Object.assign({}, ...TYPE_CALLS.map(({ choices }) => choices)),
+  ...BLOOM_CALLS.choices,
 };
 
 const KEYS = 5;

@@ -55,6 +55,12 @@ test('released entries keep their order, and producers their messages', () => {
   expect(reply(target, 'DUMP k')).toBe(reply(source, 'DUMP k'));
 });
 
+test('a Bloom filter of several chunks is restored bit for bit', () => {
+  const items = Array.from({ length: 1500 }, (_, n) => n).join(' ');
+  const [source, target] = withCopy([`BF.INSERT k CAPACITY 1000000 ITEMS ${items}`]);
+  expect(reply(target, 'DUMP k')).toBe(reply(source, 'DUMP k'));
+});
+
 test.each(Object.keys(STREAMS))('a stream with %s is restored', (name) => {
   const [source, target] = withCopy(STREAMS[name]!);
   for (const read of ['XRANGE k - +', 'XPENDING k g']) {

@@ -2,6 +2,7 @@
 
 import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
+import { chunksOf } from '../../core/commands/bloom/chunks.ts';
 import {
   type Cells,
   type Collection,
@@ -19,7 +20,7 @@ import {
   wordsOfEntry,
 } from '../../core/commands/streams/stream.ts';
 import { scoreIn } from '../../core/commands/zsets/scores.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { type Digest, digestOf } from '../../transfer/follow/digests.ts';
 import type {
   HashPart,
@@ -68,6 +69,10 @@ export function* partsOf(
   if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
   if (collection.type.code === TYPE.JSON) {
     return yield { type: JSON_TYPE, value: viewOf(textOf(collection)) };
+  }
+  if (collection.type.code === TYPE.BLOOM) {
+    for (const chunk of chunksOf(collection)) yield { type: BLOOM_TYPE, chunk };
+    return;
   }
   if (collection.expiring !== null) return yield* expiringParts(collection, now);
   const [type, read] = ELEMENTS[collection.type.code]!;

@@ -1,6 +1,8 @@
 /** The commands that take a large collection from an earlier state to its present one. */
+
 import { formatDouble } from '../../base/double.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import type { Chunk } from '../../core/commands/bloom/chunks.ts';
 import {
   type Collection,
   spanOf,
@@ -9,6 +11,7 @@ import {
 } from '../../core/commands/collections/collection.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import { scoreIn } from '../../core/commands/zsets/scores.ts';
+import { filterEdits, filterImageOf } from './filter-edits.ts';
 import { changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
 import { type StreamImage, streamEdits, streamImageOf } from './stream-edits.ts';
 
@@ -21,6 +24,7 @@ export interface Image {
   /** The leaves with the deadlines of a hash's fields. */
   readonly deadlines: readonly Leaf[];
   readonly stream: StreamImage | null;
+  readonly filter: Chunk | null;
 }
 
 /** Returns null for a small collection or a JSON document, which is rewritten whole after each change. */
@@ -32,6 +36,7 @@ export function imageOf(collection: Collection): Image | null {
     cells: leavesOf(cells),
     deadlines: expiring === null ? [] : leavesOf(sequences[1]!),
     stream: type.code === TYPE.STREAM ? streamImageOf(collection) : null,
+    filter: type.code === TYPE.BLOOM ? filterImageOf(collection) : null,
   };
 }
 
@@ -51,6 +56,7 @@ export function editsOf(
   if (after.type === TYPE.STREAM) {
     return streamEdits({ key, stream: collection, changes }, before.stream!, after.stream!);
   }
+  if (after.type === TYPE.BLOOM) return filterEdits(key, collection, before.filter!, changes);
   const renewed = changedCells(before.deadlines, after.deadlines);
   return memberEdits(key, collection, new Set([...changes.keys(), ...renewed.keys()]));
 }

@@ -91,6 +91,33 @@ test('large collections follow by their changes, also after another importer has
   await ended();
 });
 
+test('a large Bloom filter follows by its blocks, and whole once another has replaced it', async () => {
+  const { source, progress, sides, follow, caughtUp, differences, ended } = await start(1, 1);
+  const inserting = (key: string, count: number) => [
+    'BF.INSERT',
+    key,
+    'CAPACITY',
+    1e6,
+    'ITEMS',
+    ...numbers(count),
+  ];
+  await source.client.callAll([inserting('filter', 900), inserting('fewer', 800)]);
+  await follow();
+  const call = sides.fence.call.bind(sides.fence);
+  let largest = 0;
+  sides.fence.call = (bytes) => {
+    largest = Math.max(largest, bytes.length);
+    return call(bytes);
+  };
+  await source.run('BF.MADD filter a b c');
+  await caughtUp();
+  expect([await differences(), largest < 2048]).toEqual([[], true]);
+  await source.run('RENAME fewer filter');
+  expect(await differences()).toEqual([]);
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+});
+
 test("the count of copied keys includes etcd's, apart from those with a lease", async () => {
   const { source, target, progress, sides, follow, ended } = await start(1, 1);
   await source.run('SET plain 1');

@@ -289,7 +289,7 @@ describe('a row of the table', () => {
 
   test.each([
     ['PUT k 1; OBJECT ENCODING k; object encoding j; ECHO "a b"; PING c', 'OK|int|(nil)|a b|c'],
-    ['CONFIG GET databases; MODULE LIST; MOVE k 16', 'databases|16|ERR DB index is out of range'],
+    ['CONFIG GET databases; SLOWLOG GET 0; MOVE k 16', 'databases|16|ERR DB index is out of range'],
     ['PUT k v; MOVE k 3; GET k; SELECT 3; GET k; KEYS *; DBSIZE', 'OK|1|(nil)|OK|v|k|1'],
     ['PUT k v; COPY k j DB 2; FLUSHDB; SELECT 2; SCAN 0 TYPE string', 'OK|1|OK|OK|0|j'],
     ['SELECT 1; PUT k v; SELECT 0; FLUSHALL; SELECT 1; DBSIZE', 'OK|OK|OK|OK|OK|0'],

@@ -91,6 +91,7 @@ const FAST: ReadonlySet<string> = new Set(
       'smismember spop smove zadd zincrby zrem zcard zscore zmscore zrank zrevrank zcount ' +
       'zlexcount zpopmin zpopmax bzpopmin bzpopmax xadd xdel xlen xsetid xack xclaim xautoclaim ' +
       'digest increx xdelex xackdel xnack xcfgset xidmprecord ' +
+      'bf.reserve bf.add bf.madd bf.insert bf.exists bf.mexists bf.card bf.info bf.debug ' +
       'publish spublish multi discard watch unwatch ping echo hello auth select quit reset ' +
       'time role lastsave lolwut asking readonly readwrite',
   ),

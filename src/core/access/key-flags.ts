@@ -25,7 +25,7 @@ const EXCEPTIONS: readonly (readonly [names: string, first: string, others?: str
   ['del unlink delifeq', 'RM delete'],
   ['setnx msetnx', 'OW insert'],
   ['setex psetex mset msetex restore restore-asking', REPLACE],
-  ['append hsetnx hsetex linsert lpush lpushx rpush rpushx sadd pfadd xgroup|create xgroup|createconsumer', 'RW insert'],
+  ['append hsetnx hsetex linsert lpush lpushx rpush rpushx sadd pfadd bf.reserve bf.add bf.madd bf.insert xgroup|create xgroup|createconsumer', 'RW insert'],
   ['expire expireat pexpire pexpireat persist setrange hset hmset hexpire hexpireat hpexpire hpexpireat ' +
     'hpersist lset zadd geoadd xadd xack xclaim xsetid xgroup|setid xnack xcfgset xidmprecord xidmprestore', 'RW update'],
   ['hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xtrim xautoclaim ' +

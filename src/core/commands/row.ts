@@ -362,6 +362,7 @@ const COST_OF_GROUP: Partial<Record<string, Traits['cost']>> = {
   'sorted-set': 'cells',
   stream: 'cells',
   geo: 'cells',
+  bloom: 'cells',
   json: 'documents',
   scripting: 'script',
 };

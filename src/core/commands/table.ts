@@ -5,6 +5,7 @@ import { KEY_BYTES_MAX, STORED_KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { AUDIT_COMMANDS } from './audit/table.ts';
 import { BACKUP_COMMANDS } from './backup.ts';
+import { BLOOM_COMMANDS } from './bloom/table.ts';
 import { CERTIFICATE_COMMANDS } from './certificates.ts';
 import { BLOCKING_COMMANDS } from './collections/blocking.ts';
 import { FIELD_EXPIRY_COMMANDS } from './collections/field-expiry.ts';
@@ -79,6 +80,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...GEO_SEARCH_COMMANDS,
   ...STREAM_COMMANDS,
   ...JSON_COMMANDS,
+  ...BLOOM_COMMANDS,
   ...SORT_COMMANDS,
   ...LEASE_COMMANDS,
   ...RANGE_COMMANDS,

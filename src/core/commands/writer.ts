@@ -2,7 +2,7 @@
  * Encodes RESP values, which are the replies of all commands. All connections use one writer in turn,
  * and a store has its own.
  *
- * Strings have one character for each byte. RESP3 differs only in nulls, doubles, maps, sets and text.
+ * Strings have one character for each byte. RESP3 differs only in nulls, booleans, doubles, maps, sets and text.
  */
 import { putDigits } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
@@ -40,6 +40,12 @@ export class RespWriter {
     if (value >= 0 && value <= 0x7fff_ffff) this.#header(0x3a, value, 0);
     else if (value > 0 && Number.isSafeInteger(value)) this.#largeInteger(value);
     else this.raw(`:${value}\r\n`);
+  }
+
+  /** In RESP2 it is 1 or 0. */
+  boolean(value: boolean): void {
+    if (this.isResp3) this.raw(value ? '#t\r\n' : '#f\r\n');
+    else this.integer(Number(value));
   }
 
   bigint(value: bigint): void {

@@ -5,7 +5,7 @@
 import { expect, type Job } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import type { RdbOutput } from './output.ts';
-import { JSON_TYPE } from './parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from './parts.ts';
 import type { ValueReader } from './values.ts';
 
 export const MODULE_ITEM = {
@@ -68,5 +68,34 @@ export function* writeJsonValue(output: RdbOutput, text: Uint8Array): Job {
   output.u64(JSON_ID);
   output.length(MODULE_ITEM.STRING);
   yield* output.string(text);
+  output.length(MODULE_ITEM.END);
+}
+
+/** Redis knows no type of this name, so it refuses a filter whose bits it would misread. */
+const FILTER_ID = moduleIdOf('apexbloom', 1);
+
+/** Each item is a chunk (commands/bloom/chunks.ts). */
+const FILTER_READER: ValueReader = {
+  type: BLOOM_TYPE,
+  *read(input, sink) {
+    for (let kind = yield* input.length(); kind !== MODULE_ITEM.END; kind = yield* input.length()) {
+      expect(kind === MODULE_ITEM.STRING, 'a Bloom filter has an item that is no chunk');
+      const value = yield* input.string();
+      sink(value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value });
+      if (input.meter.isDue) yield;
+    }
+  },
+};
+
+/** Like `moduleReaderOf`, for a payload. Files are for Redis, so they never have our filters. */
+export const payloadReaderOf = (id: bigint): ValueReader | null =>
+  id === FILTER_ID ? FILTER_READER : moduleReaderOf(id);
+
+export function* writeFilterValue(output: RdbOutput, chunks: Iterable<Uint8Array>): Job {
+  output.u64(FILTER_ID);
+  for (const chunk of chunks) {
+    output.length(MODULE_ITEM.STRING);
+    yield* output.string(chunk);
+  }
   output.length(MODULE_ITEM.END);
 }

@@ -2,13 +2,23 @@
 
 /** What TYPE replies for a JSON document. */
 export const JSON_TYPE = 'ReJSON-RL';
+/** What TYPE replies for a Bloom filter. */
+export const BLOOM_TYPE = 'MBbloom--';
 
-export type ValueType = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream' | typeof JSON_TYPE;
+export type ValueType =
+  | 'string'
+  | 'list'
+  | 'set'
+  | 'zset'
+  | 'hash'
+  | 'stream'
+  | typeof JSON_TYPE
+  | typeof BLOOM_TYPE;
 
 /** A stream's id: 64 bits of milliseconds, then 64 of a sequence number. */
 export type StreamId = bigint;
 
-/** A string's whole value, the text of a JSON document, an element of a list, or a member of a set. */
+/** A string's whole value, the text of a JSON document, a chunk of a Bloom filter, an element of a list, or a member of a set. */
 export interface Element {
   readonly kind: 'element';
   readonly value: Uint8Array;

@@ -6,7 +6,7 @@
 import { equalBytes, putU32BE } from '../../base/bytes.ts';
 import { WORK } from '../budget.ts';
 import { ENCODING, type Job, VERSION } from './format.ts';
-import { writeJsonValue } from './modules.ts';
+import { writeFilterValue, writeJsonValue } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import { Listpack } from './packed.ts';
 import type {
@@ -21,7 +21,7 @@ import type {
   StreamId,
   Window,
 } from './parts.ts';
-import { JSON_TYPE } from './parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from './parts.ts';
 import { ENTRY_FLAG, ID_BYTES } from './streams.ts';
 
 /** RDB has each count before its items. */
@@ -61,6 +61,7 @@ export interface Stream extends Omit<Counters, 'kind'> {
 export type Value =
   | { readonly type: 'string'; readonly value: Uint8Array }
   | { readonly type: typeof JSON_TYPE; readonly value: Uint8Array }
+  | { readonly type: typeof BLOOM_TYPE; readonly chunks: Iterable<Uint8Array> }
   | ({ readonly type: 'list' | 'set' } & Counted<Uint8Array>)
   | ({ readonly type: 'zset' } & Counted<Omit<Scored, 'kind'>>)
   /** A null is not counted. It is a chance to pause while the source passes over expired fields. */
@@ -81,6 +82,7 @@ const ENCODINGS = {
   hash: ENCODING.HASH,
   stream: ENCODING.STREAM_3,
   [JSON_TYPE]: ENCODING.MODULE,
+  [BLOOM_TYPE]: ENCODING.MODULE,
 } as const;
 
 const hasTimes = (value: Value): boolean => value.type === 'hash' && value.hasTimes;
@@ -103,6 +105,7 @@ export function* writeValue(output: RdbOutput, value: Value, version: number): J
   if (value.type === 'stream') return yield* writeStream(output, value, version === VERSION.COMMON);
   if (value.type === 'string') yield* output.string(value.value);
   else if (value.type === JSON_TYPE) yield* writeJsonValue(output, value.value);
+  else if (value.type === BLOOM_TYPE) yield* writeFilterValue(output, value.chunks);
   else yield* writeItems(output, value, version);
   return !hasTimes(value);
 }

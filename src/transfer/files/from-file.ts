@@ -2,7 +2,7 @@
 
 import { Glob } from '../../base/glob.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import {
   hasExpiringFields,
@@ -121,6 +121,13 @@ export class FileImport {
       if (level < SINCE.json && part.type === JSON_TYPE) {
         const remedy = `kv config set feature-level ${SINCE.json}`;
         throw new FileFault(`a JSON document needs feature level ${SINCE.json} (${remedy})`, line);
+      }
+      if (level < SINCE.bloomFilters && part.type === BLOOM_TYPE) {
+        const remedy = `kv config set feature-level ${SINCE.bloomFilters}`;
+        throw new FileFault(
+          `a Bloom filter needs feature level ${SINCE.bloomFilters} (${remedy})`,
+          line,
+        );
       }
       if (level < SINCE.expiringFields && hasExpiringFields(part)) {
         const remedy = 'kv config set feature-level 5';

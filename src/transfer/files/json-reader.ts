@@ -1,5 +1,6 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { readChunk } from '../../core/commands/bloom/chunks.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { whyNoDocument } from '../documents.ts';
 import { isOneValue, type KeyType, type Part } from '../parts.ts';
 import { StreamLines } from './json-stream.ts';
@@ -27,7 +28,16 @@ import type { TextFile } from './text-file.ts';
 
 /** An exported line has at most 15 MiB of data, each byte in up to six characters. */
 const LINE_LENGTH_MAX = 128 * 1024 * 1024;
-const TYPES: readonly KeyType[] = ['string', 'hash', 'list', 'set', 'zset', 'stream', JSON_TYPE];
+const TYPES: readonly KeyType[] = [
+  'string',
+  'hash',
+  'list',
+  'set',
+  'zset',
+  'stream',
+  JSON_TYPE,
+  BLOOM_TYPE,
+];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
 const LOST = /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index)",/;
@@ -118,6 +128,8 @@ class LineParser {
         return { type, value: stringOf(value) };
       case JSON_TYPE:
         return { type, value: documentOf(value) };
+      case BLOOM_TYPE:
+        return { type, chunk: chunkOf(value) };
       case 'hash':
         return hashOf(value, what, this.#note);
       case 'zset': {
@@ -194,6 +206,12 @@ function documentOf(value: Json): Uint8Array {
   const fault = whyNoDocument(text);
   if (fault === null) return text;
   throw new FileFault(`the document cannot be stored: ${fault}`);
+}
+
+function chunkOf(value: Json): Uint8Array {
+  const chunk = bytesOf(value, 'the value');
+  if (readChunk(chunk) !== null) return chunk;
+  throw new FileFault('the value of a Bloom filter must be what `kv export` has written');
 }
 
 function scoreOf(json: Json): Uint8Array {

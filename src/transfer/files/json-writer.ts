@@ -45,6 +45,7 @@ function scoreOf(word: Uint8Array): number | string {
 
 function contentOf(part: Part): object {
   if ('value' in part) return { value: textOf(part.value) };
+  if ('chunk' in part) return { value: { base64: bufferOf(part.chunk).toString('base64') } };
   if (part.type === 'stream') return streamOf(part);
   const { type, elements } = part;
   if (type === 'list' || type === 'set') return { value: elements.map(textOf) };

@@ -231,3 +231,14 @@ test('an import takes a database and a pattern, the last of equal keys, and no e
   expect((await kv('import rows.csv --db 2 --match a*')).text).toContain('1 that had expired');
   expect(await client.getMany(['a', 'ab', 'b'], { db: 2 })).toEqual(['2', null, null]);
 });
+
+test('Bloom filters keep their bits, whether empty, small or of many chunks', async () => {
+  await client.callAll([
+    ['BF.RESERVE', 'empty', 0.1, 5, 'NONSCALING'],
+    ['BF.MADD', 'small', ...numbers],
+    ['BF.INSERT', 'large', 'CAPACITY', 1e8, 'ERROR', 1e-9, 'ITEMS', ...numbers],
+    ['PEXPIREAT', 'small', 4e12],
+  ]);
+  const dumps = ['empty', 'small', 'large'].map((key) => ['DUMP', key]);
+  await roundTrip('filters.jsonl', [...dumps, ['PEXPIRETIME', 'small']], 0);
+});

@@ -48,6 +48,10 @@ test('a message over 8 MiB is passed over, and counts in the offsets', () => {
   expect([reader.mark, reader.isAtBoundary]).toEqual([START, false]);
 });
 
+test("a command on one of Redis' Bloom filters ends the stream", () => {
+  expect(() => unitsOf(streamOf('BF.ADD seen x'))).toThrow(/^BF.ADD seen is for a Bloom filter/);
+});
+
 test('the mark stays before a transaction that has not ended', () => {
   const reader = new UnitReader(START);
   expect([...reader.units(latin1Bytes(streamOf('MULTI', 'SELECT 1', 'INCR n')))]).toEqual([]);

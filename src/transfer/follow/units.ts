@@ -2,6 +2,7 @@
  * Cuts a stream of Redis commands into units: single commands, and transactions. A replica gets such
  * a stream from its master, and an append-only file holds one.
  */
+
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
 import { asReplicaRuns } from '../../core/commands/replayed/spellings.ts';
 import {
@@ -15,6 +16,7 @@ import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { FOREIGN_FILTER } from '../filters.ts';
 
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
 const DIGITS_MAX = 10;
@@ -212,6 +214,9 @@ export class UnitReader {
   #changeOf(args: Arguments, command: Command): Change {
     const database = this.#database;
     if (hasFlag(command, REFUSED)) throw this.#unknown();
+    // Here the command would have other false positives, or start a filter that lacks the earlier items.
+    if (command.group === 'bloom')
+      throw this.#fault(`${commandText(args)} is for ${FOREIGN_FILTER}`);
     if (hasLongKey(command, args)) throw this.#fault(`${commandText(args)} has a key over 64 KiB`);
     if (database < 0 || database >= DATABASES) {
       throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);

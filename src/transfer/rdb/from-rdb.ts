@@ -12,6 +12,7 @@ import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import type { ReadRecord } from '../files/records.ts';
+import { FOREIGN_FILTER, isFilterType } from '../filters.ts';
 import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
 import type { RdbFile } from './rdb-file.ts';
@@ -127,6 +128,7 @@ export class RdbRecords implements RecordSource {
 
 function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | null {
   if (isUnread && type === JSON_TYPE) return 'another format of the JSON module';
+  if (isFilterType(type)) return FOREIGN_FILTER;
   if (isUnread) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
   if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   return database < DATABASES ? null : 'database over 15';

@@ -57,7 +57,7 @@ export class KeyPages {
   }
 
   #plainPage(): Part {
-    const type = this.start.type as Exclude<Part['type'], 'stream'>;
+    const type = this.start.type as Exclude<Part, { head: unknown } | { chunk: unknown }>['type'];
     const elements = this.#elements;
     if (this.#times.some((ms) => ms !== null))
       return { type: 'hash', elements, expiresAt: this.#times };

@@ -1,4 +1,5 @@
 /** `kv export` and `kv import` with RDB files. test/system/redis/rdb-files.ts has real servers. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -6,6 +7,7 @@ import { expect, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
 import { kv } from '../../cli/testing/file-commands.ts';
+import { moduleIdOf } from '../../core/rdb/modules.ts';
 
 const LEFT_OUT =
   "note: the file leaves out settings, users, indexes, loaded scripts, etcd's keys and leases\n";
@@ -58,6 +60,7 @@ test('an export lists what a server cannot hold or read', async () => {
   const fields = Array.from({ length: 600 }, (_, at) => [`f${at}`, at]).flat();
   await node.run(['HSETEX', 'h', 'EX', 9999, 'FIELDS', 600, ...fields]);
   await node.client.call(['XADD', 'x', '1-1', 'f', 'v'.repeat(16_378)], { db: 2 });
+  await node.client.call(['BF.ADD', 'seen', 'x'], { db: 3 });
   const ofValkey = LIBRARY.replace('redis.', 'server.');
   const ofBoth = ofValkey.replace('numbers\n', 'both\nlocal server = redis ').replace('one', 'two');
   await node.run(['FUNCTION', 'LOAD', ofValkey], ['FUNCTION', 'LOAD', ofBoth]);
@@ -66,9 +69,10 @@ test('an export lists what a server cannot hold or read', async () => {
     listed: [
       'numbers\tlibrary\tit says server for redis, so only Valkey may start on this file',
       'h\thash\tits fields no longer expire',
-      'x\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2\n',
+      'x\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2',
+      'seen\tMBbloom--\tleft out, because the Bloom filters of Redis have another hash function\tdatabase 3\n',
     ].join('\n'),
-    said: `${LEFT_OUT}exported 2 keys; listed 3 problems\n`,
+    said: `${LEFT_OUT}exported 2 keys; listed 4 problems\n`,
   });
   expect((await kv(node, 'import a.rdb')).exit).toBe(0);
   expect(await node.run('HTTL h FIELDS 1 f7')).toEqual([-1]);
@@ -156,6 +160,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
     'f7 81 b1c76dca97b4d001 02 02 02 00 00',
     ...['f8 05', 'f9 07', '00 0161 0176', `07 016d ${module}`, '1c 0172 01 00 05 03 0178'],
     ...['fc 0100000000000000', `07 0165 ${module}`, 'fd 01000000 00 0165 0176', '02 0130 00'],
+    `07 0166 81 ${moduleIdOf('MBbloom--', 4).toString(16)} 02 01 00`,
     // Its first page is under way when the large element comes.
     ...['01 016c 43ea', '0178'.repeat(1001), large],
     ...['fe 10', '00 0162 0176'],
@@ -165,6 +170,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
     'ReJSON-RL\tmodule\tdata outside its keys',
     'm\tReJSON-RL\tanother format of the JSON module',
     'r\tarray\ttype of Redis 8.8',
+    'f\tMBbloom--\ta Bloom filter with another hash function; add its items again',
     'l\tlist\telement over 8 MiB',
     'b\tstring\tdatabase over 15\tdatabase 16\n',
   ].join('\n');
@@ -172,7 +178,7 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
   expect(await kv(node, 'import a.rdb')).toEqual({
     exit: 1,
     listed,
-    said: 'imported 1 key, and left out 1 that had expired; skipped 5\n',
+    said: 'imported 1 key, and left out 1 that had expired; skipped 6\n',
   });
   expect(Object.keys(await dump(node.client))).toEqual(['0 a']);
   expect(await kv(node, 'import a.rdb --match a')).toMatchObject({ exit: 0, listed: '' });

@@ -219,7 +219,8 @@ export class RedisImport {
         await upload.add(part);
         fieldsEndAt = earliestEnd(fieldsEndAt, part);
         if (part.type === 'stream') count += part.entries.length;
-        else count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
+        else if ('elements' in part)
+          count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
         this.#progress.show(`${this.#counts}; ${name}: ${count} of ${length}`, 0, 0);
       }
     } catch (error) {

@@ -1,10 +1,12 @@
 /** Estimates what a key's value counts towards the quota of a new cluster, from the value's parts. */
+import { blocksIn } from '../../core/commands/bloom/chunks.ts';
 import {
   CELL_OVERHEAD_BYTES,
   type CollectionType,
 } from '../../core/commands/collections/collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/commands/collections/quota.ts';
 import {
+  BLOOM,
   HASH,
   JSON_DOCUMENT,
   LIST,
@@ -13,7 +15,7 @@ import {
   ZSET,
 } from '../../core/commands/collections/types.ts';
 import { SCORE_BYTES } from '../../core/commands/zsets/scores.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { SMALL, SMALL_HASH } from '../../core/store/collections/open-collection.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
@@ -25,6 +27,7 @@ const TYPES = {
   stream: STREAM,
   string: null,
   [JSON_TYPE]: JSON_DOCUMENT,
+  [BLOOM_TYPE]: BLOOM,
 };
 /** The cells are in docs/internals/formats/collections.md. A pending entry has two of them. */
 const STREAM_BYTES = { ENTRY: 17, WORD: 1, PENDING: 70 };
@@ -40,7 +43,9 @@ export class QuotaEstimate {
     this.#type = TYPES[part.type];
     if (part.type === 'string') this.#count(0, 0, part.value.length);
     else if (part.type === JSON_TYPE) this.#count(0, 1, part.value.length);
-    else if (part.type === 'stream') this.#addStream(part);
+    else if (part.type === BLOOM_TYPE) {
+      for (const { length } of blocksIn(part.chunk)) this.#count(0, 1, length);
+    } else if (part.type === 'stream') this.#addStream(part);
     else if (part.type === 'hash') this.#addHash(part);
     else if (part.type === 'zset') {
       const members = part.elements.filter((_, at) => at % 2 === 0);

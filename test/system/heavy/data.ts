@@ -38,6 +38,7 @@ export async function store(address: Address, keys: Words, bytes: number): Promi
 const ADDING: Readonly<
   Record<string, (key: Word, names: readonly string[], value: Word) => Words[]>
 > = {
+  bloom: (key, names) => [['BF.MADD', key, ...names]],
   geo: (key, names) => [['GEOADD', key, ...names.flatMap((name) => ['1', '1', name])]],
   hyperloglog: (key, names) => [['PFADD', key, ...names]],
   hash: (key, names, value) => [['HSET', key, ...names.flatMap((name) => [name, value])]],

@@ -2,6 +2,7 @@
  * The forms of a row that the node accepts as well-formed. A row's syntax does not say everything,
  * such as that one option needs another. A malformed command is cheap, so it would pass any trial.
  */
+import { BLOOM_CALLS } from '../../../sim/workloads/draws/calls/bloom.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import type { Command } from '../../../src/core/commands/row.ts';
 import { type Form, fixed, formsOf, type Slot, textOf } from './forms.ts';
@@ -51,7 +52,7 @@ const REFUSALS = [
   /index out of range|smaller than the target stream top item|No such message in stream/,
   /wrong type of path value|does not exist or not an? /,
   /scores can't be converted into double/,
-  /not found$|does not exist$|already exists$|No such client|no such group|is not a member/,
+  /not found$|does not exist$|(already|item) exists$|filter is full$|No such client|no such group|is not a member/,
   /cannot be removed|has the address|is named twice|duplicate parameter|overlaps with/,
   /only a leader|only an importer|has one group|adopts no libraries|^ERR RESTORING /,
   /without MULTI|without any password|in tracking mode|needs RESP3/,
@@ -85,6 +86,7 @@ function corrected(form: Form): Form {
 function completed(form: Form, own: Address): Form {
   return form.map((slot) => {
     if (slot.name === 'library' && form[1]!.word === 'LOAD') return { ...slot, word: LIBRARY };
+    if (slot.name === 'chunk') return { ...slot, word: BLOOM_CALLS.choices['bloom-chunk']![1]! };
     const isMember = slot.name === 'address' && form[0]!.word === 'MEMBER';
     return isMember ? { ...slot, kind: 'fixed', word: addressText(own) } : slot;
   });

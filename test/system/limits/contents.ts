@@ -76,6 +76,10 @@ function* factsOf({ value }: Item, time: number): Generator<Fact> {
       continue;
     }
     if ('value' in part) return yield [part.type, part.value];
+    if ('chunk' in part) {
+      yield [part.type, part.chunk];
+      continue;
+    }
     const { type, elements } = part;
     const width = type === 'hash' || type === 'zset' ? 2 : 1;
     for (let at = 0; at < elements.length; at += width) {

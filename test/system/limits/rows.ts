@@ -31,12 +31,12 @@ const CREATING: Readonly<Record<string, string>> = {
 };
 
 /** The same for later groups. Only their own commands get such keys, so the recorded seeds keep their draws. */
-const LATER_CREATING: Readonly<Record<string, string>> = { json: 'json.set' };
+const LATER_CREATING: Readonly<Record<string, string>> = { json: 'json.set', bloom: 'bf.madd' };
 const ALL_CREATING = { ...CREATING, ...LATER_CREATING };
 
 /** These placeholders stand for any bytes. Most others stand for a number. */
 const BYTES =
-  /value|json|field$|member|element|expected|pivot|group|consumer|channel|message|prefix|pattern|script|argument|word|^[pi]?id$/;
+  /value|json|^item$|field$|member|element|expected|pivot|group|consumer|channel|message|prefix|pattern|script|argument|word|^[pi]?id$/;
 /** Lua's `unpack` gives no more values. */
 const UNPACKED_MAX = 7900;
 /** A word in a log entry has its length before it. */
@@ -87,7 +87,7 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
       ? (['first key', 'later keys'] as const)
       : [];
   const stretch: Stretch = {
-    key: tag + 'sbphltzgxej'[Object.keys(ALL_CREATING).indexOf(group)],
+    key: tag + 'sbphltzgxejf'[Object.keys(ALL_CREATING).indexOf(group)],
     numbered: isMany
       ? stream.pick(['nothing', 'keys', 'keys', 'keys', 'elements', 'elements', ...several])
       : 'nothing',

@@ -15,7 +15,8 @@ const VIEWS: TypeTest['views'] = Object.assign(
 );
 
 /** These name the server or are random, so only the type of the reply must match. */
-const ONLY_TYPE = /^(HELLO|TIME|INFO( SERVER|$)|CLIENT ID|COMMAND(?! \w+ ZZ$)|WAIT|RANDOMKEY)/;
+const ONLY_TYPE =
+  /^(HELLO|TIME|INFO( SERVER|$)|CLIENT ID|COMMAND(?! \w+ ZZ$)|WAIT|RANDOMKEY|MODULE LIST)/;
 const TIME_UNITS_MS = new Map([
   ['TTL', 1000],
   ['PTTL', 1],

@@ -6,7 +6,6 @@ import type { Words } from './random-commands.ts';
 /** The commands, Redis' reply and ours. None of them changes a key. */
 const REPLIES: readonly (readonly [names: RegExp, theirs: RegExp, ours: RegExp])[] = [
   [/^/, /^-ERR unknown command '[^']*'\r/, /^-ERR unknown command /],
-  [/^MODULE$/, /vectorset/, /^\*0\r/],
   [/^XREAD$/, /^-ERR Unbalanced/, /^-ERR Unbalanced/],
   [/^XREAD(GROUP)?$/, /^/, /^-ERR .* with BLOCK option from scripts/],
   [/^BIT(COUNT|POS)$/, /^-ERR (syntax|value is not)/, /^(:0|:-1|-WRONGTYPE)/],

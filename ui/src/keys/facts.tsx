@@ -48,7 +48,7 @@ export function Facts({ facts }: { facts: KeyFacts | null | undefined }) {
   return (
     <div class="key-facts">
       <small class={`type ${KINDS[type].colour}`} title={KINDS[type].title}>
-        {type === 'ReJSON-RL' ? 'json' : type}
+        {type === 'ReJSON-RL' ? 'json' : type === 'MBbloom--' ? 'bloom' : type}
       </small>
       <small title={sizeText(facts)}>
         {KINDS[type].one === 'byte' ? size(facts.size) : compact(facts.size)}

@@ -13,6 +13,7 @@ import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
 import { finish, partsOf, payloadOf, UNMETERED } from '../payloads.ts';
+import { BLOOM_TYPE, chunksAt } from './bloom.ts';
 import { OpenHash } from './hash-value.ts';
 import { documentAt, storeDocument } from './json.ts';
 import { LIST_ROWS } from './lists.ts';
@@ -90,6 +91,7 @@ function hashValueOf(draft: Draft, key: string): Value {
 
 function collectionAt(draft: Draft, key: string, type: string): Value {
   if (type === 'hash') return hashValueOf(draft, key);
+  if (type === BLOOM_TYPE) return { type, chunks: chunksAt(draft, key) };
   if (type === 'stream') return streamValueOf(streamAt(draft, key)!);
   if (type === JSON_TYPE) return { type, value: bytesOf(documentAt(draft, key)!) };
   if (type === 'set') return { type, ...counted(setAt(draft, key).keys.map(bytesOf)) };

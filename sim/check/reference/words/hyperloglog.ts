@@ -27,10 +27,10 @@ function sketchAt(draft: Draft, key: string): string {
   throw new ErrorReply('WRONGTYPE Key is not a valid HyperLogLog string value.');
 }
 
-function murmur(text: string): bigint {
+export function murmur(text: string, seed = 0xadc8_3b19n): bigint {
   const times = (value: bigint): bigint => BigInt.asUintN(64, value * 0xc6a4_a793_5bd1_e995n);
   const folded = (value: bigint): bigint => value ^ (value >> 47n);
-  let hash = 0xadc8_3b19n ^ times(BigInt(text.length));
+  let hash = seed ^ times(BigInt(text.length));
   for (const part of text.match(/.{1,8}/gs) ?? []) {
     const word = littleEndian(part);
     hash = times(hash ^ (part.length === 8 ? times(folded(times(word))) : word));

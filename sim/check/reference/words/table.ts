@@ -14,6 +14,7 @@ import { AUDITED } from '../trail.ts';
 import { AUDIT_ROWS } from './audit.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
+import { BLOOM_ROWS } from './bloom.ts';
 import { CERTIFICATE_ROWS } from './certificates.ts';
 import { DUMP_ROWS } from './dump.ts';
 import { ETCD_AUTH_ROWS } from './etcd-auth.ts';
@@ -74,6 +75,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
     ...HYPERLOGLOG_ROWS,
+    ...BLOOM_ROWS,
     ...GEO_ROWS,
     ...HASH_ROWS,
     ...FIELD_EXPIRY_ROWS,

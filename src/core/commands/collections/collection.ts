@@ -87,6 +87,7 @@ export const TYPE = {
   STREAM: 5,
   LEASE: 6,
   JSON: 7,
+  BLOOM: 8,
 } as const;
 
 export interface CollectionType {

@@ -1,5 +1,5 @@
 /** The shape of each type. It is part of the stored format. */
-import { JSON_TYPE } from '../../rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../rdb/parts.ts';
 import { type CollectionType, ORDER, TYPE } from './collection.ts';
 
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
@@ -45,6 +45,15 @@ export const JSON_DOCUMENT: CollectionType = {
   ...PLAIN,
 };
 
+/** bloom/filter.ts has the cells. */
+export const BLOOM: CollectionType = {
+  code: TYPE.BLOOM,
+  name: BLOOM_TYPE,
+  orders: [BYTES],
+  metaBytes: 28,
+  staysEmpty: true,
+};
+
 /** By code. */
 export const COLLECTION_TYPES = [
   null,
@@ -55,4 +64,5 @@ export const COLLECTION_TYPES = [
   STREAM,
   LEASE,
   JSON_DOCUMENT,
+  BLOOM,
 ] as const;

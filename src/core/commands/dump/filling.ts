@@ -1,10 +1,12 @@
 /** Builds a fresh collection from the parts of an RDB value. A name that occurs twice is damage. */
 
 import { expect } from '../../rdb/format.ts';
-import type { Field, Part, Sink } from '../../rdb/parts.ts';
+import { BLOOM_TYPE, type Field, type Part, type Sink } from '../../rdb/parts.ts';
 import { Arguments } from '../arguments.ts';
+import { loadChunk, readChunk } from '../bloom/chunks.ts';
+import { isSameShape, type Shape } from '../bloom/layers.ts';
 import { type Collection, EMPTY, spanOf, TYPE } from '../collections/collection.ts';
-import { HASH, LIST, SET, STREAM, ZSET } from '../collections/types.ts';
+import { BLOOM, HASH, LIST, SET, STREAM, ZSET } from '../collections/types.ts';
 import type { KeySpace } from '../key-space.ts';
 import { Group, NEVER } from '../streams/groups.ts';
 import { MESSAGE_WORK } from '../streams/idempotence.ts';
@@ -14,7 +16,14 @@ import { Producers } from '../streams/producers.ts';
 import { encodeFields, entryKey, META } from '../streams/stream.ts';
 import { addMember } from '../zsets/sorted-set.ts';
 
-const TYPES = { list: LIST, set: SET, zset: ZSET, hash: HASH, stream: STREAM } as const;
+const TYPES = {
+  list: LIST,
+  set: SET,
+  zset: ZSET,
+  hash: HASH,
+  stream: STREAM,
+  [BLOOM_TYPE]: BLOOM,
+} as const;
 const TWICE = 'a name occurs twice';
 
 export class Filling {
@@ -24,6 +33,8 @@ export class Filling {
   #group: Group | null = null;
   /** The owner of its latest pending entry. */
   #owner: { readonly name: Uint8Array; readonly number: number } | null = null;
+  /** The shape in a Bloom filter's first chunk. */
+  #shape: Shape | null = null;
 
   constructor(keys: KeySpace, type: keyof typeof TYPES) {
     this.#keys = keys;
@@ -35,12 +46,21 @@ export class Filling {
     const { cells } = collection;
     if (part.kind === 'element') {
       if (collection.type.code === TYPE.LIST) cells.insert(cells.count, spanOf(part.value));
+      else if (collection.type.code === TYPE.BLOOM) this.#addChunk(part.value);
       else expect(cells.add(spanOf(part.value), EMPTY), TWICE);
     } else if (part.kind === 'scored') {
       expect(addMember(collection, spanOf(part.member), part.score), TWICE);
     } else if (part.kind === 'field') this.#addField(part);
     else this.#addToStream(part);
   };
+
+  #addChunk(bytes: Uint8Array): void {
+    const chunk = readChunk(bytes);
+    expect(chunk !== null, 'a Bloom filter has a damaged chunk');
+    this.#shape ??= chunk.layers;
+    expect(isSameShape(this.#shape, chunk.layers), 'the chunks are of several Bloom filters');
+    loadChunk(this.collection, chunk);
+  }
 
   #addField({ name, value, expiresAtMs }: Field): void {
     const keys = this.#keys;

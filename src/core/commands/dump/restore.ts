@@ -10,7 +10,7 @@
 import { SINCE } from '../../capabilities.ts';
 import { damageIn, ENCODING, expect, type Job, type Meter } from '../../rdb/format.ts';
 import type { RdbInput } from '../../rdb/input.ts';
-import { moduleReaderOf } from '../../rdb/modules.ts';
+import { payloadReaderOf } from '../../rdb/modules.ts';
 import { byteLengthOf, JSON_TYPE, type Part, type Sink, type ValueType } from '../../rdb/parts.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
 import { readerOf, type ValueReader } from '../../rdb/values.ts';
@@ -115,7 +115,7 @@ function* typeIn(payload: Payload, meter: Meter, level: number): Job<ValueType |
 function* openValue(input: RdbInput, { version }: Payload, level: number): Job<ValueReader | null> {
   const encoding = yield* input.byte();
   if (encoding !== ENCODING.MODULE) return readerOf(encoding, version);
-  return level >= SINCE.json ? moduleReaderOf(yield* input.u64()) : null;
+  return level >= SINCE.json ? payloadReaderOf(yield* input.u64()) : null;
 }
 
 function* documentOf(json: Uint8Array, keys: KeySpace): Job<Collection | string> {

@@ -1,8 +1,9 @@
 /** A stored collection, as the writer of RDB takes it. Its items move the collection's cells. */
 
 import type { Job, Meter } from '../../rdb/format.ts';
-import { JSON_TYPE } from '../../rdb/parts.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../../rdb/parts.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
+import { chunksOf } from '../bloom/chunks.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../collections/collection.ts';
 import { textOf } from '../json/document.ts';
 import { Group, groupsOf, NEVER, type Ranks } from '../streams/groups.ts';
@@ -59,6 +60,7 @@ export function storedValueOf(collection: Collection, state: Redis8State): Value
   if (type.code === TYPE.SET) return { type: 'set', ...each(cells, () => viewOf(cells.key)) };
   if (type.code === TYPE.STREAM) return streamOf(collection, state);
   if (type.code === TYPE.JSON) return { type: JSON_TYPE, value: viewOf(textOf(collection)) };
+  if (type.code === TYPE.BLOOM) return { type: BLOOM_TYPE, chunks: chunksOf(collection) };
   if (type.code === TYPE.HASH) return hashOf(collection);
   const ordered = orderedOf(collection);
   const read = () => ({ member: viewOf(memberOf(ordered)), score: scoreIn(ordered.key) });

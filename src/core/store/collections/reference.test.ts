@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { BLOOM_CALLS } from '../../../../sim/workloads/draws/calls/bloom.ts';
 import { FIELD_CALLS, HASH_CALLS } from '../../../../sim/workloads/draws/calls/hashes.ts';
 import { JSON_CALLS } from '../../../../sim/workloads/draws/calls/json.ts';
 import { LEASE_CALLS, noteTokens } from '../../../../sim/workloads/draws/calls/leases.ts';
@@ -45,6 +46,7 @@ test.each([
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
   { favourite: JSON_CALLS, level: 7, wanted: [/^\+ReJSON-RL/m, /e{17000}/, /^\+\{/m] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },
+  { favourite: BLOOM_CALLS, level: 7, wanted: [/^-ERR non scaling/m, /filters\r\n:[3-9]/, /^#t/m] },
 ])('commands on keys with the letter $favourite.letter', ({ favourite, level = 5, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);
   const settings = { ...SETTINGS, featureLevel: level, groupCount: 1, scriptBudget: 100_000 };

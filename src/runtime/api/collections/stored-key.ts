@@ -15,6 +15,7 @@ const LENGTHS = {
   zset: ['ZCARD'],
   stream: ['XLEN'],
   'ReJSON-RL': ['JSON.DEBUG', 'MEMORY'],
+  'MBbloom--': ['BF.CARD'],
 };
 
 const LEASE_VALUE_BYTES = 256;

@@ -12,6 +12,7 @@ export const SCANNED_TYPES: readonly string[] = [
   'zset',
   'stream',
   'ReJSON-RL',
+  'MBbloom--',
 ];
 
 interface Filter {

@@ -2,7 +2,7 @@
 
 export const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];
-export type KeyType = 'string' | CollectionType | 'ReJSON-RL';
+export type KeyType = 'string' | CollectionType | 'ReJSON-RL' | 'MBbloom--';
 
 /** Whether a key of this type has elements that /api/v1/elements lists. */
 export const isCollection = (type: string): type is CollectionType =>
@@ -12,7 +12,7 @@ export const DESCRIBED_KEYS_MAX = 100;
 
 export interface KeyFacts {
   readonly type: KeyType | 'lease';
-  /** The bytes of a string or a JSON document, a collection's elements, or a lease's attached keys. */
+  /** The bytes of a string or a JSON document, a collection's elements, a Bloom filter's items, or a lease's attached keys. */
   readonly size: number;
   /** Null: it does not expire. */
   readonly ttlMs: number | null;

@@ -11,6 +11,7 @@ export const KINDS = {
   zset: { title: 'Sorted set', colour: 'series-3', one: 'member', many: 'members', columns: ['Rank', 'Member', 'Score'] },
   stream: { title: 'Stream', colour: 'warn', one: 'entry', many: 'entries', columns: ['Id', 'Fields'] },
   'ReJSON-RL': { title: 'JSON', colour: 'series-2', one: 'byte', many: 'bytes', columns: [] },
+  'MBbloom--': { title: 'Bloom filter', colour: 'series-4', one: 'item', many: 'items', columns: [] },
   lease: { title: 'Lease', colour: 'series-1', one: 'attached key', many: 'attached keys', columns: [] },
 } as const;
 

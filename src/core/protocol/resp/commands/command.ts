@@ -20,6 +20,7 @@ import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
 import type { Call } from '../state.ts';
 import { type Argument, argumentsOf } from '../syntax.ts';
+import { groupOfModule } from './modules.ts';
 
 type Index = CommandIndex<Answer>;
 type IndexOf = (call: Call) => Index;
@@ -177,7 +178,7 @@ function listFilter(args: Arguments): ((command: Described) => boolean) | null {
   if (args.count === 2) return () => true;
   if (args.count !== 5 || !args.is(2, 'FILTERBY')) return null;
   const value = args.quoted(4).toLowerCase();
-  if (args.is(3, 'MODULE')) return () => false;
+  if (args.is(3, 'MODULE')) return ({ group }) => group === groupOfModule(value);
   if (args.is(3, 'ACLCAT')) return (command) => categoriesOf(command).includes(value);
   if (!args.is(3, 'PATTERN')) return null;
   const glob = new Glob(latin1Bytes(value));

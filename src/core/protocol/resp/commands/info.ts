@@ -14,6 +14,7 @@ import { type Answer, inOrder } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, Server, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
+import { moduleLines } from './modules.ts';
 import { replicationFields } from './role.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
@@ -43,10 +44,11 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
   };
 }
 
+/** A section has fields, or whole lines. */
 function sectionsOf(
   { server, activity }: Call,
   status: ServerStatus,
-): Readonly<Record<string, Fields>> {
+): Readonly<Record<string, Fields | string[]>> {
   const { counts, pause } = activity;
   const { clusterMode, maxmemory, maxmemoryPolicy } = server.directory.named();
   const level = certainLevel(server);
@@ -54,6 +56,7 @@ function sectionsOf(
   const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
+  const Modules = moduleLines(server.offeredLevel());
   return {
     Server: {
       redis_version: redisVersionAt(level || FEATURE_LEVEL_MAX),
@@ -101,6 +104,7 @@ function sectionsOf(
     Stats: statsOf(status, counts),
     Replication: replicationFields(server),
     ...(CPU === undefined ? {} : { CPU }),
+    ...(Modules.length === 0 ? {} : { Modules }),
     Commandstats: commandsOf(counts),
     Errorstats: Object.fromEntries(
       [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
@@ -204,7 +208,9 @@ export const info: Answer = (call) => {
     for (const [title, fields] of Object.entries(sections)) {
       const isDefault = wantsDefault && title !== 'Commandstats';
       if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;
-      const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+      const lines = Array.isArray(fields)
+        ? fields
+        : Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
       texts.push(`# ${title}\r\n${lines.join('')}`);
     }
     out.verbatim(texts.join('\r\n'));

@@ -2,11 +2,12 @@
 
 import { SINCE } from '../../../capabilities.ts';
 import { flushFault } from '../../../commands/functions/changes.ts';
-import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
+import { error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import { type Answer, localCommands, timeoutFault } from '../local.ts';
 import { NO_CLUSTER } from './cluster.ts';
 import { info } from './info.ts';
+import { moduleList } from './modules.ts';
 import { role } from './role.ts';
 
 const NO_SYNC = 'ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.';
@@ -89,7 +90,7 @@ export const SERVER_COMMANDS = localCommands('server', [
     'Counts the followers that have every acknowledged write'],
   ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, () => NO_CLUSTER,
     'Returns an error unless the setting cluster-mode is on'],
-  ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns an empty list, because modules are not supported'],
+  ['MODULE|LIST', 2, LOCAL, NO_KEY, moduleList, 'Lists the modules of Redis 8 whose commands are built in'],
 ]);
 
 // biome-ignore format: a table

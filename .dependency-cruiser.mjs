@@ -39,7 +39,18 @@ export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
-  ...['pubsub', 'directory', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle', 'admin'],
+  ...[
+    'pubsub',
+    'directory',
+    'watch',
+    'redelivery',
+    'waiters',
+    'etcd',
+    'routing',
+    'direct',
+    'lifecycle',
+    'admin',
+  ],
 ];
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(

@@ -13,6 +13,7 @@ const BENCHMARKS: readonly Entry[] = [
   [program.command('valkey'), 'the requests that programs send, against Valkey: one node and three', () => import('./redis/valkey.ts')],
   [program.command('writes'), 'writes and job queues against Valkey: warm, cold and after a takeover', () => import('./redis/writes.ts')],
   [program.command('regressions'), 'many loads against another checkout, beside the noise', () => import('./redis/regressions.ts')],
+  [program.command('redelivery'), 'LPUSH with BRPOP, with redeliver-prefixes and without', () => import('./redis/redelivery.ts')],
   [program.command('collections'), 'commands on collections and BullMQ, against Valkey', () => import('./redis/collections.ts')],
   [program.command('scripts'), "CPU of Redlock's unlock script, against Valkey", () => import('./redis/scripts.ts')],
   [program.command('resp'), "the cost of Redis' protocol, against our own and against Redis", () => import('./redis/resp.ts')],

@@ -174,6 +174,7 @@ export class PathNode {
       send: (connection: ConnectionId, bytes: Uint8Array) =>
         void this.replies.push({ connection, bytes }),
       unsentBytes: () => 0,
+      askUnacknowledged() {},
       pause: () => {},
       resume: () => {},
       close: () => {

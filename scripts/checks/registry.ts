@@ -190,6 +190,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-valkey', run: 'node bench/main.ts valkey', programs: VALKEY },
   { name: 'bench-writes', run: 'node bench/main.ts writes', short: TINY_RUNS, programs: VALKEY },
   { name: 'bench-regressions', run: 'node bench/main.ts regressions --against .', short: TINY_RUNS, programs: VALKEY },
+  { name: 'bench-redelivery', run: 'node bench/main.ts redelivery', short: '--rounds 1 --jobs 500' },
   { name: 'bench-cache', run: 'node bench/main.ts cache', programs: VALKEY },
   { name: 'bench-follower-reads', run: 'node bench/main.ts follower-reads', programs: VALKEY },
   { name: 'bench-groups', run: 'node bench/main.ts groups' },

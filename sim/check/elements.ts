@@ -4,6 +4,8 @@
  * 1. An element is taken or left only if its push may have committed, and only once.
  * 2. An acknowledged element is taken or left.
  * 3. A pop whose reply was lost with its connection or its node excuses as many as it could take.
+ * 4. With `redeliver-prefixes` nothing excuses a loss. A client's element may come again only if a
+ *    failure could have come before its confirmation.
  */
 import { violate } from './online/violate.ts';
 
@@ -15,6 +17,7 @@ export class ElementCheck {
   mayRepeat = 0;
   readonly #pushes: Push[] = [];
   readonly #places: number[] = [];
+  readonly #repeats = new Map<number, number>();
 
   get pushed(): number {
     return this.#pushes.length;
@@ -35,15 +38,18 @@ export class ElementCheck {
     this.#places[id]!++;
   }
 
+  /** Rule 4: changes by `count` how often the element may come again. */
+  allowRepeats(id: number, count: number): void {
+    this.#repeats.set(id, (this.#repeats.get(id) ?? 0) + count);
+  }
+
   finish(): void {
     const ids = [...this.#pushes.keys()];
-    const all = (push: Push | null, test: (places: number) => boolean): number[] =>
-      ids.filter(
-        (id) => (push ?? this.#pushes[id]) === this.#pushes[id] && test(this.#places[id]!),
-      );
+    const all = (push: Push, test: (places: number) => boolean): number[] =>
+      ids.filter((id) => this.#pushes[id] === push && test(this.#places[id]!));
     const refused = all('refused', (places) => places > 0);
     const lost = all('acknowledged', (places) => places === 0);
-    const repeated = all(null, (places) => places > 1);
+    const repeated = ids.filter((id) => this.#places[id]! > 1 + (this.#repeats.get(id) ?? 0));
     if (refused.length > 0) violate('delivery', `the refused elements ${refused} exist`);
     if (lost.length > this.mayLose) violate('delivery', `the elements ${lost} are lost`);
     if (repeated.length > this.mayRepeat)

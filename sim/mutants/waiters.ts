@@ -11,8 +11,50 @@ export const WAITER_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/waiters/attempts.ts',
-        find: "if (kind === 'pop') returns.add(waiter, queue.route, outcome);",
+        find: "if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);",
         replace: '',
+      },
+    ],
+  },
+  {
+    id: 'HELD1',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: 'the leader forgets the held pops of a dead node instead of returning them',
+    edits: [
+      {
+        file: 'src/node/redelivery/overdue.ts',
+        find: "['REDELIVER', 'RETURN',",
+        replace: "['REDELIVER', 'CONFIRM',",
+      },
+    ],
+  },
+  {
+    id: 'HELD2',
+    tier: 'directed',
+    violates: [],
+    also: ['delivery'],
+    note: 'any later input counts as proof of a reply, also from a client that pipelines',
+    edits: [
+      {
+        file: 'src/node/redelivery/receipts.ts',
+        find: ' || now < this.#sendsAheadUntil',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'HELD3',
+    tier: 'directed',
+    violates: [],
+    also: ['delivery'],
+    note: 'a timeout counts as proof of a reply, whatever the kernel reports',
+    edits: [
+      {
+        file: 'src/node/redelivery/receipts.ts',
+        find: 'const acknowledgedBytes = sentBytes - bytes;',
+        replace: 'const acknowledgedBytes = sentBytes + 0 * bytes;',
       },
     ],
   },

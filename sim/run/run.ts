@@ -53,6 +53,7 @@ import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { hasConverged } from './liveness.ts';
 import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
+import { withRedelivery } from './redelivery.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { restartMisread, type Stall, whyStalled } from './stall.ts';
 
@@ -94,7 +95,8 @@ export const NO_OVERRIDES: RunOverrides = {
 };
 
 export function runSeed(seed: string, options: RunOptions): RunResult {
-  const config = drawRunConfig(new Streams(seed), options.overrides);
+  const streams = new Streams(seed);
+  const config = withRedelivery(drawRunConfig(streams, options.overrides), streams);
   return new Run(seed, config, options).run();
 }
 

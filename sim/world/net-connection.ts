@@ -68,6 +68,8 @@ export class Connection {
   private isBroken = false;
   private needsDrained = false;
   private takenByNode = 0;
+  /** The bytes that the node has sent and no open client has received, lost ones included. */
+  private unacknowledged = 0;
   private isShort = false;
 
   constructor(
@@ -121,6 +123,7 @@ export class Connection {
   }
 
   sendFromNode(bytes: Uint8Array): void {
+    this.unacknowledged += bytes.length;
     if (this.nodeEnd === null || this.isNodeClosing || this.isBroken) return;
     this.pipes.toClient.push(bytes);
     if (this.pipes.toClient.unsent() > 0) this.needsDrained = true;
@@ -129,6 +132,15 @@ export class Connection {
 
   unsentFromNode(): number {
     return this.pipes.toClient.unsent();
+  }
+
+  askUnacknowledged(): void {
+    const event = {
+      kind: 'unacknowledged',
+      connection: this.id,
+      bytes: this.unacknowledged,
+    } as const;
+    this.host.route(this.node, 0, SEGMENT_EVENT, () => this.nodeEnd?.(event));
   }
 
   /** Bytes that the client has sent and the node has not read. */
@@ -277,7 +289,9 @@ export class Connection {
       this.needsDrained = false;
       if (!this.isNodeClosing) this.nodeEnd?.({ kind: 'drained', connection: this.id });
     }
-    if (this.isClientOpen) this.client.received(bytes);
+    if (!this.isClientOpen) return;
+    this.unacknowledged -= bytes.length;
+    this.client.received(bytes);
   }
 
   /** Tells the node once, after `delayUs`, that the connection is gone. */

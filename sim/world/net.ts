@@ -91,6 +91,9 @@ export class SimulatedNet {
       unsentBytes(connection) {
         return isAlive() ? (clients.find(node, connection)?.unsentFromNode() ?? 0) : 0;
       },
+      askUnacknowledged(connection) {
+        if (isAlive()) clients.find(node, connection)?.askUnacknowledged();
+      },
       pause(connection) {
         if (isAlive()) clients.find(node, connection)?.pauseNode(true);
       },

@@ -4,11 +4,13 @@
  *
  * It checks no digest, so it is only for bytes that have passed a checksum of the whole (full.ts).
  */
+
 import type { FileHandle } from 'node:fs/promises';
 import { assert } from '../base/assert.ts';
 import { getU32 } from '../base/bytes.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import { libraryKey, sourceIn } from '../core/commands/functions/records.ts';
+import type { HeldPop } from '../core/commands/redelivery/held-pop.ts';
 import type { Pages } from '../core/store/collections/page-table.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -24,6 +26,7 @@ import { CATALOG, DATABASES, PAGES } from '../core/types.ts';
 import { TOO_NEW } from '../node/replication/feature-level.ts';
 import { type Item, itemsAmong, type KeyFilter } from './contents.ts';
 import { BackupError } from './failure.ts';
+import { heldPopsAmong } from './held-pops.ts';
 import type { Chunks } from './places/place.ts';
 import { headIn, Replica } from './replica.ts';
 import { readAt, SpooledPages } from './spooled-pages.ts';
@@ -81,6 +84,10 @@ export class SpooledSnapshot {
     for (let database = 0; database < DATABASES; database++) {
       yield* itemsAmong({ state, database, records: () => this.#records(database) }, time, wants);
     }
+  }
+
+  heldPops(): HeldPop[] {
+    return heldPopsAmong(this.#records(CATALOG));
   }
 
   /** The sources of the libraries of functions. */

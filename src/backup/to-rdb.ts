@@ -3,8 +3,10 @@
  *
  * It reads a snapshot of each group, as a backup does, and keeps one at a time in a scratch file.
  */
+
 import type { FileHandle } from 'node:fs/promises';
 import { latin1 } from '../core/commands/arguments.ts';
+import type { Collection } from '../core/commands/collections/collection.ts';
 import { hasRedis8State, storedValueOf } from '../core/commands/dump/stored-value.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
@@ -16,12 +18,14 @@ import { CATALOG_GROUP } from '../core/types.ts';
 import { countText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';
 import type { Write } from '../transfer/files/output-file.ts';
+import { HeldElements, type ReturnedKey } from '../transfer/held-elements.ts';
 import { type Carriers, carriersIn, leftOutText } from '../transfer/holdings.ts';
 import { nameOf } from '../transfer/rdb/from-rdb.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import type { Item, KeyFilter } from './contents.ts';
 import { patiently, type Taking } from './full.ts';
+import { valueWith } from './held-pops.ts';
 import { demandComplete, standbyTextOf } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
@@ -101,9 +105,19 @@ export class RdbExport {
   }
 
   *#writeKeys(snapshot: SpooledSnapshot, time: number): Job {
-    for (const item of snapshot.items(time, this.#wants ?? (() => true))) {
+    const wants = this.#wants ?? (() => true);
+    const held = new HeldElements(snapshot.heldPops());
+    for (const item of snapshot.items(time, wants)) {
+      const { database, key, value } = item;
+      const returned = held.take(database, key, value instanceof Uint8Array ? '' : value.type.name);
       if (item.isLeased) this.leased++;
-      else yield* this.#writeKey(item);
+      else yield* this.#writeKey(item, returned);
+    }
+    for (const returned of held.rest) {
+      const { database, key: name } = returned;
+      if (!wants(database, name, 0, name.length)) continue;
+      yield* this.#file.key({ database, name, expiresAtMs: null }, valueWith(returned, null));
+      this.exported++;
     }
   }
 
@@ -116,7 +130,8 @@ export class RdbExport {
     }
   }
 
-  *#writeKey({ database, key: name, expiresAt: expiresAtMs, value: stored }: Item): Job {
+  *#writeKey(item: Item, returned: ReturnedKey | null): Job {
+    const { database, key: name, expiresAt: expiresAtMs, value: stored } = item;
     const hasState =
       !(stored instanceof Uint8Array) && (yield* hasRedis8State(stored, this.#pauses));
     const state = !hasState ? 'none' : this.#isForRedis8 ? 'kept' : 'dropped';
@@ -128,6 +143,7 @@ export class RdbExport {
     if (value.type === BLOOM_TYPE)
       return this.#list(database, printable(name), BLOOM_TYPE, NO_FILTERS);
     if (value.type === JSON_TYPE && this.#documents++ === 0) this.#taking.progress.say(NEEDS_JSON);
+    if (returned !== null) value = valueWith(returned, { value, collection: stored as Collection });
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');
       value = { ...value, hasTimes: false };

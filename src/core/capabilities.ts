@@ -170,6 +170,8 @@ const FIRST_LEVELS = {
   fewQueuedScripts: 7,
   /** [Bloom filters](../reference/data-types.md#bloom-filters), and the modules in MODULE LIST and INFO. */
   bloomFilters: 7,
+  /** [Popped elements come back](../develop/queues.md#redelivery) if their reply does not reach the client. */
+  redelivery: 7,
 };
 
 /** The first feature level that has each capability. */

@@ -31,6 +31,16 @@ export const COMMAND_FLAG = {
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */
 export const LABEL_BYTES = 16;
 
+/**
+ * From feature level 7 on, that key may instead ask the store to hold what a pop takes (ADR 0116):
+ *
+ *    0  u32 node, u32 nonce, u64 number: the pop's ticket
+ *   16  u64 number of an earlier ticket of this node and nonce, which it confirms, or 0
+ *   24  only if it is labelled too: u64 number of the label
+ */
+export const TICKET_KEY_BYTES = 24;
+export const LABELLED_TICKET_BYTES = 32;
+
 /** The offset of the flags in a command. */
 export const FLAGS_AT = 5;
 

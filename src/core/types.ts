@@ -209,6 +209,8 @@ export const CATALOG = 16;
 export const SCRIPTS = 17;
 /** The first byte, `@`, of the catalog's records of the audit trail. They count no logical bytes. */
 export const TRAIL_MARK = 0x40;
+/** The first byte, `!`, of the catalog's records of held pops (commands/redelivery). */
+export const HELD_MARK = 0x21;
 /** The pages of large collections. They do not count towards the quota. */
 export const PAGES = 18;
 /** The records of etcd's keys, only in group 0. */

@@ -115,6 +115,8 @@ export interface NodeConfig extends RaftTuning {
   readonly probePeriodMs: number;
   /** After this long, a proposed or forwarded write ends as unknown. Others are refused. */
   readonly requestTimeoutMs: number;
+  /** A leader returns a held pop that its node has neither settled nor renewed for this long. */
+  readonly redeliverMs: number;
   /** Forwarded batches per group, counted from the oldest unanswered one. */
   readonly forwardsMax: number;
   /** Batches of reads per group that a follower holds to answer them itself. More are forwarded. */
@@ -214,6 +216,7 @@ export const NODE_DEFAULTS = {
   hashMs: 1000,
   probePeriodMs: 1000,
   requestTimeoutMs: 5000,
+  redeliverMs: 10_000,
   forwardsMax: 256,
   followerReadsMax: 256,
   // The window plus one largest message must fit into a peer link's queue.

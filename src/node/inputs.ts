@@ -83,6 +83,7 @@ export function takeInputs(node: NodeState): void {
 const isOnRequestPath = ({ kind }: NodeEvent): boolean =>
   kind === 'received' ||
   kind === 'drained' ||
+  kind === 'unacknowledged' ||
   kind === 'reads-waiting' ||
   kind === 'reads-returned' ||
   kind === 'commit-wanted' ||
@@ -128,6 +129,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       break;
     case 'drained':
       node.connections.flow.drained(event.connection, node.now);
+      break;
+    case 'unacknowledged':
+      node.connections.find(event.connection)?.receipts?.unacknowledged(event.bytes);
       break;
     case 'reads-waiting':
       noteWaitingReads(node, event);

@@ -41,6 +41,7 @@ import { newPlacementState } from './placement/state.ts';
 import { newThrottle } from './proposals/throttle.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
+import { Redelivery } from './redelivery/state.ts';
 import { newSetBackWatch } from './repair/set-back.ts';
 import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
@@ -159,6 +160,7 @@ export class Node implements NodeDriver {
       pubsub,
       usesPubSub: false,
       directory: newDirectory(),
+      redelivery: new Redelivery(),
       waiters,
       usesWaiters: false,
       watch: new WatchState(feeds.history, config, nonce),

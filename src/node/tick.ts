@@ -15,6 +15,7 @@ import { stepGossip } from './membership/gossip.ts';
 import { expiryDeadline, tickExpiry } from './proposals/expiry.ts';
 import { throttleDeadline } from './proposals/throttle.ts';
 import { pubSubDeadline } from './pubsub/step.ts';
+import { returnOverdue } from './redelivery/overdue.ts';
 import { answerDiscardRequests } from './repair/discard-requests.ts';
 import { tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
@@ -72,6 +73,7 @@ function servingDeadline(node: NodeState): number {
   let earliest = Math.min(
     node.timersAt,
     node.cache.dueAt,
+    node.redelivery.dueAt,
     forwardDeadline(node),
     node.usesWaiters ? waitersDeadline(node) : NEVER,
     feedsDeadline(node),
@@ -121,5 +123,6 @@ function tickGroups(node: NodeState): void {
     if (group.raft.leading === null) continue;
     followClocks(node, group);
     tickExpiry(node, group);
+    returnOverdue(node, group);
   }
 }

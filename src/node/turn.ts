@@ -32,6 +32,7 @@ import { updatePlacement } from './placement/step.ts';
 import { proposeBatches } from './proposals/propose.ts';
 import { forgetWriters, throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
+import { serveRedelivery } from './redelivery/step.ts';
 import { applySettings } from './replicas/settings.ts';
 import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
 import { detectPause } from './replication/freshness.ts';
@@ -79,6 +80,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
   if (node.usesWaiters) serveWaiters(node); // try blocking commands again, or end them
+  if (now >= node.redelivery.dueAt) serveRedelivery(node); // confirm or return held pops
   const hasCalls = node.connections.out.calls.length > 0;
   if (node.etcd !== null || node.compactsEtcd || hasCalls) takeCalls(node); // etcd's API
   askForReader(node); // reads that wait in the reader need a round too

@@ -30,6 +30,8 @@ export interface NetPort {
   send(connection: ConnectionId, bytes: Uint8Array): void;
   /** Bytes accepted by `send` that the peer has not taken yet. */
   unsentBytes(connection: ConnectionId): number;
+  /** The event `unacknowledged` answers this, unless the connection closes first. */
+  askUnacknowledged(connection: ConnectionId): void;
   /** Stops or resumes reading from the connection: back-pressure to the sender. */
   pause(connection: ConnectionId): void;
   resume(connection: ConnectionId): void;
@@ -70,6 +72,11 @@ export type NetEvent =
   | { readonly kind: 'closed'; readonly connection: ConnectionId }
   /** All unsent bytes have been sent. */
   | { readonly kind: 'drained'; readonly connection: ConnectionId }
+  /**
+   * Of the bytes that `send` had accepted before the question, the client's machine has acknowledged
+   * all but at most the last `bytes`. Its program may not have read them yet.
+   */
+  | { readonly kind: 'unacknowledged'; readonly connection: ConnectionId; readonly bytes: number }
   | { readonly kind: 'peer-frame'; readonly bytes: Uint8Array }
   /** The link to a peer came up or went down; a link may flap without any frame lost. */
   | { readonly kind: 'peer-link'; readonly peer: NodeId; readonly up: boolean }

@@ -30,6 +30,7 @@ describe('open requests', () => {
       },
       served: { unanswered: 1 },
       waiters: { requests: { open: 0 } },
+      redelivery: { settlements: new Map() },
       pausedJob: null,
       directory: newDirectory(),
       heldPublishes: { byConnection: new Map() },

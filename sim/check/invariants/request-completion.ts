@@ -40,11 +40,13 @@ export function checkRequestsTracked({
   phase,
   pausedJob,
   pubsub,
+  redelivery,
   waiters,
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
   if (phase !== 'serving' || pausedJob !== null) return;
   let open = served.unanswered + waiters.requests.open + (etcd?.writes.open ?? 0);
+  for (const settlements of redelivery.settlements.values()) open += settlements.open;
   for (const { slots, protocol, isClosing, unsent, isThrottled } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (slots.isOpen(slot) && !isWaiting(protocol, slot)) open++;

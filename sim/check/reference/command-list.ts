@@ -12,6 +12,7 @@ import type { Draft } from './draft.ts';
 import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-space.ts';
 import { NAMING_RIGHTS, RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
+import { hold } from './words/redelivery.ts';
 import { encode, replyTo, rowOf } from './words/table.ts';
 
 const KEY_BYTES_MAX = 65_536;
@@ -121,7 +122,11 @@ export const mayWrite = (words: readonly string[]): boolean =>
  * The caller still has to check the size of the result and the quota. Hits and misses are 0, as they
  * are for COMMANDS. No client sees those of a read.
  */
-export function runCommandList(draft: Draft, list: TextCommandList): Answer {
+export function runCommandList(
+  draft: Draft,
+  list: TextCommandList,
+  ticketKey: string | null = null,
+): Answer {
   const { conditions, commands } = list;
   const asksForKeys = commands.some(({ asks }) => asks % 2 === 1);
   const mayAsk =
@@ -150,6 +155,8 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
     (condition, at) =>
       condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasWritten(condition)),
   );
-  const value = bigEndian(Number(isTouched), REPLIES_AT) + replies.join('');
+  const only = commands.length === 1 ? commands[0]!.words : null;
+  const isHeld = ticketKey !== null && hold(draft, ticketKey, only, replies[0] ?? '');
+  const value = bigEndian(Number(isTouched) + 2 * Number(isHeld), REPLIES_AT) + replies.join('');
   return answer(STATUS.VALUE, draft.isChanged ? draft.revision : 0, value);
 }

@@ -61,7 +61,13 @@ export class Draft {
   /** The revision of every changed key. */
   revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. The quota judges `libraryBytes` too. */
-  readonly request = { rights: '', hasMargin: false, isAfterPop: false, libraryBytes: 0 };
+  readonly request = {
+    rights: '',
+    hasMargin: false,
+    isAfterPop: false,
+    libraryBytes: 0,
+    hasReturned: false,
+  };
   /** Each key of each command of a script that cannot write. */
   readonly readKeys: string[] = [];
   /** For the audit trail. */

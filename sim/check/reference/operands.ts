@@ -59,6 +59,12 @@ const WITH_AUTHOR: readonly number[] = [
   OPERATION.SETTINGS,
 ];
 
+/** The command's key if it has a ticket, or null. */
+export function ticketKeyOf({ operation, flags, key }: TextCommand): string | null {
+  const mayHave = operation === OPERATION.COMMANDS && (flags & COMMAND_FLAG.AUTHOR) === 0;
+  return mayHave && (key.length === 24 || key.length === 32) ? key : null;
+}
+
 export function isValidCommand(command: TextCommand, settings: Settings): boolean {
   const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
@@ -70,7 +76,8 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   }
   const isLabel =
     (operation === OPERATION.COMMANDS || operation === OPERATION.ETCD) && key.length === 16;
-  if (!isLabel && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
+  const isTicket = ticketKeyOf(command) !== null && settings.featureLevel >= SINCE.redelivery;
+  if (!isLabel && !isTicket && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
   const isId = operation === OPERATION.OPEN_SESSION && value.length === 8;
   if ((!rule.hasValue && value !== '' && !isId) || databaseOf(command, settings) >= DATABASES)
     return false;

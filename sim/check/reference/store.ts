@@ -30,7 +30,7 @@ import {
   VALUE_BYTES_MAX,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
-import { databaseOf, isValidCommand, settingsAfter } from './operands.ts';
+import { databaseOf, isValidCommand, settingsAfter, ticketKeyOf } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
 import { ReferenceSessions } from './sessions.ts';
@@ -246,7 +246,7 @@ export class ReferenceStore {
         const lines = list.commands.map(({ words }) => words);
         const refusal = refusalOf(this.keys, lines) ?? fenceRefusalOf(this.keys, lines, mayWrite);
         if (refusal !== null) return answer(refusal);
-        return this.#write(command, (draft) => runCommandList(draft, list));
+        return this.#write(command, (draft) => runCommandList(draft, list, ticketKeyOf(command)));
       }
       case OPERATION.OPEN_SESSION: {
         const given = value === '' ? null : this.#givenId(value);
@@ -298,7 +298,7 @@ export class ReferenceStore {
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
       const { libraryBytes } = draft.request;
       const added = this.#keyBytes() + libraryBytes - before;
-      if (!draft.isChanged || added <= 0) return result;
+      if (!draft.isChanged || added <= 0 || draft.request.hasReturned) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);

@@ -3,12 +3,16 @@
  * check/elements.ts judges where they end up. Their requests are not in the history.
  *
  * A consumer leaves by half-closing, and reads on. So it sees every element that its node hands out.
+ * If the cluster redelivers their keys, consumers also send plain pops and reset their connections.
  */
+
 import type { NodeId } from '../../../src/base/units.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { ElementCheck } from '../../check/elements.ts';
 import { recur } from '../../run/recur.ts';
+import { QUEUE_PREFIX } from '../../run/redelivery.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';
@@ -33,12 +37,15 @@ const POPS = [
   `BZPOPMIN ${SORTED} timeout`,
   `BZMPOP timeout 1 ${SORTED} MAX COUNT ${TAKEN_MAX}`,
 ];
+const PLAIN_POPS = [`RPOP ${A}`, `LPOP ${B} 2`, `LMPOP 1 ${A} LEFT`, `ZPOPMAX ${SORTED} 2`];
 const TIMEOUTS = ['0', '0', '0.001', '0.05', '1'];
 
 interface Consumer {
   readonly caller: Caller;
   readonly node: NodeId;
   isLeaving: boolean;
+  /** What its previous pop has taken, from which group, and when that was sent. */
+  taken: { readonly ids: number[]; readonly group: number; readonly sentUs: number } | null;
   /** Its unanswered command, and its node when that was sent. */
   open: { readonly words: string[]; readonly state: NodeState | null } | null;
 }
@@ -54,6 +61,7 @@ export class QueueClients {
   readonly check = new ElementCheck();
   readonly #scenario: Scenario;
   readonly #stream: Stream;
+  readonly #redelivers: boolean;
   readonly #producers: (Caller | null)[] = new Array(PRODUCERS).fill(null);
   readonly #consumers: (Consumer | null)[] = new Array(CONSUMERS).fill(null);
   /** They have gone without a reply, and their nodes may still have to put something back. */
@@ -63,9 +71,10 @@ export class QueueClients {
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
     this.#stream = scenario.world.streams.stream('queues');
+    this.#redelivers = scenario.knobs.settings.named.redeliverPrefixes.includes(QUEUE_PREFIX);
   }
 
-  start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
+  start(meanMs = this.#stream.pick(INTERVALS_MS.slice(Number(this.#redelivers)))): void {
     const stream = this.#stream;
     recur({ scheduler: this.#scenario.world.scheduler, kind: QUEUE_EVENT, stream, meanMs }, () => {
       if (this.#isOver || this.check.pushed >= ELEMENTS_MAX) return 'over';
@@ -110,6 +119,13 @@ export class QueueClients {
     this.#gone.push(...consumers.filter(({ open }) => open !== null));
     // A full quota can keep an element from going back.
     const isSettled = scenario.wait(() => this.#settleGone() === 0, { ...SETTLING, ms: 10_000 });
+    if (this.#redelivers) {
+      const leaders = () =>
+        scenario.groups.map((it) => scenario.replica(scenario.leader(it) ?? 0, it));
+      const holdNothing = () =>
+        leaders().every((it) => it !== null && heldElements(it.store) === 0);
+      scenario.check(scenario.wait(holdNothing, SETTLING), 'a pop stays held', 'delivery');
+    }
     const contents = this.#contents();
     if (!isSettled || contents === null) return;
     for (const id of [...contents.values()].flat()) this.check.find(id);
@@ -171,25 +187,52 @@ export class QueueClients {
     const consumer = this.#consumers[at] ?? null;
     if (consumer === null || consumer.caller.isOver) {
       if (consumer?.open) this.#gone.push(consumer);
-      this.#consumers[at] = { ...this.#connect(), isLeaving: false, open: null };
+      this.#consumers[at] = { ...this.#connect(), isLeaving: false, taken: null, open: null };
     } else if (consumer.open !== null) {
       if (this.#stream.permille(50)) this.#leave(consumer);
+      else if (this.#redelivers && this.#stream.permille(60))
+        consumer.caller.connection.close(true);
     } else if (consumer.caller.isIdle && !consumer.isLeaving) this.#pop(consumer);
   }
 
   #pop(consumer: Consumer): void {
     const stream = this.#stream;
-    const words = stream.pick(POPS).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
+    const pops = this.#redelivers ? [...POPS, ...PLAIN_POPS] : POPS;
+    const sentUs = this.#scenario.nowUs();
+    const words = stream.pick(pops).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
     const state = this.#scenario.cluster.node(consumer.node)?.state ?? null;
     consumer.open = { words, state };
     if (stream.permille(100)) consumer.caller.send(['HELLO', '3']);
     consumer.caller.send(words, (reply) => {
       consumer.open = null;
       if (words[0] === 'BLMOVE') return;
-      if (isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
+      if (this.#redelivers) this.#noteTaken(consumer, { words, sentUs }, reply);
+      else if (isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
       this.#scenario.cluster.probes.sometimes('element-awaited', elementsIn(reply).length > 0);
       for (const id of elementsIn(reply)) this.check.find(id);
     });
+  }
+
+  /**
+   * What a pop has taken may come again, unless the connection's next pop in that group has confirmed it
+   * before the leader could take it for overdue.
+   */
+  #noteTaken(
+    consumer: Consumer,
+    sent: { words: string[]; sentUs: number },
+    reply: RespReply,
+  ): void {
+    const scenario = this.#scenario;
+    const [ids, earlier] = [elementsIn(reply), consumer.taken];
+    consumer.taken = null;
+    if (ids.length === 0) return;
+    const named = reply.items.length > 0 ? textOf(reply.items[0]!) : null;
+    const group = scenario.groupOf(named?.startsWith(QUEUE_PREFIX) ? named : sent.words[1]!);
+    consumer.taken = { ids, group, sentUs: sent.sentUs };
+    for (const id of ids) this.check.allowRepeats(id, 1);
+    if (earlier?.group !== group) return;
+    const isInTime = scenario.nowUs() - earlier.sentUs < 400 * scenario.knobs.redeliverMs;
+    for (const id of isInTime ? earlier.ids : []) this.check.allowRepeats(id, -1);
   }
 
   /** Whether the process that got its command still serves. */
@@ -206,6 +249,7 @@ export class QueueClients {
       if (open === null || open.words[0] === 'BLMOVE') return false;
       const hasNode = this.#hasNode(consumer);
       if (hasNode && open.state!.waiters.mayHoldElements) return true;
+      if (this.#redelivers) return false;
       const mayBeHidden = open.state?.groups.some(({ install }) => install.lastIndex > 0) === true;
       if (mayBeHidden) this.check.mayRepeat += TAKEN_MAX;
       const { closedFor } = caller.connection;

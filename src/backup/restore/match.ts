@@ -14,6 +14,7 @@ import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
+import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
@@ -96,7 +97,8 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   const glob = new Glob(job.pattern);
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const isByTime = group.before === undefined;
-  const { state } = await (isByTime ? replicaAt : replicaBefore)(plan.archive, group, progress);
+  const load = isByTime ? replicaAt : replicaBefore;
+  const state = withPopsReturned(await load(plan.archive, group, progress));
   admitState(state, job, 'redis');
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }

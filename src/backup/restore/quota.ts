@@ -2,6 +2,7 @@
  * The quota of a restored cluster. It is set for each group, but memory and disks are sized for the
  * total. So another number of groups shares the backup's total, unless the keys would not fit then.
  */
+
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
@@ -10,6 +11,7 @@ import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { etcdItemsOf, itemsOf } from '../contents.ts';
+import { withPopsReturned } from '../held-pops.ts';
 import { replicaAt } from '../replica.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
 
@@ -101,7 +103,9 @@ async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStat
   let besideKeys = 0;
   for (const group of plan.groups) {
     const isLoaded = group.group === loaded.config.group;
-    const state = isLoaded ? loaded : (await replicaAt(plan.archive, group, progress)).state;
+    const state = isLoaded
+      ? loaded
+      : withPopsReturned(await replicaAt(plan.archive, group, progress));
     for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;

@@ -36,6 +36,7 @@ import {
   scriptsOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
+import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
@@ -235,7 +236,7 @@ class WholeRestore {
 
   async #fillFrom(group: GroupPlan): Promise<void> {
     const { plan, progress, isDryRun } = this.#job;
-    const { state } = await replicaAt(plan.archive, group, progress);
+    const state = withPopsReturned(await replicaAt(plan.archive, group, progress));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
     const writes = [];

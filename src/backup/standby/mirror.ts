@@ -10,16 +10,18 @@
  *    it has the stored history, revisions tell nothing, and that round has all keys.
  * 5. Where the replica passes a stored position, it must have the state that the position names.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
+import { NAME_BYTES } from '../../core/commands/redelivery/held-pop.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { entryOf } from '../../core/switch-over/history.ts';
 import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
-import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
+import { CATALOG, CATALOG_GROUP, DATABASES, HELD_MARK } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
@@ -36,6 +38,7 @@ import {
   toAll,
 } from './catalog.ts';
 import { MirroredEtcd } from './etcd.ts';
+import { MirroredHeldPops } from './held-pops.ts';
 import { WrongState } from './history-check.ts';
 import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
@@ -71,7 +74,8 @@ export interface Mirroring {
  * copy       the target is empty
  * resume     the target has the replica's state, so the writes are not sent
  * catch-up   rule 4
- * round      rule 1, with the changed names by table, and the tables that were flushed
+ * round      rule 1, with the changed names by table, the tables that were flushed, and the
+ *            tickets of the held pops that have changed
  */
 export type Step =
   | { readonly kind: 'copy' | 'resume' }
@@ -80,6 +84,7 @@ export type Step =
       readonly kind: 'round';
       readonly changed: Map<number, Set<string>>;
       readonly flushed: Set<number>;
+      readonly pops: Set<string>;
     };
 
 export interface MirroredPart {
@@ -96,6 +101,7 @@ export class Mirror {
   readonly #changes = new ChangeLane();
   /** The mirrored keys of each database. */
   readonly #keys: MirroredKeys[];
+  readonly #pops: MirroredHeldPops;
   readonly #parts: readonly MirroredPart[];
   /** Only group 0 has etcd's keys. */
   readonly #etcd: MirroredEtcd;
@@ -113,6 +119,7 @@ export class Mirror {
     this.#tail = tail;
     this.#state = tail.replica.state;
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
+    this.#pops = new MirroredHeldPops(this.#state, shared);
     this.#etcd = new MirroredEtcd(this.#state, sink, connection);
     this.#parts = this.#newParts();
     this.#settings =
@@ -196,7 +203,12 @@ export class Mirror {
     for (; ; await nextTurn()) {
       await log.filled();
       signal.throwIfAborted();
-      const round: Step = { kind: 'round', changed: new Map(), flushed: new Set() };
+      const round: Step = {
+        kind: 'round',
+        changed: new Map(),
+        flushed: new Set(),
+        pops: new Set(),
+      };
       for (let changes = 0, bytes = 0; changes < ROUND_CHANGES && bytes < ROUND_BYTES; ) {
         const entry = log.take();
         if (entry === null) break;
@@ -246,11 +258,16 @@ export class Mirror {
     throw new WrongState(`${config.group}`);
   }
 
-  #noteChanges({ changed, flushed }: Step & { kind: 'round' }): void {
+  #noteChanges({ changed, flushed, pops }: Step & { kind: 'round' }): void {
     const changes = this.#changes;
     this.#etcd.noteChanges();
     for (let row = 0; row < changes.count; row++) {
       const table = changes.database[row]!;
+      const isOfPop = table === CATALOG && changes.key(row)[0] === HELD_MARK;
+      if (isOfPop) {
+        pops.add(latin1(changes.key(row).subarray(1, NAME_BYTES)));
+        continue;
+      }
       const names = changed.get(table) ?? new Set();
       changed.set(table, names);
       if (changes.kind[row] === CHANGE.FLUSH) flushed.add(table);
@@ -308,12 +325,17 @@ export class Mirror {
       functions: onlyIn(CATALOG_GROUP, mirroredFunctions(state, shared)),
       scripts: mirroredScripts(state, shared),
       etcd: onlyIn(CATALOG_GROUP, etcd),
-      keys: { writes: (step) => this.#keyWrites(step) },
+      keys: {
+        prepare: (step) => this.#pops.prepare(step),
+        writes: (step) => this.#keyWrites(step),
+      },
       leases: 'with-keys',
     });
   }
 
   *#keyWrites(step: Step): Generator<Write> {
+    // They come first, so that a step which arrives only in part loses no popped element.
+    yield* this.#pops.writes(step);
     // A large step arrives in parts. So its removals come first, and free the quota for the rest.
     if (step.kind === 'catch-up') {
       for (const [database, keys] of this.#keys.entries())

@@ -13,7 +13,7 @@ import type { SettingChange } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
-import type { Job } from './collections/collection.ts';
+import type { Job, Span } from './collections/collection.ts';
 import type {
   CopiedChange,
   CopyPage,
@@ -32,9 +32,24 @@ export const RESTORE_RECORD = asciiBytes('restore');
 /** A record holds 52 bits of revision. This leaves 2^44 above the highest floor. */
 export const REVISION_FLOOR_MAX = 2 ** 52 - 2 ** 44;
 
+/** The group's held pops, as a running command sees them. redelivery/held-pop.ts has their bytes. */
+export interface HeldPops {
+  /** The committed tickets in order, with one character for each byte. */
+  tickets(): string[];
+  read(ticket: Span): Uint8Array | null;
+  /** `bytes` must not change afterwards. */
+  write(ticket: Span, bytes: Uint8Array): void;
+  remove(ticket: Span): void;
+  /** Gives the pop's record the request's revision. */
+  renew(ticket: Span): void;
+  /** Puts their elements back, as many as one request may. Returns how many of the pops are left. */
+  giveBack(tickets: readonly Span[]): Generator<void, number, void>;
+}
+
 /** A group as a whole, as a running command sees it. */
 export interface WholeGroup {
   readonly id: number;
+  readonly held: HeldPops;
   readonly settings: Settings;
   /** Expired keys count until they are removed. */
   readonly isEmpty: boolean;

@@ -12,6 +12,11 @@ import { STATUS } from '../types.ts';
 
 /** Hits, misses, and whether an observed key was touched. The replies follow. */
 export const RESULT_HEAD_BYTES = 12;
+/** The bits of the third number. HELD: the request is a pop whose elements the store holds. */
+export const RESULT_FLAG = { TOUCHED: 1, HELD: 2 } as const;
+
+export const isHeldResult = ({ status, values, valueAt }: ResultLane, row: number): boolean =>
+  status[row] === STATUS.VALUE && (getU32BE(values, valueAt[row]! + 8) & RESULT_FLAG.HELD) !== 0;
 
 const LF = 10;
 const MINUS = 0x2d;
@@ -57,7 +62,7 @@ export class Rows {
   beginReplies(lane: ResultLane, row: number): void {
     this.begin(lane, row, true);
     if (this.status !== STATUS.VALUE) return;
-    this.isTouched = getU32BE(this.source, this.at + 8) !== 0;
+    this.isTouched = (getU32BE(this.source, this.at + 8) & RESULT_FLAG.TOUCHED) !== 0;
     this.at += RESULT_HEAD_BYTES;
   }
 

@@ -8,11 +8,13 @@
  * Every replica reads a row when it applies the log. So the row of a released feature level keeps
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
  */
+
 import type { Arguments } from './arguments.ts';
 import type { Audit } from './audit/actions.ts';
 import type { Collection, Job } from './collections/collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
+import type { PopEnd } from './redelivery/held-pop.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';
 import type { RespWriter } from './writer.ts';
@@ -288,6 +290,8 @@ export interface Traits {
   readonly replaces: 'values' | 'timed-value' | 'fields' | null;
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
   readonly side: 'LEFT' | 'RIGHT' | null;
+  /** Only for a pop that has succeeded: where its elements go back to (ADR 0116). Replicated. */
+  readonly popEnd: ((args: Arguments) => PopEnd) | null;
   /**
    * Its change to the loaded scripts, which every group needs. It `pins` the source in word 2,
    * `keeps` that in word 1 while there is room, or `clears` all.
@@ -346,6 +350,7 @@ const DEFAULT_TRAITS: Traits = {
   passesPause: false,
   replaces: null,
   side: null,
+  popEnd: null,
   scriptCache: null,
   passesFence: false,
   record: null,
@@ -481,6 +486,6 @@ export function someKey(
  * them close a cluster to its clients, so no list for users has them.
  */
 const INTERNAL =
-  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
+  /^(backup|follow|etcdauth|crossslot|eviction|redeliver)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
 
 export const isInternal = ({ name }: { readonly name: string }): boolean => INTERNAL.test(name);

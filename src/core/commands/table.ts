@@ -35,6 +35,7 @@ import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { RANGE_COMMANDS } from './ranges/table.ts';
+import { REDELIVERY_COMMANDS } from './redelivery/table.ts';
 import { COMMAND, type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SETTING_COMMANDS } from './settings/general.ts';
@@ -96,6 +97,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...STANDBY_COMMANDS,
   ...FOLLOW_CATALOG_COMMANDS,
   ...FOLLOW_ETCD_COMMANDS,
+  ...REDELIVERY_COMMANDS,
   ...AUDIT_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...EVICTION_COMMANDS,

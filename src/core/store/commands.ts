@@ -19,7 +19,7 @@ import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { equalRanges } from '../../base/copy.ts';
 import { addI64, formatInteger } from '../../base/text.ts';
 import { SINCE } from '../capabilities.ts';
-import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
+import { ABSENT, COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
@@ -48,6 +48,7 @@ import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
 import { noteSettings } from './trail.ts';
 import { runTransaction } from './transactions/run.ts';
+import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
 
 const NONE = new Uint8Array(0);
@@ -110,6 +111,8 @@ function executeSelected(
       return;
     case OPERATION.COMMANDS:
       if (!hasCapability(state, SINCE.commandWords)) pushStatus(lane, STATUS.MALFORMED);
+      else if (view.keyBytes > LABEL_BYTES && (view.flags & COMMAND_FLAG.AUTHOR) === 0)
+        runWithTicket(state, bytes, view, lane);
       else runRequest(state, bytes, view, lane);
       return;
     case OPERATION.ETCD:
@@ -222,6 +225,13 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
   else setHead(state, NONE, 0, 0);
   setTail(state, bytes, view.valueAt, view.valueBytes);
   rewriteValue(state, exists, lane, formatInteger(length));
+}
+
+/** No shortcut holds a pop. Below its level, such a key is malformed. */
+function runWithTicket(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane) {
+  releaseKey(state);
+  if (hasCapability(state, SINCE.redelivery)) runWords(state, bytes, view, lane);
+  else pushStatus(lane, STATUS.MALFORMED);
 }
 
 /** Below its level the operation is unknown, as it is to the versions that run at that level. */

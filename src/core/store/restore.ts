@@ -37,6 +37,7 @@ import { isFenced } from './fence.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
+import { DraftHeldPops } from './transactions/held-pops.ts';
 import { countUnexpired } from './transactions/key-walk.ts';
 
 /** The attempt of a group that awaits its restore. No request can name it: it is not Latin-1. */
@@ -86,12 +87,14 @@ export function admitWords(state: StoreState, list: ListReader, at: number, end:
 }
 
 export class DraftGroup implements WholeGroup {
+  readonly held: DraftHeldPops;
   readonly #state: StoreState;
   readonly #draft: Draft;
 
   constructor(state: StoreState, draft: Draft) {
     this.#state = state;
     this.#draft = draft;
+    this.held = new DraftHeldPops(state);
   }
 
   get id(): number {

@@ -195,6 +195,9 @@ export interface StoreState {
   /** Keys that this replica has removed because they expired, and to make room. */
   expiredKeys: number;
   evictedKeys: number;
+  /** Elements of held pops that this replica has put back, and that met a key of another type. */
+  returnedElements: number;
+  droppedElements: number;
   readonly quotaRefusals: QuotaRefusals;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
@@ -361,6 +364,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     notifier: null,
     expiredKeys: 0,
     evictedKeys: 0,
+    returnedElements: 0,
+    droppedElements: 0,
     quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, etcd: { neededBytes: 0, logTime: 0 } },
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },

@@ -4,7 +4,13 @@
  * An unsupported flag or operand makes the command MALFORMED. Ignoring it would mislead the client.
  */
 
-import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../command.ts';
+import {
+  COMMAND_FLAG,
+  type CommandView,
+  LABEL_BYTES,
+  LABELLED_TICKET_BYTES,
+  TICKET_KEY_BYTES,
+} from '../command.ts';
 import { AUTHOR_BYTES_MAX } from '../commands/audit/record.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
@@ -48,6 +54,8 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
     case OPERATION.COMMANDS:
+      if (keyBytes === TICKET_KEY_BYTES || keyBytes === LABELLED_TICKET_BYTES) return true;
+      return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.ETCD:
       return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.CLOCK:

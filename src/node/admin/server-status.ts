@@ -4,6 +4,7 @@ import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
+import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
@@ -60,6 +61,9 @@ export function serverStatus(node: AdminView): ServerStatus {
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: groups.reduce((all, { store }) => all + store.expiredKeys, 0),
     evictedKeys: groups.reduce((all, { store }) => all + store.evictedKeys, 0),
+    heldElements: groups.reduce((all, { store }) => all + heldElements(store), 0),
+    returnedElements: groups.reduce((all, { store }) => all + store.returnedElements, 0),
+    droppedElements: groups.reduce((all, { store }) => all + store.droppedElements, 0),
     databases: Array.from({ length: DATABASES }, (_, at) => ({
       keys: sum(2 * at),
       expiringKeys: sum(2 * at + 1),

@@ -180,6 +180,7 @@ export class Connections {
     this.sender.forget(connection);
     this.loans.forget(connection);
     if (connection.isWorker) this.workers.forget(connection);
+    connection.receipts?.closed();
     this.#activity.monitors.connections.delete(id);
     const { resp, http } = connection.protocol;
     if (http !== null) this.http.forget(connection, http);
@@ -240,6 +241,7 @@ export class Connections {
     connection.bytesIn += bytes.length;
     this.#activity.counts.bytesIn += bytes.length;
     noteHeard(connection, now);
+    connection.receipts?.heard();
     this.intake.receive(connection, bytes, now);
     if (isBacklogged(connection)) this.flow.pause(connection);
   }
@@ -331,7 +333,9 @@ export class Connections {
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
-    if (connection?.slots.complete(slot, lane, row) === true) this.markDirty(connection);
+    if (connection?.slots.complete(slot, lane, row) !== true) return;
+    connection.receipts?.completed(slot, lane, row);
+    this.markDirty(connection);
   }
 
   /** A part of an open request has run in the group. Its result waits for the others. */
@@ -441,7 +445,9 @@ export class Connections {
       this.intake.settle(connection, sentBytes);
       this.flow.update(connection, now);
       if (isFinished(connection, now)) connection.isClosing = true;
-      if (connection.isClosing && connection.slots.pending === 0 && http?.isBusy !== true) {
+      connection.receipts?.flushed(sentBytes);
+      const isBusy = http?.isBusy === true || connection.receipts?.isWaiting === true;
+      if (connection.isClosing && connection.slots.pending === 0 && !isBusy) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
       } else this.loans.offer(connection);

@@ -3,6 +3,7 @@
 import type { LogIndex, Millis } from '../../base/units.ts';
 import { isResumable, type ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
+import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Requester } from '../requester.ts';
@@ -14,6 +15,19 @@ import { Slots } from './slots.ts';
 const COUNT_DELAY_MS = 100;
 const LARGE_REPLIES_BYTES = 64 * 1024;
 const BACKLOG_BYTES_MAX = 16 * 1024;
+
+/** What watches the replies to a connection's held pops (redelivery/receipts.ts). */
+export interface PopReceipts {
+  /** A reply that was sent is not known to have arrived. The connection is neither lent nor closed. */
+  readonly isWaiting: boolean;
+  /** Input has arrived, and is not parsed yet. */
+  heard(): void;
+  completed(slot: number, lane: ResultLane, row: number): void;
+  flushed(sentBytes: number): void;
+  /** Takes the net port's event. */
+  unacknowledged(bytes: number): void;
+  closed(): void;
+}
 
 export interface Connection {
   readonly id: ConnectionId;
@@ -75,6 +89,8 @@ export interface Connection {
   mayHoldElement: boolean;
   /** Null until it has sent a read that the reader could answer. */
   borrower: Borrower | null;
+  /** Null until it has sent a pop of a key in `redeliver-prefixes`. */
+  receipts: PopReceipts | null;
 }
 
 export function newConnection(requester: Requester, now: Millis, address: string): Connection {
@@ -118,6 +134,7 @@ export function newConnection(requester: Requester, now: Millis, address: string
     isWorker: false,
     mayHoldElement: false,
     borrower: null,
+    receipts: null,
   };
 }
 

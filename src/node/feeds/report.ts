@@ -2,7 +2,13 @@
  * What one entry means to a node without the log, and its bytes (docs/internals/protocol/feed.md).
  */
 import { getU32, getU64 } from '../../base/bytes.ts';
-import { COMMAND_FLAG, LABEL_BYTES, newCommandView, readCommand } from '../../core/command.ts';
+import {
+  COMMAND_FLAG,
+  LABEL_BYTES,
+  LABELLED_TICKET_BYTES,
+  newCommandView,
+  readCommand,
+} from '../../core/command.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
@@ -139,11 +145,12 @@ export function forEachLabel(
   let at = ENTRY_HEADER_BYTES;
   for (let row = first; row < end && readCommand(entry, at, entry.length, view); row++) {
     at += view.size;
-    if (view.operation !== OPERATION.COMMANDS || view.keyBytes !== LABEL_BYTES) continue;
+    const isLabel = view.keyBytes === LABEL_BYTES || view.keyBytes === LABELLED_TICKET_BYTES;
+    if (view.operation !== OPERATION.COMMANDS || !isLabel) continue;
     if ((view.flags & COMMAND_FLAG.AUTHOR) !== 0) continue;
     const { keyAt } = view;
     const [node, nonce] = [getU32(entry, keyAt), getU32(entry, keyAt + 4)];
-    visit({ node, nonce, number: getU64(entry, keyAt + 8) }, row);
+    visit({ node, nonce, number: getU64(entry, view.valueAt - 8) }, row);
   }
 }
 

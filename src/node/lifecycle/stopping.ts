@@ -68,8 +68,8 @@ export function continueStopping(node: LifecycleView): void {
   else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
 }
 
-const isDrained = ({ connections, waiters }: LifecycleView): boolean =>
-  connections.count === 0 && !waiters.mayHoldElements;
+const isDrained = ({ connections, waiters, redelivery }: LifecycleView): boolean =>
+  connections.count === 0 && !waiters.mayHoldElements && !redelivery.isSettling;
 
 /** Whether the request is split over groups, or its pipeline has other writes. */
 function mayHaveRunInPart(node: LifecycleView, requester: Requester): boolean {

@@ -17,6 +17,7 @@ interface Needed {
   readonly placement: { readonly ring: Ring | null };
   readonly pubsub: { readonly subscribers: { admitStrangers(isAdmitted: boolean): void } };
   readonly userWatch: { lagMsMax: number };
+  readonly redelivery: { follow(prefixes: readonly string[]): void };
 }
 
 export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView & EffectsView;

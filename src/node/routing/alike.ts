@@ -15,6 +15,7 @@ import type { Connection } from '../clients/connection.ts';
 import { findGroup } from '../common.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { isPopTag } from '../redelivery/tickets.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import type { RoutingView } from './view.ts';
@@ -44,7 +45,10 @@ export function batchAlike(
   const staleMs = slots.staleMs[slots.at(request.slot)]!;
   let last = row;
   let bytes = 0;
+  const mayPop = node.redelivery.isOn && request.operation === OPERATION.COMMANDS;
   while (isAlike(requests, last + 1, row)) {
+    // A pop may need a ticket.
+    if (mayPop && isPopTag(node, requests.tag[last + 1]!)) break;
     last++;
     request.slot = connections.openAlike(connection, last);
     request.at = requests.at[last]!;

@@ -20,6 +20,7 @@ import { isCrowded } from '../forwarding/stream.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import { type Group, isCatchingUp, isLeading, isTied } from '../group.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { withTicket } from '../redelivery/tickets.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
 import { markIfAfterPop } from '../requests/after-pop.ts';
@@ -166,7 +167,9 @@ function routeTo(node: RoutingView, route: Route, connection: Connection, reques
   if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
-  } else send(node, route.id, request);
+  } else if (node.redelivery.isOn)
+    send(node, route.id, withTicket(node, route, connection, request));
+  else send(node, route.id, request);
 }
 
 /** With several groups no node leads them all. So a connection is redirected only for its home group. */

@@ -1,10 +1,13 @@
 /** What a waiter asks of the leader: whether its keys are empty, and then its command. */
+
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { endAttempt } from '../redelivery/attempts.ts';
+import { beginPop } from '../redelivery/tickets.ts';
 import { lostQuorumOf } from '../requests/park.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
@@ -96,12 +99,20 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   assert(!waiter.isAttempting, 'delivery', 'two attempts of one waiter');
   waiter.isAttempting = true;
   waiter.sentAt = node.connections.micros;
+  const { connection, slot, wait } = waiter;
+  const pop =
+    kind === 'pop' && node.redelivery.isOn
+      ? beginPop(node, queue.route, { connection, slot, command: wait.command, args: wait.args })
+      : null;
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
+    pop,
     answered: (outcome) => {
       waiter.isAttempting = false;
+      const isHeld =
+        pop !== null && endAttempt(node, pop, outcome, hasClient(node, waiter) ? connection : null);
       if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
-        if (kind === 'pop') returns.add(waiter, queue.route, outcome);
+        if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);
         waiter.review();
       } else {
         emptied = isStream ? waiter.queues : [queue];

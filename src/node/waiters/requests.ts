@@ -10,10 +10,11 @@
  * 3. Only a snapshot or a break in a feed can hide a result. Then a lost write is UNCERTAIN. With
  *    several groups, a write is lost only if the next leader cannot tell (forwarding/patience.ts).
  */
+
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
-import { encodeCommand, LABEL_BYTES } from '../../core/command.ts';
+import { encodeCommand, LABEL_BYTES, LABELLED_TICKET_BYTES } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
@@ -22,6 +23,8 @@ import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, KIND, readResults } from '../feeds/report.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import type { Group } from '../group.ts';
+import type { Pop } from '../redelivery/state.ts';
+import { keyOf } from '../redelivery/tickets.ts';
 import type { Requester } from '../requester.ts';
 import type { Route } from '../route.ts';
 import type { WaitersView } from './view.ts';
@@ -36,6 +39,8 @@ export interface Result {
 export type Answered = (outcome: Result | ErrorCode) => void;
 
 export interface WriteHandlers {
+  /** The write is this held pop. */
+  readonly pop?: Pop | null;
   readonly answered: Answered;
   /** Follows `answered`, once this replica shows what the write has done. */
   readonly applied?: () => void;
@@ -110,14 +115,15 @@ export class Requests implements Requester {
     const number = this.#next;
     const open = { fence: Number.POSITIVE_INFINITY, isHidden: false, answeredAt: null };
     this.#writes.set(number, { ...handlers, number, route, ...open });
-    this.#sendLabelled(node, route, value);
+    this.#sendLabelled(node, route, value, handlers.pop ?? null);
   }
 
-  #sendLabelled(node: WaitersView, route: Route, value: Uint8Array): void {
-    const key = new Uint8Array(LABEL_BYTES);
+  #sendLabelled(node: WaitersView, route: Route, value: Uint8Array, pop: Pop | null): void {
+    const key =
+      pop === null ? new Uint8Array(LABEL_BYTES) : keyOf(node, pop, LABELLED_TICKET_BYTES);
     putU32(key, 0, node.config.id);
     putU32(key, 4, node.nonce);
-    putU64(key, 8, this.#next);
+    putU64(key, key.length - 8, this.#next);
     this.#send(node, route, { operation: OPERATION.COMMANDS, key, value });
   }
 
@@ -140,7 +146,7 @@ export class Requests implements Requester {
       if (now < lost.sendAt || !maySend(node, route)) continue;
       lost.waitMs = Math.min(2 * (lost.waitMs || config.heartbeatMs), config.requestTimeoutMs);
       lost.sendAt = now + lost.waitMs;
-      this.#sendLabelled(node, route, NOTHING);
+      this.#sendLabelled(node, route, NOTHING, null);
     }
   }
 

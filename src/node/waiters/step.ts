@@ -16,9 +16,11 @@ import { isClosing } from '../common.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
+import { awaitsConfirmation } from '../redelivery/attempts.ts';
 import { mayStart, start } from './arrival.ts';
 import { attempt, awaitLeader, block, probe, read } from './attempts.ts';
 import { later, pauseEnd } from './later.ts';
+import type { Queue } from './queues.ts';
 import { answer, hangUp, hasClient } from './replies.ts';
 import { maySend } from './requests.ts';
 import type { Waiters } from './state.ts';
@@ -116,6 +118,9 @@ function endOf(node: WaitersView, waiter: Waiter): Reply | null {
   return waiter.isBlocked && node.now >= waiter.timeoutAt ? TIMED_OUT : null;
 }
 
+const mustWait = (node: WaitersView, waiter: Waiter, { route }: Queue): boolean =>
+  awaitsConfirmation(node, waiter.connection, route, () => waiter.review());
+
 function proceed(node: WaitersView, waiter: Waiter): void {
   const { wanted, queues, wait } = waiter;
   const { mode } = node.connections.out.call.activity.pause;
@@ -125,6 +130,8 @@ function proceed(node: WaitersView, waiter: Waiter): void {
   else if (wanted !== null && isPaused) later(node, waiter);
   else if (wanted !== null) {
     if (!maySend(node, wanted.route)) awaitLeader(node, waiter, [wanted]);
+    else if (waiter.connection.receipts !== null && mustWait(node, waiter, wanted))
+      later(node, waiter);
     else if (wait.kind !== 'read') attempt(node, waiter, wanted);
     else if (waiter.reads === 0) read(node, waiter, wanted);
   } else if (waiter.isBlocked || waiter.reads > 0) return;

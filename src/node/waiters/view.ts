@@ -1,5 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ForwardingView } from '../forwarding/view.ts';
+import type { RedeliveryView } from '../redelivery/view.ts';
 import type { Waiters } from './state.ts';
 
 interface Owned {
@@ -8,4 +8,4 @@ interface Owned {
   usesWaiters: boolean;
 }
 
-export type WaitersView = Owned & ForwardingView;
+export type WaitersView = Owned & RedeliveryView;

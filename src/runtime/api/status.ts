@@ -4,6 +4,7 @@ import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
+import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
@@ -70,13 +71,23 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
   const { quotaBytes: quota, durability, groupCount, named } = settings;
   const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
   const name = named.clusterName === '' ? {} : { clusterName: named.clusterName };
+  const { redeliverPrefixes } = named;
+  const redelivery = redeliverPrefixes.length === 0 ? {} : { redeliverPrefixes };
   const eviction = {
     maxmemory: named.maxmemory,
     policy: named.maxmemoryPolicy,
     prefixes: named.maxmemoryPrefixes,
     databases: named.maxmemoryDatabases,
   };
-  return { quota, durability, groups: dataGroupCount(groupCount), eviction, ...patterns, ...name };
+  return {
+    quota,
+    durability,
+    groups: dataGroupCount(groupCount),
+    eviction,
+    ...patterns,
+    ...name,
+    ...redelivery,
+  };
 }
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {
@@ -96,6 +107,8 @@ function groupStatus({ id, raft, store }: Group): GroupStatus {
     voters: idsOf(voters),
     learners: idsOf(learners),
     evictedKeys: store.evictedKeys,
+    heldElements: heldElements(store),
+    returnedElements: store.returnedElements,
     fill: fillRatioOf(store),
     lags: Object.fromEntries(lags),
   };

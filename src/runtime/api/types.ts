@@ -66,6 +66,8 @@ export interface ClusterHistory {
 }
 
 export interface SettingsStatus {
+  /** It is left out if it is empty. */
+  readonly redeliverPrefixes?: readonly string[];
   /** Of each group. */
   readonly quota: number;
   readonly durability: Durability;
@@ -98,6 +100,9 @@ export interface GroupStatus {
   readonly learners: readonly number[];
   /** By this replica, since its node started. */
   readonly evictedKeys?: number;
+  /** The popped elements that it holds, and that it has put back since its node started. */
+  readonly heldElements?: number;
+  readonly returnedElements?: number;
   /** Its pinned data as a share of its limit. Writes fail at 1. Older nodes leave it out. */
   readonly fill?: number;
   /** Committed entries that each member lacks. Only the leader knows them. */

@@ -16,6 +16,7 @@ import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
 import { DURABILITIES } from '../../core/settings.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
+import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
 import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
@@ -228,6 +229,16 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     sumOver(node, ({ store }) => store.evictedKeys),
   );
   counter(
+    'apex_redeliver_returned_elements_total',
+    "Popped elements that this node's replicas put back, because their replies may not have arrived.",
+    () => sumOver(node, ({ store }) => store.returnedElements),
+  );
+  counter(
+    'apex_redeliver_dropped_elements_total',
+    "Popped elements that this node's replicas could not put back, because their key had another type.",
+    () => sumOver(node, ({ store }) => store.droppedElements),
+  );
+  counter(
     'apex_turn_reads_total',
     "Reads of a kind that the native helper supports, but that the node's main loop had to answer, by reason.",
     () => each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
@@ -283,6 +294,11 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
   const quota = (): number =>
     (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, fillingGroups(node));
+  gauge(
+    'apex_redeliver_held_elements',
+    "Popped elements that this node's replicas hold until their replies have reached the clients.",
+    () => sumOver(node, ({ store }) => heldElements(store)),
+  );
   gauge('apex_ready', 'Whether the node is ready, as /readyz reports it.', () =>
     Number(isReady(checksOf(node, surroundings()))),
   );

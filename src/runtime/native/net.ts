@@ -12,12 +12,14 @@
  *    (tls-admission.ts).
  * 4. The poller answers the reads of a client that the node has lent to it (reader.ts).
  */
+
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
 import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { ReaderEvent, Terms } from '../../ports/reader.ts';
 import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
+import { SendQueues } from '../net/send-queues.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
@@ -40,6 +42,7 @@ export interface NativeNetOptions extends DaemonNetOptions {
 }
 
 interface Client {
+  readonly ends: Ends;
   isClosing: boolean;
   terms: Terms | null;
 }
@@ -67,6 +70,7 @@ export class NativeNet implements DaemonNet {
   readonly #admission: TlsAdmission | null;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #streams = new Map<ConnectionId, PeerStream>();
+  readonly #sendQueues = new SendQueues();
   #reader: NativeReader | null = null;
   #failed: Failed = () => {};
   /** Resolves when the last client has gone after shutdown. */
@@ -121,6 +125,15 @@ export class NativeNet implements DaemonNet {
 
   unsentBytes(connection: ConnectionId): number {
     return this.#clients.has(connection) ? this.#poller.unsentBytes(connection) : 0;
+  }
+
+  askUnacknowledged(connection: ConnectionId): void {
+    if (!this.#isOpen(connection)) return;
+    const unsent = this.unsentBytes(connection);
+    this.#sendQueues.ask(this.#clients.get(connection)!.ends, (queued) => {
+      const bytes = Math.min(unsent + queued, Number.MAX_SAFE_INTEGER);
+      if (this.#isOpen(connection)) this.#deliver({ kind: 'unacknowledged', connection, bytes });
+    });
   }
 
   pause(connection: ConnectionId): void {
@@ -286,7 +299,11 @@ export class NativeNet implements DaemonNet {
   }
 
   #announce(connection: ConnectionId, { address, localAddress }: Ends): void {
-    this.#clients.set(connection, { isClosing: false, terms: null });
+    this.#clients.set(connection, {
+      ends: { address, localAddress },
+      isClosing: false,
+      terms: null,
+    });
     this.#deliver({ kind: 'connected', connection, address, localAddress });
   }
 

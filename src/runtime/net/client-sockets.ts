@@ -10,9 +10,11 @@
  *
  * The node, not this file, limits connections and unsent bytes.
  */
+
 import type { Socket } from 'node:net';
 import { WriteQueue } from '../../base/write-queue.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
+import { SendQueues, type SocketEnds } from './send-queues.ts';
 
 /** A client that does not take its last replies within this loses them. */
 export const LINGER_MS = 5000;
@@ -20,6 +22,7 @@ export const LINGER_MS = 5000;
 type Deliver = (event: NetEvent) => void;
 
 class ClientSocket {
+  readonly ends: SocketEnds;
   readonly #id: ConnectionId;
   readonly #socket: Socket;
   readonly #deliver: Deliver;
@@ -29,6 +32,10 @@ class ClientSocket {
 
   constructor(id: ConnectionId, socket: Socket, deliver: Deliver) {
     this.#id = id;
+    this.ends = {
+      address: `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`,
+      localAddress: `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}`,
+    };
     this.#socket = socket;
     this.#deliver = deliver;
     this.#queue = new WriteQueue(socket, () => this.#taken());
@@ -105,6 +112,7 @@ export function destroyAfterLinger(socket: Socket): void {
 
 export class ClientSockets {
   readonly #rows = new Map<ConnectionId, ClientSocket>();
+  readonly #sendQueues = new SendQueues();
   readonly #deliver: Deliver;
   #lastId: ConnectionId = 0;
 
@@ -127,11 +135,21 @@ export class ClientSockets {
   /** Registers a client's socket. The caller reads it, and calls `received` and, once, `gone`. */
   open(socket: Socket): ConnectionId {
     const id = ++this.#lastId;
-    this.#rows.set(id, new ClientSocket(id, socket, this.#deliver));
-    const address = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
-    const localAddress = `${socket.localAddress ?? '?'}:${socket.localPort ?? 0}`;
-    this.#deliver({ kind: 'connected', connection: id, address, localAddress });
+    const client = new ClientSocket(id, socket, this.#deliver);
+    this.#rows.set(id, client);
+    this.#deliver({ kind: 'connected', connection: id, ...client.ends });
     return id;
+  }
+
+  askUnacknowledged(connection: ConnectionId): void {
+    const client = this.find(connection);
+    if (client === null) return;
+    // What leaves this queue before the kernel is asked counts twice, which is safe.
+    const { unsentBytes } = client;
+    this.#sendQueues.ask(client.ends, (queued) => {
+      const bytes = Math.min(unsentBytes + queued, Number.MAX_SAFE_INTEGER);
+      if (this.#rows.has(connection)) this.#deliver({ kind: 'unacknowledged', connection, bytes });
+    });
   }
 
   received(id: ConnectionId, chunk: Uint8Array): void {

@@ -109,6 +109,7 @@ export class LocalConnections {
       sendGossip: (target, datagram) => net.sendGossip(target, datagram),
       send: (id, bytes) => (id >= 0 ? net.send(id, bytes) : streams.get(id)?.reply(bytes)),
       unsentBytes: (id) => (id >= 0 ? net.unsentBytes(id) : (streams.get(id)?.unsentBytes ?? 0)),
+      askUnacknowledged: (id) => net.askUnacknowledged(id),
       pause: (id) => (id >= 0 ? net.pause(id) : streams.get(id)?.holdRequests(true)),
       resume: (id) => (id >= 0 ? net.resume(id) : streams.get(id)?.holdRequests(false)),
       close: (id, reset) => {

@@ -104,6 +104,10 @@ export class PlainNet implements DaemonNet {
     return this.clients.find(connection)?.unsentBytes ?? 0;
   }
 
+  askUnacknowledged(connection: ConnectionId): void {
+    this.clients.askUnacknowledged(connection);
+  }
+
   pause(connection: ConnectionId): void {
     this.clients.find(connection)?.pause();
   }

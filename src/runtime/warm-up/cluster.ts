@@ -82,6 +82,7 @@ export class ScratchCluster {
         this.deliver(target, { kind: 'gossip', bytes: datagram.slice() }),
       send: onReply,
       unsentBytes: () => 0,
+      askUnacknowledged() {},
       pause: () => {},
       resume: () => {},
       close: () => assert(false, 'internal', 'a scratch node closes a connection'),

@@ -1,15 +1,18 @@
 /** Writes the keys of a cluster as JSON lines or as CSV. */
 
 import { EXIT } from '../../base/exit.ts';
+import { Glob } from '../../base/glob.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import type { HeldPop } from '../../core/commands/redelivery/held-pop.ts';
+import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
+import { HeldElements, listHeldPops, partsAround } from '../held-elements.ts';
 import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part } from '../parts.ts';
@@ -51,6 +54,7 @@ export class FileExport {
   readonly #reader: KeyReader;
   /** The number of keys to export, or 0 if it is unknown. */
   #total = 0;
+  #held = new HeldElements([]);
 
   constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
     this.#connection = connection;
@@ -87,6 +91,7 @@ export class FileExport {
     const connection = this.#connection;
     const isAtLevel = await connection.isAtLevel();
     const readable = await readableOf(connection);
+    if (this.#csv === null) this.#held = await this.#readHeld(selection);
     for (const [db, scope] of await this.#scopes(selection, readable, isAtLevel)) {
       connection.database = db;
       const search = { connection, readable, scope, refusalOf };
@@ -97,6 +102,29 @@ export class FileExport {
       );
       this.skipped += reportShortfall(shortfall, `database ${db}`, this.#progress);
     }
+    for (const returned of this.#held.rest) {
+      const item = { key: returned.key, parts: partsAround(returned).flat(), expiry: null };
+      await write(recordsOf(returned.database, item).map(jsonLine).join(''));
+      this.exported++;
+    }
+  }
+
+  /** The popped elements of the selection that are under way now. Only an admin can read them. */
+  async #readHeld({ db, pattern }: Selection): Promise<HeldElements> {
+    const [pops, glob] = [[] as HeldPop[], new Glob(pattern)];
+    const send = async (words: Word[]) => (await this.#connection.send([words]))[0]!;
+    const visit = (_: Uint8Array, pop: HeldPop): void => {
+      const { source, at, bytes } = pop.key;
+      if ((db ?? pop.database) === pop.database && glob.matches(source, at, at + bytes))
+        pops.push(pop);
+    };
+    for (let group = 0; await listHeldPops(group, send, visit); ) group++;
+    return new HeldElements(pops);
+  }
+
+  #withHeld(db: number, item: Item): Item {
+    const [before, after] = partsAround(this.#held.take(db, item.key, item.parts[0]!.type));
+    return { ...item, parts: [...before, ...item.parts, ...after] };
   }
 
   /** Exports the selected database, and returns the number of keys read. */
@@ -108,7 +136,7 @@ export class FileExport {
       return !isAttached;
     };
     for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
-      const records = items.flatMap((item) => recordsOf(db, item));
+      const records = items.flatMap((item) => recordsOf(db, this.#withHeld(db, item)));
       await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
       this.exported += items.length;
       for (const each of skipped) this.#skip(each);
@@ -155,9 +183,14 @@ export class FileExport {
     let last: Part | null = null;
     let isOpen = false;
     let isChanged = false;
-    let elements = 0;
+    const [before, after] = partsAround(this.#held.take(about.db, key, type));
+    async function* allParts() {
+      for (const some of [before, parts, after]) yield* some;
+    }
+    // Each of the added parts has one element.
+    let elements = -before.length - after.length;
     try {
-      for await (const part of parts) {
+      for await (const part of allParts()) {
         if (last !== null) await write(jsonLine({ ...about, part: last, end: 'more' }));
         isOpen = last !== null;
         last = part;

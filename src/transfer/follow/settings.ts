@@ -63,6 +63,11 @@ const PROTECTS_LESS: Record<CheckedKey, (source: AllValues, target: AllValues) =
       sides.map((it) => it.maxmemoryDatabases),
       (outer, inner) => inner === outer,
     ),
+  redeliverPrefixes: (source, target) =>
+    source.redeliverPrefixes.some(
+      (inner) =>
+        !target.redeliverPrefixes.some((outer) => inner.startsWith(outer.replace(/\*$/, ''))),
+    ),
   replicas: (source, target) => target.replicas < source.replicas,
   healing: (_, target) => target.healing === 'paused',
   // With several groups, etcd's keys have a group of their own.

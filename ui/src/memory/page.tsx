@@ -1,4 +1,5 @@
 /** What fills the store? */
+
 import { DATABASES } from '../../../src/core/types.ts';
 import type { Me } from '../../../src/runtime/api/types.ts';
 import { typesOf } from '../../../src/runtime/usage/sums.ts';
@@ -14,6 +15,7 @@ import { linkTo, linkWith } from '../route.ts';
 import { useShared } from '../shared-value.ts';
 import { Cache, storedBytes } from './cache.tsx';
 import { NodeMemory } from './nodes.tsx';
+import { Redelivery } from './redelivery.tsx';
 import { LargestKeys, Prefixes } from './tables.tsx';
 import { colourOf, Treemap } from './treemap.tsx';
 import { useSurvey } from './use-survey.ts';
@@ -54,6 +56,7 @@ export function MemoryPage({ view, query }: PageProps) {
       {survey === null && error === null && <Empty title="Reading the keys…" />}
       {survey !== null && <Findings survey={survey} stored={storedBytes(view)} />}
       <Cache view={view} />
+      <Redelivery view={view} />
       <NodeMemory view={view} />
     </>
   );

@@ -11,6 +11,7 @@ import type { Copied, Mirrored } from '../etcd/store.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
 import type { Lease } from '../lease.ts';
 import { listAt, store } from './lists.ts';
+import { giveBack } from './redelivery.ts';
 import { fail, modelAt, OK, type Rows, type Run, upper } from './row.ts';
 import { set as setSettings } from './settings.ts';
 import { deleteUser, mergeUsers } from './users.ts';
@@ -117,6 +118,7 @@ function end(draft: Draft, _group: string, attempt: string, floor?: string) {
   if (users !== undefined)
     mergeUsers(draft, users, floor !== undefined && draft.level >= SINCE.standby);
   draft.remove(USERS, CATALOG);
+  if (old.api !== 'etcd') giveBack(draft);
   return put(draft, headOf('ended', old.api), attempt, old.count, old.position);
 }
 

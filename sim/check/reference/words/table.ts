@@ -34,6 +34,7 @@ import { MEMBER_ROWS } from './members.ts';
 import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
+import { REDELIVERY_ROWS } from './redelivery.ts';
 import { type Access, ErrorReply, fail, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
 import { SETTING_COMMAND_ROWS } from './settings.ts';
@@ -95,6 +96,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...GROUP_ROWS,
     ...BACKUP_ROWS,
     ...FOLLOW_ROWS,
+    ...REDELIVERY_ROWS,
     ...AUDIT_ROWS,
     ...NOTIFICATION_ROWS,
     ...EVICTION_ROWS,

@@ -308,6 +308,11 @@ export const popEvents =
   (numkeys: number): Events =>
   (args) => [sideEvent(args, numkeys + args.integer(numkeys)! + 1, 'pop')];
 
+export const namedSide =
+  (numkeys: number) =>
+  (args: Arguments): Side =>
+    args.oneOf(numkeys + args.integer(numkeys)! + 1, SIDES)!;
+
 // biome-ignore format: a table
 export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
@@ -319,11 +324,11 @@ export const LIST_COMMANDS = commands('list', SINCE.collections, [
   [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true),
     'Adds elements at the tail of a list that exists', { events: emits('l', 'rpush') }],
   ['LPOP key [count]', -2, FREES, ONE_KEY, pop('LEFT', 'lpop'),
-    'Removes and returns the first elements of a list', { events: emits('l', 'lpop'), portion: COUNTED_CELLS }],
+    'Removes and returns the first elements of a list', { events: emits('l', 'lpop'), popEnd: () => 'LEFT', portion: COUNTED_CELLS }],
   ['RPOP key [count]', -2, FREES, ONE_KEY, pop('RIGHT', 'rpop'),
-    'Removes and returns the last elements of a list', { events: emits('l', 'rpop'), portion: COUNTED_CELLS }],
+    'Removes and returns the last elements of a list', { events: emits('l', 'rpop'), popEnd: () => 'RIGHT', portion: COUNTED_CELLS }],
   ['LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]', -4, FREES, AFTER_NUMKEYS, popFirstOf(1),
-    'Pops elements from the first list that has any', { events: popEvents(1), portion: countOption(1) }],
+    'Pops elements from the first list that has any', { events: popEvents(1), popEnd: namedSide(1), portion: countOption(1) }],
   ['LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>', 5, FREES, TWO_KEYS, lmove,
     'Moves an element from one list to another, and returns it', { events: moveEvents, portion: ONE_CELL, effect: 'moves-element' }],
   ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush,

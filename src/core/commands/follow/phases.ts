@@ -14,6 +14,7 @@ import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../arguments.ts';
 import { auditAttempt } from '../audit/actions.ts';
 import { attemptIn, inGroup, REVISION_FLOOR_MAX } from '../backup.ts';
+import { type Job, spanOf } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import { mergeUsers } from '../users.ts';
@@ -190,7 +191,7 @@ const apply: Run = (args, keys, out) => {
 };
 
 /** END and PROMOTE name the attempt, so they fail if another importer has begun since their sender looked. */
-const end: Run = (args, keys, out) => {
+function* end(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const floor = lastNumberIn(args, 4);
   if (floor === null) return out.error(BAD_NUMBERS);
   const record = recordIn(keys);
@@ -204,9 +205,12 @@ const end: Run = (args, keys, out) => {
     if (error !== null) return out.error(error);
     keys.remove(users);
     setRecord(keys, { ...record, phase: 'ended' });
+    // The nodes of the source cannot settle its pops here. The leader returns those that do not fit.
+    const tickets = record.api === 'etcd' ? [] : keys.group.held.tickets();
+    yield* keys.group.held.giveBack(tickets.map((ticket) => spanOf(latin1Bytes(ticket))));
   }
   out.raw('+OK\r\n');
-};
+}
 
 const seal: Run = (args, keys, out) => {
   const attempt = attemptIn(args);

@@ -85,10 +85,10 @@ export const popEvents =
 export const POP_COMMANDS = commands('sorted-set', SINCE.collections, [
   ['ZPOPMIN key [count]', -2, FREES, ONE_KEY, pop('MIN'),
     'Removes and returns the members with the lowest scores in a sorted set',
-    { events: emits('z', 'zpopmin'), portion: costly(COUNTED_CELLS) }],
+    { events: emits('z', 'zpopmin'), popEnd: () => 'SCORE', portion: costly(COUNTED_CELLS) }],
   ['ZPOPMAX key [count]', -2, FREES, ONE_KEY, pop('MAX'),
     'Removes and returns the members with the highest scores in a sorted set',
-    { events: emits('z', 'zpopmax'), portion: costly(COUNTED_CELLS) }],
+    { events: emits('z', 'zpopmax'), popEnd: () => 'SCORE', portion: costly(COUNTED_CELLS) }],
   ['ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]', -4, FREES, [0, 0, 0, 1], popFirstOf(1),
-    'Pops members from the first sorted set that has any', { events: popEvents(1), portion: costly(countOption(1)) }],
+    'Pops members from the first sorted set that has any', { events: popEvents(1), popEnd: () => 'SCORE', portion: costly(countOption(1)) }],
 ]);

@@ -136,6 +136,10 @@ export interface ServerStatus {
   readonly revocationsRevision: number;
   readonly expiredKeys: number;
   readonly evictedKeys: number;
+  /** The elements of held pops: now, put back so far, and dropped at a key of another type. */
+  readonly heldElements: number;
+  readonly returnedElements: number;
+  readonly droppedElements: number;
   readonly databases: readonly DatabaseStatus[];
   readonly storeBytes: number;
   /** The highest `storeBytes` since the node started. */
@@ -195,6 +199,9 @@ export const NO_SERVER: Server = {
     revocationsRevision: 0,
     expiredKeys: 0,
     evictedKeys: 0,
+    heldElements: 0,
+    returnedElements: 0,
+    droppedElements: 0,
     databases: [],
     storeBytes: 0,
     peakBytes: 0,

@@ -4,8 +4,10 @@
  *
  * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
  */
+
 import { TYPE } from '../../commands/collections/collection.ts';
-import { CATALOG, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../../types.ts';
+import { ELEMENTS_AT, NAME_BYTES } from '../../commands/redelivery/held-pop.ts';
+import { CATALOG, HELD_MARK, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../../types.ts';
 import {
   discountOfTyped,
   EXPIRING,
@@ -46,6 +48,8 @@ export class RecordShare {
   hasFieldDeadlines = false;
   hasOwnDeadline = false;
   expiredFields = 0;
+  /** Only in the catalog: the elements of the held pop whose first record this is. */
+  heldElements = 0;
   readonly #blocks: Blocks;
   readonly #database: number;
 
@@ -83,15 +87,22 @@ export class RecordShare {
     this.element.end();
     this.storedBytes = keyBytes + valueBytes + KEY_OVERHEAD_BYTES;
     this.logicalBytes = this.#database === PAGES ? 0 : this.storedBytes;
-    if (this.#database === CATALOG && view.getUint8(at + HEAD_BYTES) === TRAIL_MARK) {
-      this.logicalBytes = 0;
-    }
+    if (this.#database === CATALOG) this.#readCatalog(view, at + HEAD_BYTES, keyBytes, valueBytes);
     this.isTyped = isTyped;
     this.isLease = false;
     this.hasDeadline = hasDeadline;
     if (!isTyped) return;
     const keyAt = at + HEAD_BYTES + (hasDeadline ? DEADLINE_BYTES : 0);
     this.#readTyped(address, valueStart(keyAt + keyBytes, valueBytes), keyBytes);
+  }
+
+  /** No record of the catalog has a deadline. */
+  #readCatalog(view: DataView, keyAt: number, keyBytes: number, valueBytes: number): void {
+    const mark = view.getUint8(keyAt);
+    if (mark === TRAIL_MARK) this.logicalBytes = 0;
+    const isHeldPop = mark === HELD_MARK && keyBytes === NAME_BYTES;
+    const valueAt = valueStart(keyAt + keyBytes, valueBytes);
+    this.heldElements = isHeldPop ? view.getInt32(valueAt + ELEMENTS_AT) : 0;
   }
 
   #readTyped(address: number, valueAt: number, keyBytes: number): void {

@@ -114,6 +114,7 @@ export class Table {
   #discountBytes = 0;
   typedKeys = 0;
   leaseKeys = 0;
+  heldElements = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
   expiringKeys = 0;
   /** The leases among them. */
@@ -516,10 +517,11 @@ export class Table {
   }
 
   #countRecord(sign: number): void {
-    const { storedBytes, logicalBytes, isTyped } = this.#share;
+    const { storedBytes, logicalBytes, isTyped, heldElements } = this.#share;
     // A page counts 0, and -0 would make V8 change the table's shape and discard the code for it.
     if (logicalBytes > 0) this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
+    if (heldElements > 0) this.heldElements += sign * heldElements;
     if (isTyped) this.#countTyped(sign);
   }
 

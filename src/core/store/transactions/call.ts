@@ -25,6 +25,7 @@ import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
 import { idOf } from '../cache/use-counts.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
+import type { DraftGroup } from '../restore.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ReadKeys } from '../scripts/read-keys.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
@@ -63,7 +64,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   /** The first request sets these three. */
   store: StoreState | null = null;
   runner: ScriptRunner | null = null;
-  wholeGroup: WholeGroup | null = null;
+  wholeGroup: DraftGroup | null = null;
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();

@@ -3,7 +3,7 @@
 import { WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import type { ResultLane } from '../../results.ts';
-import { CATALOG, STATUS } from '../../types.ts';
+import { CATALOG, HELD_MARK, STATUS } from '../../types.ts';
 import { setSettings } from '../cache/eviction.ts';
 import { CHANGE } from '../change-lane.ts';
 import {
@@ -89,12 +89,15 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
   return origin !== key;
 }
 
+/** Nothing is derived from such a record of the catalog, and every held pop changes one. */
+const isOfHeldPop = ({ key, keyAt }: DraftKey): boolean => key[keyAt] === HELD_MARK;
+
 function commitKeys(state: StoreState, draft: Draft): boolean {
   if (draft.committedCount === 0) flushTables(state, draft);
   while (draft.committedCount < draft.changedCount) {
     const key = draft.changed[draft.committedCount++]!;
     commitKey(state, draft, key);
-    if (key.database === CATALOG) {
+    if (key.database === CATALOG && !isOfHeldPop(key)) {
       state.indexes.follow();
       loadFence(state);
     }
@@ -115,7 +118,7 @@ function flushTables(state: StoreState, draft: Draft): void {
 
 function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   select(state, key.database);
-  if (key.database === CATALOG) state.catalogChanges++;
+  if (key.database === CATALOG && !isOfHeldPop(key)) state.catalogChanges++;
   const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);

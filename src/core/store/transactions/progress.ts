@@ -38,6 +38,9 @@ export class Progress {
   /** The running command's trait. */
   audit: Audit | null = null;
   readonly observed: DraftKey[] = [];
+  /** Where the request's ticket starts, or 0, and whether the store holds its pop (held-pops.ts). */
+  ticketAt = 0;
+  isHeld = false;
 
   begin(isWords: boolean): void {
     this.phase = PHASE.DRAFT;
@@ -48,5 +51,7 @@ export class Progress {
     this.isStrict = false;
     this.onlyFrees = isWords;
     this.audit = null;
+    this.ticketAt = 0;
+    this.isHeld = false;
   }
 }

@@ -7,12 +7,12 @@
 import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
-import { COMMAND_FLAG, type CommandView } from '../../command.ts';
+import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../../command.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
 import { SKIPPED_TEXT } from '../../commands/leases.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
-import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
+import { RESULT_FLAG, RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
@@ -62,6 +62,8 @@ export function runWords(
   }
   list.restart(valueAt, valueAt + valueBytes);
   beginWords(state, view);
+  const hasTicket = view.keyBytes > LABEL_BYTES && (view.flags & COMMAND_FLAG.AUTHOR) === 0;
+  if (hasTicket && !isRead) state.scratch.transaction.progress.ticketAt = view.keyAt;
   continueWords(state, lane);
 }
 
@@ -132,6 +134,9 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
       pushReplies(context, lane);
       return true;
     }
+    if (progress.ticketAt > 0 && run === RUN.DONE) {
+      progress.isHeld = context.call.wholeGroup!.held.hold(progress.ticketAt);
+    }
     draft.hasMargin ||= progress.onlyFrees;
     if (!mayCommit(state, run, lane)) return true;
   }
@@ -151,11 +156,9 @@ export function pushReplies({ call, draft, progress }: TxContext, lane: ResultLa
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
   putU32BE(bytes, start + 4, progress.isRead ? draft.misses : 0);
-  putU32BE(
-    bytes,
-    start + 8,
-    progress.observed.length > 0 && progress.observed.some(isTouched) ? 1 : 0,
-  );
+  const wasTouched = progress.observed.length > 0 && progress.observed.some(isTouched);
+  const held = progress.isHeld ? RESULT_FLAG.HELD : 0;
+  putU32BE(bytes, start + 8, wasTouched ? held | RESULT_FLAG.TOUCHED : held);
   lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, bytes, start, pendingBytes);
 }
 

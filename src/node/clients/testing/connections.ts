@@ -12,6 +12,7 @@ export const SILENT_NET: NetPort = {
   sendGossip() {},
   send() {},
   unsentBytes: () => 0,
+  askUnacknowledged() {},
   pause() {},
   resume() {},
   close() {},

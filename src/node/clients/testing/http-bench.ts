@@ -55,6 +55,7 @@ export class HttpBench {
       sendPeer() {},
       sendGossip() {},
       send: (id, bytes) => sockets[id]!.received.push(bytes.slice()),
+      askUnacknowledged() {},
       unsentBytes: (id) => sockets[id]!.unsentBytes,
       pause: (id) => Object.assign(sockets[id]!, { isPaused: true }),
       resume: (id) => Object.assign(sockets[id]!, { isPaused: false }),

@@ -27,6 +27,7 @@ const KINDS = [
   'etcd-file-part',
   'etcd-file-failed',
   'peer-refused',
+  'unacknowledged',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -74,6 +75,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       break;
     case 'etcd-file-failed':
     case 'commit-wanted':
+    case 'unacknowledged':
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':
@@ -123,6 +125,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { ...JSON.parse(reader.text()), bytes: reader.bytes() };
     case 'etcd-file-failed':
     case 'commit-wanted':
+    case 'unacknowledged':
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':

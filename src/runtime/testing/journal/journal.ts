@@ -126,6 +126,10 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         digest.note('send', [connection], [bytes]);
         net.send(connection, bytes);
       },
+      askUnacknowledged(connection) {
+        digest.note('ask', [connection], []);
+        net.askUnacknowledged(connection);
+      },
       pause(connection) {
         digest.note('pause', [connection], []);
         net.pause(connection);

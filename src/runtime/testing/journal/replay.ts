@@ -109,6 +109,7 @@ function silentPorts(): NodePorts {
       sendGossip: nothing,
       send: nothing,
       unsentBytes: none,
+      askUnacknowledged: nothing,
       pause: nothing,
       resume: nothing,
       close: nothing,

@@ -78,6 +78,7 @@ function sectionsOf(
       connected_clients: status.connections,
       maxclients: status.connectionsMax,
       blocked_clients: status.blockedClients,
+      redeliver_held: status.heldElements,
       tracking_clients: status.trackingClients,
       paused_reason: pause.mode === null ? 'none' : 'client_pause',
       paused_actions: pause.mode?.toLowerCase() ?? 'none',
@@ -119,6 +120,8 @@ export const totalsOf = (status: ServerStatus): Readonly<Record<string, number>>
   rejected_connections: status.connectionsRefused,
   expired_keys: status.expiredKeys,
   evicted_keys: status.evictedKeys,
+  redeliver_returned: status.returnedElements,
+  redeliver_dropped: status.droppedElements,
   evicted_clients: status.connectionsEvicted,
   client_output_buffer_limit_disconnections: status.slowReadersClosed,
 });

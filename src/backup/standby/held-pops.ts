@@ -1,0 +1,81 @@
+/**
+ * Keeps the held pops of one group of the source at the target (ADR 0116). The target's groups put
+ * their elements back when they open.
+ *
+ * Most pops are confirmed within their round, and are never sent.
+ */
+import { concatBytes } from '../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { type Span, spanOf } from '../../core/commands/collections/collection.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { partsOf, readHeldPop } from '../../core/commands/redelivery/held-pop.ts';
+import type { Word } from '../../core/protocol/resp/client.ts';
+import { type Ring, ringOf } from '../../core/router/ring.ts';
+import { readCatalog } from '../../core/store/catalog.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { forEachHeld, heldElements } from '../../core/store/transactions/held-pops.ts';
+import { repliesIn } from '../../transfer/follow/fence.ts';
+import { listHeldPops } from '../../transfer/held-elements.ts';
+import type { Write } from './keys.ts';
+import type { MirroredPart, Mirroring, Step } from './mirror.ts';
+
+const ownerOf = (ring: Ring, { source, at, bytes }: Span): number =>
+  ring.ownerOf(source, at, at + bytes);
+
+export class MirroredHeldPops implements MirroredPart {
+  readonly #state: StoreState;
+  readonly #shared: Mirroring;
+  /** By ticket: the group of the target that has the pop. */
+  readonly #sent = new Map<string, number>();
+  /** Whether the target's feature level has held pops, once it was asked. */
+  #isAccepted: boolean | null = null;
+
+  constructor(state: StoreState, shared: Mirroring) {
+    this.#state = state;
+    this.#shared = shared;
+  }
+
+  /** Before it catches up, it finds what an earlier importer or the target itself has left there. */
+  async prepare({ kind }: Step): Promise<void> {
+    const { sink, progress } = this.#shared;
+    const { fence } = sink;
+    const send = async (words: Word[]) =>
+      repliesIn(await fence.call(encodeCommandList([{ words, protocol: 2 }])))[0]!;
+    const hasPops = heldElements(this.#state) > 0;
+    if (kind !== 'catch-up' && !(hasPops && this.#isAccepted === null)) return;
+    const [known] = (await send(['COMMAND', 'INFO', 'REDELIVER'])).items;
+    this.#isAccepted = known !== undefined && known.items.length > 0;
+    if (!this.#isAccepted && hasPops) {
+      progress.say(
+        `warning: ${fence.name} lacks the popped elements that are under way. They need feature level 7 there`,
+      );
+    }
+    if (kind !== 'catch-up' || !this.#isAccepted) return;
+    const ring = ringOf(this.#state.settings!);
+    for (const group of fence.groups) {
+      await listHeldPops(group, send, (ticket, { key }) => {
+        if (ownerOf(ring, key) === this.#state.config.group) this.#sent.set(latin1(ticket), group);
+      });
+    }
+  }
+
+  *writes(step: Step): Generator<Write> {
+    if (this.#isAccepted !== true) return;
+    const tickets = new Set(step.kind === 'round' ? step.pops : this.#sent.keys());
+    if (step.kind !== 'round') forEachHeld(this.#state, (ticket) => tickets.add(latin1(ticket)));
+    for (const name of tickets) {
+      const ticket = latin1Bytes(name);
+      const parts = partsOf(spanOf(ticket), (it) => readCatalog(this.#state, it)?.value ?? null);
+      const pop = readHeldPop(concatBytes(parts));
+      const holder = this.#sent.get(name);
+      if (pop === null) {
+        this.#sent.delete(name);
+        if (holder !== undefined) yield [holder, 0, ['REDELIVER', 'CONFIRM', ticket]];
+        continue;
+      }
+      const group = ownerOf(this.#shared.sink.fence.ring, pop.key);
+      this.#sent.set(name, group);
+      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...parts]];
+    }
+  }
+}

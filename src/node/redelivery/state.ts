@@ -1,0 +1,82 @@
+/**
+ * Pops of the keys in `redeliver-prefixes` (ADR 0116). The store holds what such a pop has taken, until
+ * the client's node confirms or returns it, or the leader returns it because that node is silent.
+ *
+ *   tickets.ts → the store holds the pop → receipts.ts → settlements.ts → the store forgets or returns it
+ *                          └→ overdue.ts, at the leader ───────────────────↗
+ *
+ * Nothing here is needed for safety. What a node forgets or cannot send, the leader returns.
+ */
+import { NEVER } from '../../base/units.ts';
+import { RedeliverPrefixes } from '../../core/commands/redelivery/prefixes.ts';
+import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
+import type { Clock } from './overdue.ts';
+import type { Receipts } from './receipts.ts';
+import type { Settlements } from './settlements.ts';
+
+/** One pop with a ticket, from when it is sent until it is settled. */
+export class Pop {
+  /** With the node's id and nonce, this is its ticket. */
+  readonly number: number;
+  readonly route: Route;
+  /** The earlier pop of its connection that it confirms. */
+  carried: Pop | null = null;
+  slot = 0;
+  /**
+   * sent      its result is unknown
+   * empty     it holds nothing
+   * held      its reply waits to be written
+   * written   its reply was given to the net port
+   * settling  it waits to be confirmed or returned through the log
+   * settled   that has happened
+   */
+  stage: 'sent' | 'empty' | 'held' | 'written' | 'settling' | 'settled' = 'sent';
+  /** When it was sent or last renewed. */
+  renewedAt: number;
+  /** When it was written, and from the stage `settling` on, when that began. */
+  since = 0;
+  /** The connection's count of sent bytes after its reply. */
+  endsAt = 0;
+  onSettled: (() => void) | null = null;
+
+  constructor(number: number, route: Route, now: number) {
+    this.number = number;
+    this.route = route;
+    this.renewedAt = now;
+  }
+}
+
+export class Redelivery {
+  /** The setting has a prefix. */
+  isOn = false;
+  readonly prefixes = new RedeliverPrefixes();
+  /** The number of the newest ticket. 0 stands for no pop. */
+  lastNumber = 0;
+  /** It has every connection with an unsettled pop. A review drops the others. */
+  readonly receipts = new Set<Receipts>();
+  /** The pops in `receipts`. */
+  unproven = 0;
+  readonly settlements = new Map<Route, Settlements>();
+  /** When `receipts` must be reviewed, and the earliest of that and the times of `settlements`. */
+  reviewAt: number = NEVER;
+  dueAt: number = NEVER;
+  /** Only for the groups that this node leads, while they hold pops. */
+  readonly clocks = new WeakMap<Group, Clock>();
+
+  /** Whether stopping now could make an element come twice, or late. */
+  get isSettling(): boolean {
+    for (const { isEmpty } of this.settlements.values()) if (!isEmpty) return true;
+    return false;
+  }
+
+  follow(prefixes: readonly string[]): void {
+    this.isOn = prefixes.length > 0;
+    this.prefixes.follow(prefixes);
+  }
+
+  reviewBy(at: number): void {
+    this.reviewAt = Math.min(this.reviewAt, at);
+    this.dueAt = Math.min(this.dueAt, at);
+  }
+}

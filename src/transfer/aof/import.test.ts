@@ -80,8 +80,8 @@ test('a fault is named with its place before anything is written, and a cut tail
     ],
     [
       'a.aof',
-      commands('SET a 1', 'JSON.SET b . 1'),
-      'a.aof, byte 27: a cluster cannot carry out the command JSON.SET b',
+      commands('SET a 1', 'TS.ADD b 1 1'),
+      'a.aof, byte 27: a cluster cannot carry out the command TS.ADD b',
     ],
     ['a.aof', 'REDIS0011\x00\x01', 'a.aof, byte 11: it ends too early'],
     ['A.MANIFEST', 'file open seq 1 type b\nfile a.aof seq 1 type i', `open, byte 27: ${cut}`],

@@ -76,7 +76,7 @@ test.each([
 });
 
 test.each([
-  [streamOf('JSON.SET k $ 1'), /cannot carry out the command JSON.SET k/],
+  [streamOf('TS.ADD k 1 1'), /cannot carry out the command TS.ADD k/],
   [streamOf('FOLLOW END 0 a'), /cannot carry out the command FOLLOW END/],
   [streamOf('TRIMSLOTS RANGES 1 5 5'), /TRIMSLOTS RANGES has moved or emptied slots/],
   [streamOf('MULTI', 'cluster syncslots finish'), /has moved or emptied slots/],

@@ -7,8 +7,8 @@ test.each([
   [`app on sanitize-payload ${HASH} ~app:* %R~shared resetchannels -@all +@read +get`, []],
   ['app on ~*:cache &news.? +@all', ['the rule ~*:cache', 'the rule &news.?']],
   [
-    'app -@all +json.get +select|1 -nosuch',
-    ['+json.get', '+select|1', '-nosuch'].map((it) => `the rule ${it}`),
+    'app -@all +ts.get +select|1 -nosuch',
+    ['+ts.get', '+select|1', '-nosuch'].map((it) => `the rule ${it}`),
   ],
   ['app on (~a* +get) (~b* +get)', ['the rule (~a* +get)', 'the rule (~b* +get)']],
   ['app on ~* resetchannels alldbs -@all +get', []],

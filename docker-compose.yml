@@ -33,6 +33,8 @@ x-environment: &environment
   # each.
   # APEX_GROUPS: "12"
   # APEX_QUOTA: 64MiB
+  # Only these keys are spread. All others stay in one group, as job queues need.
+  # APEX_SPREAD_PREFIXES: "cache:,session:"
 
 services:
   kv1:

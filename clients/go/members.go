@@ -25,9 +25,9 @@ type members struct {
 func newMembers(given []string) *members { return &members{given: given, main: given} }
 
 // noteGroups keeps the first ring. Nodes forward whatever it sends astray.
-func (m *members) noteGroups(groups int, tagPatterns string) {
+func (m *members) noteGroups(groups int, rules string) {
 	if groups > 0 && m.ring.Load() == nil {
-		m.ring.CompareAndSwap(nil, newRing(groups, tagPatterns))
+		m.ring.CompareAndSwap(nil, newRing(groups, rules))
 	}
 }
 

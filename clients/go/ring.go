@@ -12,6 +12,9 @@ import (
 
 const pointsPerGroup = 150
 
+// homePoint is the point of all keys of the home group, which is owner 0.
+const homePoint = 1
+
 const (
 	secret0 = 0x2d358dccaa6c78a5
 	secret1 = 0x8bb84b93962eacc9
@@ -69,8 +72,12 @@ func matchIn(head string, texts []string) int {
 	return len(head) - len(rest)
 }
 
-// pointOf is the hash of the key's tag, or else of the whole key.
+// pointOf is the hash of a spread key's tag, or else of the whole key.
 func (r *ring) pointOf(key string) uint64 {
+	spreads := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
+	if len(r.prefixes) > 0 && !slices.ContainsFunc(r.prefixes, spreads) {
+		return homePoint
+	}
 	head, _, _ := strings.Cut(key, "{")
 	isTag := false
 	for _, texts := range r.patterns {
@@ -101,15 +108,18 @@ type ringPoint struct {
 type ring struct {
 	groups   int
 	patterns [][]string  // For each tag pattern, the texts around its stars.
+	prefixes []string    // Those of the spread keys. Without any, all keys are spread.
 	points   []ringPoint // In the order of their places.
 }
 
-func newRing(groups int, tagPatterns string) *ring {
-	r := &ring{groups: groups}
+// newRing takes the tag patterns, and after a comma the spread prefixes.
+func newRing(groups int, rules string) *ring {
+	tagPatterns, prefixes, _ := strings.Cut(rules, ",")
+	r := &ring{groups: groups, prefixes: strings.Fields(prefixes)}
 	for _, pattern := range strings.Fields(tagPatterns) {
 		r.patterns = append(r.patterns, strings.Split(pattern, "*"))
 	}
-	for owner := range groups {
+	for owner := min(len(r.prefixes), 1); owner < groups; owner++ {
 		for number := range uint64(pointsPerGroup) {
 			name := binary.LittleEndian.AppendUint64(nil, number<<32|uint64(owner))
 			r.points = append(r.points, ringPoint{wyhash(string(name)), owner})
@@ -121,6 +131,9 @@ func newRing(groups int, tagPatterns string) *ring {
 
 // ownerOf returns the owner of the first point at or after this one, from 0.
 func (r *ring) ownerOf(point uint64) int {
+	if point == homePoint && len(r.prefixes) > 0 {
+		return 0
+	}
 	at, _ := slices.BinarySearchFunc(r.points, point, func(it ringPoint, point uint64) int {
 		return cmp.Compare(it.place, point)
 	})

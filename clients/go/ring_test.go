@@ -36,3 +36,19 @@ func TestRingFindsTheOwnersOfTheCorpus(t *testing.T) {
 		}
 	}
 }
+
+func TestSpreadPrefixesGiveTheGroupsOfTheCorpus(t *testing.T) {
+	var vectors []struct {
+		Rules, Key string
+		Of4        int
+	}
+	if err := json.Unmarshal(must(os.ReadFile("../conformance/spread.json")), &vectors); err != nil {
+		t.Fatal(err)
+	}
+	for _, it := range vectors {
+		r := newRing(4, it.Rules)
+		if owner := r.ownerOf(r.pointOf(it.Key)); owner != it.Of4 {
+			t.Errorf("%q has the owner %d, not %d", it.Key, owner, it.Of4)
+		}
+	}
+}

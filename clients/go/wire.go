@@ -182,9 +182,10 @@ func (r *reply) decode(f *fields) bool {
 	case replyMetrics:
 		r.value = f.take(32)
 	case replyWelcome:
-		r.value = f.take(20)[1:2:2] // The number of groups, and then the tag patterns.
+		r.value = f.take(20)[1:2:2] // The number of groups, and then the ring's rules.
 		if f.bytes(); len(f.rest) > 0 {
-			groups := byte(f.uint32())
+			word := f.uint32() // With spread prefixes, the number is in the second lowest byte.
+			groups := byte(word | word>>8)
 			r.value = append([]byte{groups}, f.bytes()...)
 		}
 	case replyPong:

@@ -129,6 +129,7 @@ spec:
             # Several groups (docs/concepts/groups.md). Set this before the first start. The quota
             # is that of each group, and three pods hold all of them.
             # - { name: APEX_GROUPS, value: "12" }
+            # - { name: APEX_SPREAD_PREFIXES, value: "cache:,session:" }
             # - { name: APEX_QUOTA, value: 80MiB }
             # Only with workers in three zones or more. The pod needs its worker's label, which the
             # admission plugin PodTopologyLabels copies.

@@ -118,6 +118,7 @@ const SYSTEM_TESTS = rows({}, [
 
   { name: 'groups', seconds: [40, 150], large: '', share: 3 },
   { name: 'tag-patterns', seconds: [30, 50], share: 3 },
+  { name: 'home-group', seconds: [10, 30], share: 3 },
   { name: 'poison', seconds: [35, 50], share: 3 },
   { name: 'backup', seconds: [30, 160], large: '', share: 3 },
   { name: 'backup-encrypted', seconds: [10, 40], share: 3 },

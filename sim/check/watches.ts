@@ -102,7 +102,7 @@ export class WatchCheck {
 
   #mayHaveKeys(group: number): boolean {
     const name = latin1Bytes(this.scope.name);
-    if (this.scope.isPrefix && !this.#ring.hasTag(name)) return group > 0 || !this.#ring.isSplit;
+    if (this.scope.isPrefix && this.#ring.groupOfPrefix(name) === null) return group > 0;
     return group === this.#ring.ownerOf(name, 0, name.length);
   }
 

@@ -15,6 +15,7 @@ import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '.
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
 import { withLoading } from './outage-reply.ts';
+import { withRingRules } from './ring-rules.ts';
 import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
 import { uniformWorld } from './uniform-world.ts';
 
@@ -172,14 +173,15 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const hasOperator = members.permille(share) && size >= 3 && !isUniform;
   const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
   const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
-  const tagged = withTagPatterns(withLoading(whole, streams), streams.stream('stars'));
+  const loading = withLoading(whole, streams);
+  const settings = withRingRules(loading.node.settings, streams);
+  const tagged = { ...loading, node: { ...loading.node, settings } };
   const full = isUniform ? tagged : withSetBacks(tagged, streams.stream('disk-copy'), schedule.off);
   return overrides.faults === null ? full : restrict(full, overrides.faults);
 }
 
 /** Authors make commands longer, so the other seeds also have entries without them. */
 const TRAIL_PERMILLE = 300;
-const TAG_PATTERNS_PERMILLE = 125;
 const SET_BACK_PERMILLE = 250;
 const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
@@ -191,15 +193,6 @@ const withCommands = (level: number): number =>
   level === SINCE.transactions
     ? DEFAULT_SETTINGS.featureLevel
     : Math.max(level, SINCE.commandWords);
-
-/** They match some keys of the workload, and some of checked-keys.ts. */
-function withTagPatterns(config: RunConfig, stream: Stream): RunConfig {
-  const { settings } = config.node;
-  const mayHave = settings.groupCount > 1 && settings.featureLevel >= SINCE.tagPatterns;
-  if (!mayHave || !stream.permille(TAG_PATTERNS_PERMILLE)) return config;
-  const named = { ...settings.named, tagPatterns: 'k1 t:*:' };
-  return { ...config, node: { ...config.node, settings: { ...settings, named } } };
-}
 
 /** Only in these runs do the nodes report how far their logs are synced. */
 function withSetBacks(config: RunConfig, stream: Stream, off: readonly string[]): RunConfig {

@@ -125,7 +125,7 @@ function stateOf(head: SnapshotHead | null, time: number) {
   const { group, index, term } = head.meta;
   const keys = carriersIn(PARTS).reduce((sum, { keysIn }) => sum + (keysIn?.(head) ?? 0), 0);
   const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
-  const { tagPatterns } = head.settings.named;
+  const { tagPatterns, spreadPrefixes } = head.settings.named;
   const state = {
     group,
     index,
@@ -136,7 +136,11 @@ function stateOf(head: SnapshotHead | null, time: number) {
     revision: head.revision,
     hash: hashText(head),
   };
-  return tagPatterns === '' ? state : { ...state, tagPatterns };
+  return {
+    ...state,
+    ...(tagPatterns !== '' && { tagPatterns }),
+    ...(spreadPrefixes !== '' && { spreadPrefixes }),
+  };
 }
 
 export interface Taking {

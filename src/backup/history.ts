@@ -56,10 +56,10 @@ const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
 
 export async function historyOf(archive: Archive, question: Question): Promise<void> {
   const { key, database, wantsEtcd = false } = question;
-  // The patterns of an encrypted snapshot are known only with its key.
+  // The patterns and prefixes of an encrypted snapshot are known only with its key.
   const readable = archive.fulls.find(({ keyFault }) => keyFault === null);
-  const tagPatterns = readable?.manifest.groups[0]?.tagPatterns;
-  const group = keyRing(groupsOf(archive).length, tagPatterns).ownerOf(key, 0, key.length);
+  const rules = readable?.manifest.groups[0];
+  const group = keyRing(groupsOf(archive).length, rules).ownerOf(key, 0, key.length);
   const isShared = group === CATALOG_GROUP;
   if (isShared || database !== null) {
     await historyIn(archive, group, { ...question, wantsEtcd: wantsEtcd && isShared });

@@ -41,6 +41,8 @@ export interface GroupState extends Mark {
   readonly hash: string;
   /** Missing: the cluster has none. */
   readonly tagPatterns?: string;
+  /** Missing: the cluster has none. */
+  readonly spreadPrefixes?: string;
   /** Only a backup from `recover` has it, because no log in the place tells where that one comes from. */
   readonly lineage?: Lineage;
 }

@@ -32,7 +32,7 @@ export function register(program: Command): void {
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
     const { api, form } = await openCluster(command);
     // The table shows `app:` as `app:*`, so both mean the same.
-    const survey = await read(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
+    const survey = await readSurvey(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
     printAnswer(survey, (it) => memoryText(it, form, flags.largest === true));
     if (isFailure(survey) || survey.covered === 1) return;
     const sample = percentText(survey.covered, 1);
@@ -40,7 +40,8 @@ export function register(program: Command): void {
   });
 }
 
-async function read(api: MemberApi, prefix: string, { db, timeout }: Flags) {
+/** Reads pages until all keys with the percent-encoded prefix are covered, or the time is over. */
+export async function readSurvey(api: MemberApi, prefix: string, { db, timeout }: Flags) {
   const stopAt = performance.now() + timeout;
   const progress = new Progress();
   let last: Survey | Failure | null = null;

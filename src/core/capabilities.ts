@@ -172,6 +172,8 @@ const FIRST_LEVELS = {
   bloomFilters: 7,
   /** [Popped elements come back](../develop/queues.md#redelivery) if their reply does not reach the client. */
   redelivery: 7,
+  /** A cluster can form with [a home group](../concepts/groups.md#the-home-group). */
+  homeGroup: 7,
 };
 
 /** The first feature level that has each capability. */

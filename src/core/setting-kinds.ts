@@ -122,6 +122,12 @@ export const text = (
   read: (word) => word,
 });
 
+/** The items of a JSON array, or else the words of the text, each given to `read`. */
+export function listItems(words: string, read = (word: string): unknown => word): unknown[] {
+  const array: unknown = attempt(() => JSON.parse(words));
+  return Array.isArray(array) ? array : (words.match(/\S+/g) ?? []).map(read);
+}
+
 const listOf = <Item>(item: Kind<Item>, countMax: number, help: string): Kind<readonly Item[]> => ({
   help: `${help}, with spaces between them or as a JSON array`,
   noun: 'list',
@@ -129,10 +135,7 @@ const listOf = <Item>(item: Kind<Item>, countMax: number, help: string): Kind<re
     Array.isArray(it) &&
     it.length <= countMax &&
     it.every((one) => item.accepts(one) && one !== ''),
-  read: (words) => {
-    const array: unknown = attempt(() => JSON.parse(words));
-    return Array.isArray(array) ? array : (words.match(/\S+/g) ?? []).map(item.read);
-  },
+  read: (words) => listItems(words, item.read),
 });
 
 const ITEM = text('text', 'a text', (it) => encodeUtf8(it).length <= VALUE_BYTES_MAX);

@@ -15,6 +15,7 @@ import {
   integer,
   integers,
   type Kind,
+  listItems,
   milliseconds,
   plainText,
   SECONDS,
@@ -25,6 +26,7 @@ import {
   toggle,
   VALUE_BYTES_MAX,
 } from './setting-kinds.ts';
+import { areSpreadPrefixes, readSpreadPrefixes, SPREAD_PREFIXES_HELP } from './spread-prefixes.ts';
 import { areTagPatterns, readTagPatterns, TAG_PATTERNS_HELP } from './tag-patterns.ts';
 
 interface Row {
@@ -82,6 +84,13 @@ const POLICIES = choice(
 const TAG_PATTERNS = {
   ...text('patterns', TAG_PATTERNS_HELP, areTagPatterns),
   read: readTagPatterns,
+};
+
+const SPREAD_PREFIXES = {
+  ...text('prefixes', SPREAD_PREFIXES_HELP, areSpreadPrefixes),
+  read: readSpreadPrefixes,
+  // The Helm chart passes a list as JSON.
+  parse: (words: string) => readSpreadPrefixes(listItems(words).join(' ')),
 };
 
 function sortedClasses(letters: string): string | null {
@@ -168,6 +177,9 @@ export const SETTING_ROWS = {
   tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
     level: SINCE.tagPatterns, store: 'named', field: 270, restore: null, standby: 'own', page: 'concepts/groups.md#keep-keys-together',
     summary: 'Keys that start with the same match of a pattern stay in one group' },
+  spreadPrefixes: { name: 'spread-prefixes', kind: SPREAD_PREFIXES, usual: '', isFixed: true,
+    level: SINCE.homeGroup, store: 'named', field: 292, restore: null, standby: 'own', page: 'concepts/groups.md#the-home-group',
+    summary: 'With several groups, only the keys with these prefixes are spread. All other keys stay together in the home group' },
   replicas: { name: 'replicas', kind: integer(1, 7), usual: 3,
     level: SINCE.groups, store: 'placement', restore: null, standby: 'checked', page: 'concepts/groups.md',
     summary: 'With several groups, the number of replicas that each group has' },

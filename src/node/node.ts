@@ -148,6 +148,7 @@ export class Node implements NodeDriver {
           ring: () => ({
             groups: (state.ring?.groups ?? 1) - 1,
             tagPatterns: state.ring?.tagPatterns ?? '',
+            spreadPrefixes: state.ring?.spreadPrefixes ?? '',
           }),
           addressOf: (id) => redirectAddress(state, id),
         },

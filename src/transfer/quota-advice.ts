@@ -30,6 +30,8 @@ export interface TargetQuota {
   readonly usedBytes: number;
   /** The limit of all those groups together, or 0. */
   readonly maxmemory: number;
+  /** Missing or empty: the cluster has no home group. */
+  readonly spreadPrefixes?: string;
 }
 
 /** The cluster's quota, a sentence on why it is unknown, or null if the user has named no cluster. */
@@ -45,12 +47,16 @@ export async function quotaAt(
   const connection = new ClusterConnection(to, timeoutMs, access);
   try {
     await connection.open('--to');
-    const [setting, reply] = await connection.send([['CONFIG', 'GET', 'quota'], ['INFO']]);
+    const [setting, reply] = await connection.send([
+      ['CONFIG', 'GET', 'quota', 'spread-prefixes'],
+      ['INFO'],
+    ]);
     const [quota, info] = [Number(fieldOf(setting!, 'quota')), infoIn(reply!)];
     const groups = Number(info.get('apex_quota')) / quota;
     if (!Number.isInteger(groups)) return `the quota of ${name}: only an admin may read it`;
     const [usedBytes, maxmemory] = [Number(info.get('used_memory')), Number(info.get('maxmemory'))];
-    return { name, quota, groups, usedBytes, maxmemory };
+    const spreadPrefixes = groups > 1 ? (fieldOf(setting!, 'spread-prefixes') ?? '') : '';
+    return { name, quota, groups, usedBytes, maxmemory, spreadPrefixes };
   } catch (error) {
     if (!(error instanceof TransferFailure || error instanceof AccessError)) throw error;
     return `the quota of ${name}: ${error.message}`;
@@ -76,13 +82,18 @@ export interface QuotaAdvice {
 
 export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
   if (known === null || typeof known === 'string') return forNewCluster(need);
-  const { name, quota } = known;
+  const { name, quota, spreadPrefixes = '' } = known;
   const groups = need.isOneGroup ? 1 : known.groups;
   const usedBytes = need.isOneGroup && known.groups > 1 ? 0 : known.usedBytes;
   const totalBytes = Math.max(need.limitBytes, need.keyBytes + usedBytes);
   const has = `${name} has a quota of ${exactSizeText(quota)}${groups > 1 ? ` in each of ${groups} groups` : ''}`;
+  const hasHome = groups > 1 && spreadPrefixes !== '';
+  const ifFits = (each: number): string =>
+    hasHome && totalBytes > each
+      ? `, but only if the keys that do not start with ${spreadPrefixes} fit into one group`
+      : '';
   if (totalBytes <= quota * groups)
-    return { text: `${has}, which is enough`, totalBytes: quota * groups };
+    return { text: `${has}, which is enough${ifFits(quota)}`, totalBytes: quota * groups };
   const wanted = inMib(totalBytes / groups) * MIB;
   const holds = usedBytes < MIB ? '' : ` and holds ${sizeText(usedBytes)}`;
   const remedy =
@@ -91,7 +102,11 @@ export function adviseQuota(need: Need, known: KnownQuota): QuotaAdvice {
       : withTarget(
           `raise it with \`kv config set quota ${exactSizeText(wanted)} --nodes ${shellWord(name)}\``,
         );
-  return { text: `${has}${holds}; ${remedy}`, totalBytes: wanted * groups };
+  const limit = hasHome ? `. That is enough${ifFits(wanted)}` : '';
+  return {
+    text: `${has}${holds}; ${remedy}${wanted > QUOTA_BYTES_MAX ? '' : limit}`,
+    totalBytes: wanted * groups,
+  };
 }
 
 /** What the cluster holds already. The headroom of the new keys covers less than 1 MiB. */

@@ -118,9 +118,11 @@ export const redirect = (seq: number, to: string): Buffer => reply(REPLY.REDIREC
 export const pong = (seq: number): Buffer => reply(REPLY.PONG, seq);
 export const metrics = (seq: number): Buffer => reply(REPLY.METRICS, seq, ...[1, 2, 3, 4].map(u64));
 
-export function welcome(seq: number, groups = 0, tagPatterns = ''): Buffer {
+export function welcome(seq: number, groups = 0, tagPatterns = '', prefixes = ''): Buffer {
   const limits = [4, 64 * 1024, 8 * 1024 * 1024, 1024].map(u32);
-  const tail = tagPatterns === '' ? [] : [u32(groups), str(tagPatterns)];
+  const withPatterns = tagPatterns === '' ? [] : [u32(groups), str(tagPatterns)];
+  const tail =
+    prefixes === '' ? withPatterns : [u32(groups << 8), str(`${tagPatterns},${prefixes}`)];
   const head = Buffer.of(2, tail.length === 0 ? groups : 0, 0, 1);
   return reply(REPLY.WELCOME, seq, head, ...limits, str('fake'), ...tail);
 }

@@ -1,6 +1,6 @@
 /** A cluster of several groups. test/system/groups does it with real nodes. */
 import assert from 'node:assert/strict';
-import { keyRing } from '../../../src/core/router/ring.ts';
+import { keyRing, type Ring, type RingRules } from '../../../src/core/router/ring.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { later } from '../runner/driver.ts';
 import * as frames from '../runner/frames.ts';
@@ -17,10 +17,10 @@ import type { Fate, ScriptedServer, Seen } from '../runner/server.ts';
 
 const GROUPS = 4;
 const PATTERNS = 'jobs:*:';
-const RING = keyRing(GROUPS + 1, PATTERNS);
+const RING = keyRing(GROUPS + 1);
 
 const keyOf = (request: Seen) => frames.stringsOf(request.payload)[0]!;
-const groupOf = (key: string) => RING.ownerOf(Buffer.from(key), 0, key.length);
+const groupOf = (key: string, ring = RING) => ring.ownerOf(Buffer.from(key), 0, key.length);
 
 const result = (status: number, revision: number, value = ''): Fate => ({
   isServed: false,
@@ -33,14 +33,13 @@ class Cluster {
   readonly leaders = [0, 1, 2, 0, 1];
   /** The increments that were applied. */
   readonly applied: Seen[] = [];
-  /** The home group by connection. */
+  /** The group that each connection has named. */
   readonly homes = new Map<number, number>();
   readonly #server: ScriptedServer;
-  readonly #tagPatterns: string;
+  readonly #ring: Ring;
 
-  /** Without patterns, no key may match those of RING. */
-  constructor(server: ScriptedServer, tagPatterns = '') {
-    this.#tagPatterns = tagPatterns;
+  constructor(server: ScriptedServer, rules: RingRules = {}) {
+    this.#ring = keyRing(GROUPS + 1, rules);
     this.#server = server;
     server.groups = GROUPS;
     server.rule = (request) => this.serve(request);
@@ -50,12 +49,20 @@ class Cluster {
     const { command, connection, node } = request;
     if (command === 'HELLO') {
       this.homes.set(connection, request.payload[6]!);
-      return { isServed: false, reply: (seq) => frames.welcome(seq, GROUPS, this.#tagPatterns) };
+      const { tagPatterns, spreadPrefixes } = this.#ring;
+      return {
+        isServed: false,
+        reply: (seq) => frames.welcome(seq, GROUPS, tagPatterns, spreadPrefixes),
+      };
     }
     if (command !== 'INCREMENT') return result(STATUS.OK, this.#server.seen.length);
     const key = keyOf(request);
-    const leader = this.leaders[groupOf(key)]!;
-    if (request.wantsRedirect && this.homes.get(connection) === groupOf(key) && node !== leader) {
+    const leader = this.leaders[groupOf(key, this.#ring)]!;
+    if (
+      request.wantsRedirect &&
+      this.homes.get(connection) === groupOf(key, this.#ring) &&
+      node !== leader
+    ) {
       return redirectTo(this.#server.addresses[leader]!);
     }
     const revision = this.applied.push(request);
@@ -74,7 +81,7 @@ class Cluster {
   }
 
   get forwarded(): string[] {
-    const isAstray = (it: Seen) => it.node !== this.leaders[groupOf(keyOf(it))];
+    const isAstray = (it: Seen) => it.node !== this.leaders[groupOf(keyOf(it), this.#ring)];
     return this.applied.filter(isAstray).map(keyOf);
   }
 }
@@ -86,7 +93,7 @@ export const GROUP_SCRIPTS: Script[] = [
     name: "calls go to their group's leader",
     on: 'fake',
     async run({ server, open }) {
-      assert.equal(new Set(KEYS.map(groupOf)).size, GROUPS);
+      assert.equal(new Set(KEYS.map((key) => groupOf(key))).size, GROUPS);
       const cluster = new Cluster(server);
       const client = await open();
       await client.expect(increment('first'), '1');
@@ -127,10 +134,10 @@ export const GROUP_SCRIPTS: Script[] = [
     },
   },
   {
-    name: 'tag patterns choose the group, and keep the order while the client learns them',
+    name: 'tag patterns and spread prefixes choose the group, and keep the order while the client learns them',
     on: 'fake',
     async run({ server, open, key }) {
-      const cluster = new Cluster(server, PATTERNS);
+      const cluster = new Cluster(server, { tagPatterns: PATTERNS });
       const resolve = cluster.holdFirstIncrement();
       const client = await open();
       const first = later(client.pipeline([increment('jobs:a:1')]));
@@ -150,6 +157,14 @@ export const GROUP_SCRIPTS: Script[] = [
       await client.pipeline(keys.map((it) => increment(it)));
       assert.equal(cluster.applied.length, keys.length);
       assert.deepEqual(cluster.forwarded, []);
+
+      const spread = new Cluster(server, { tagPatterns: PATTERNS, spreadPrefixes: 'jobs: key:1' });
+      const other = await open();
+      await other.expect(increment('first'), '1');
+      spread.applied.length = 0;
+      await other.pipeline(keys.map((it) => increment(it)));
+      assert.equal(spread.applied.length, keys.length);
+      assert.deepEqual(spread.forwarded, []);
     },
   },
   {

@@ -27,7 +27,7 @@ const ANSWER = { [COMMAND.PING]: 'pong', [COMMAND.METRICS]: 'metrics' };
  * @template T
  * @typedef {object} Listener
  * @property {number} home the group whose leader the connection wants, or 0
- * @property {(groups: number, tagPatterns: string) => void} opened gets the ring that WELCOME named
+ * @property {(groups: number, rules: string) => void} opened gets the ring that WELCOME named
  * @property {(sent: T, reply: Reply) => void} replied
  * @property {() => void} idled after a batch of replies
  * @property {(reason: string, unanswered: T[], refusal: Failure | null) => void} lost not called
@@ -39,7 +39,7 @@ class Connection {
   /** WELCOME has arrived, and the login has succeeded. */
   isOpen = false;
   #isLoggingIn = false;
-  #ring = { groups: 0, tagPatterns: '' };
+  #ring = { groups: 0, rules: '' };
   /** @type {Login | null} */
   #login = null;
   /** @type {Queue<T>} */
@@ -163,7 +163,7 @@ class Connection {
       return null;
     }
     this.isOpen = true;
-    this.#listener.opened(this.#ring.groups, this.#ring.tagPatterns);
+    this.#listener.opened(this.#ring.groups, this.#ring.rules);
     return null;
   }
 

@@ -203,9 +203,9 @@ class Lane {
     /** @type {Listener<Attempt>} */
     const listener = {
       home: this.#home,
-      opened: (groups, tagPatterns) => {
+      opened: (groups, rules) => {
         wasOpen = true;
-        this.#members.noteGroups(groups, tagPatterns);
+        this.#members.noteGroups(groups, rules);
         this.#route.connected();
         this.#rejections.opened();
         this.#unreachable.delete(address);

@@ -13,7 +13,8 @@ class Members {
   spares = [];
   /** The number of groups; 0: one. Null: no node has said it yet. @type {number | null} */
   groups = null;
-  tagPatterns = '';
+  /** The tag patterns, and after a comma the spread prefixes. */
+  rules = '';
 
   /** @param {readonly string[]} given */
   constructor(given) {
@@ -22,8 +23,8 @@ class Members {
   }
 
   /** The first ring stays. Nodes forward whatever it sends astray. @param {number} groups */
-  noteGroups(groups, tagPatterns = '') {
-    if (!this.groups) [this.groups, this.tagPatterns] = [groups, tagPatterns];
+  noteGroups(groups, rules = '') {
+    if (!this.groups) [this.groups, this.rules] = [groups, rules];
   }
 
   /** @param {string} source the dialled address @param {readonly Buffer[]} leaves of its reply */

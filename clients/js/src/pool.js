@@ -22,7 +22,7 @@ const { decodeReply, encodeWords, withOwnCode } = require('./words.js');
 
 const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale', 'db'];
 const CLOSED = failure('CLOSED', 'the client is closed');
-/** The point of all calls that started before the ring was known. Tag patterns may change theirs. */
+/** The point of all calls that started before the ring was known. Its rules may change theirs. */
 const BLIND = 0n;
 
 class Pool {
@@ -88,17 +88,16 @@ class Pool {
 
   /** @param {Api.Bytes} key @param {Call} call @param {AbortSignal | undefined} signal */
   #route(key, call, signal) {
-    const { groups, tagPatterns } = this.#members;
+    const { groups, rules } = this.#members;
     if (groups !== null && this.#groups === null) {
       const lane = (/** @type {number} */ at) =>
         new Lane(this.#members, this.#options, this.#emit, at + 1);
       const lanes = Array.from({ length: groups }, (_, at) => lane(at));
-      this.#groups = { ring: new Ring(groups, tagPatterns), lanes };
+      this.#groups = { ring: new Ring(groups, rules), lanes };
     }
     const [known, early] = [this.#groups, this.#early];
-    const point = pointOf(key, known?.ring.patterns);
-    const follows =
-      early.size > 0 && (early.has(point) || (tagPatterns !== '' && early.has(BLIND)));
+    const point = known === null ? pointOf(key) : known.ring.pointOf(key);
+    const follows = early.size > 0 && (early.has(point) || (rules !== '' && early.has(BLIND)));
     if (known !== null && !follows) {
       known.lanes[known.ring.ownerOf(point)]?.submit(call, signal);
       return;

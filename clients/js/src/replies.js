@@ -11,7 +11,7 @@ const { HEADER_BYTES, MAGIC } = require('./requests.js');
  *   | { kind: 'failure', seq: number } & Failure
  *   | { kind: 'redirect', seq: number, address: string }
  *   | { kind: 'metrics', seq: number, metrics: Metrics }
- *   | { kind: 'welcome', seq: number, groups: number, tagPatterns: string }
+ *   | { kind: 'welcome', seq: number, groups: number, rules: string }
  *   | { kind: 'pong', seq: number }} Reply
  */
 
@@ -121,12 +121,14 @@ function decode(command, seq, reader) {
       const groups = (reader.u32() >>> 16) & 0xff;
       reader.skip(16);
       reader.string();
-      if (reader.at === reader.end) return { kind: 'welcome', seq, groups, tagPatterns: '' };
+      if (reader.at === reader.end) return { kind: 'welcome', seq, groups, rules: '' };
+      // With spread prefixes, the number of groups is in the second lowest byte.
+      const word = reader.u32();
       return {
         kind: 'welcome',
         seq,
-        groups: reader.u32() & 0xff,
-        tagPatterns: `${reader.string()}`,
+        groups: (word | (word >>> 8)) & 0xff,
+        rules: `${reader.string()}`,
       };
     }
     default:

@@ -5,6 +5,8 @@
 /** @type {Patterns} */
 const NO_PATTERNS = [];
 const POINTS_PER_GROUP = 150;
+/** The point of all keys of the home group, which is owner 0. */
+const HOME = 1n;
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
 const S0 = 0x2d358dccaa6c78a5n;
@@ -66,15 +68,16 @@ function matchIn(head, patterns) {
   return shortest;
 }
 
+/** @param {string | Uint8Array} key */
+const bytesOf = (key) =>
+  typeof key === 'string' ? Buffer.from(key) : Buffer.from(key.buffer, key.byteOffset, key.length);
+
 /**
  * The hash of the key's tag, or else of the whole key.
  * @param {string | Uint8Array} key @param {Patterns} patterns
  */
 function pointOf(key, patterns = NO_PATTERNS) {
-  const bytes =
-    typeof key === 'string'
-      ? Buffer.from(key)
-      : Buffer.from(key.buffer, key.byteOffset, key.length);
+  const bytes = bytesOf(key);
   const first = bytes.indexOf(OPEN);
   if (patterns.length > 0) {
     const end = matchIn(first < 0 ? bytes : bytes.subarray(0, first), patterns);
@@ -92,12 +95,14 @@ class Ring {
   /** In the order of their places. @type {{ place: bigint, owner: number }[]} */
   #points = [];
 
-  /** @param {number} groups */
-  constructor(groups, tagPatterns = '') {
+  /** @param {number} groups @param {string} rules tag patterns, and after a comma spread prefixes */
+  constructor(groups, rules = '') {
+    const [tagPatterns = '', prefixes = ''] = rules.split(',');
+    this.prefixes = prefixes === '' ? [] : prefixes.split(' ').map((it) => Buffer.from(it));
     this.groups = groups;
     this.patterns = tagPatterns === '' ? [] : tagPatterns.split(' ').map((it) => it.split('*'));
     const name = Buffer.alloc(8);
-    for (let owner = 0; owner < groups; owner++) {
+    for (let owner = prefixes === '' ? 0 : 1; owner < groups; owner++) {
       for (let number = 0; number < POINTS_PER_GROUP; number++) {
         name.writeUInt32LE(owner, 0);
         name.writeUInt32LE(number, 4);
@@ -107,8 +112,17 @@ class Ring {
     this.#points.sort((left, right) => Number(left.place - right.place));
   }
 
+  /** Keys with the same point keep their order. @param {string | Uint8Array} key */
+  pointOf(key) {
+    if (this.prefixes.length === 0) return pointOf(key, this.patterns);
+    const bytes = bytesOf(key);
+    const isSpread = this.prefixes.some((it) => it.equals(bytes.subarray(0, it.length)));
+    return isSpread ? pointOf(bytes, this.patterns) : HOME;
+  }
+
   /** The owner of the first point at or after this one, from 0. @param {bigint} point */
   ownerOf(point) {
+    if (point === HOME && this.prefixes.length > 0) return 0;
     const points = this.#points;
     let low = 0;
     for (let high = points.length; low < high; ) {

@@ -87,7 +87,7 @@ for (const vector of corpus('replies.json')) {
       REDIRECT: { kind: 'redirect', address },
       METRICS: { kind: 'metrics', metrics },
       PONG: { kind: 'pong' },
-      WELCOME: { kind: 'welcome', groups: 0, tagPatterns: '' },
+      WELCOME: { kind: 'welcome', groups: 0, rules: '' },
     }),
   ).get(vector.reply);
   test(`reply: ${vector.name}`, () => {
@@ -115,5 +115,12 @@ test('the ring finds the owners of the corpus', () => {
       assert.equal(wyhash(key), BigInt(`0x${vector.wholeHash}`));
       assert.equal(ring.ownerOf(pointOf(key)), vector[`of${groups}`]);
     }
+  }
+});
+
+test('spread prefixes give the groups of the corpus', () => {
+  for (const { rules, key, of4 } of corpus('spread.json')) {
+    const ring = new Ring(4, rules);
+    assert.equal(ring.ownerOf(ring.pointOf(key)), of4, key);
   }
 });

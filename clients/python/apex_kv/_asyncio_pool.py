@@ -17,7 +17,7 @@ from ._ring import point_of
 # Beyond this many, a loop that is neither running nor closed loses its connections.
 _LOOPS_MAX = 64
 _BLIND = 0
-"""The point of all calls that started before the ring was known. Tag patterns may change theirs."""
+"""The point of all calls that started before the ring was known. Its rules may change theirs."""
 _CLOSE_POLL_SECONDS = 0.01
 
 
@@ -62,12 +62,12 @@ class AsyncPool:
             early: list[int] = []
             if ring is None or self._early:
                 keys = (call.request.key for call in calls)
-                patterns = ring.patterns if ring else []
-                points = [point_of(key, patterns) for key in keys if key is not None]
+                locate = ring.point_of if ring else point_of
+                points = [locate(key) for key in keys if key is not None]
                 if ring is None:
                     early = [*points, _BLIND]
                 else:
-                    is_unsure = bool(patterns) and _BLIND in self._early
+                    is_unsure = ring.has_rules and _BLIND in self._early
                     early = [point for point in points if is_unsure or point in self._early]
                 self._early.update(early)
             if ring is None or self.closed:

@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from ._errors import ApexError
 from ._requests import Request, T
-from ._ring import Ring, point_of
+from ._ring import Ring
 from ._wire import Answer
 
 
@@ -52,7 +52,7 @@ def by_group(
     rest = []
     for call in calls:
         key = call.request.key
-        if key is None or (point := point_of(key, ring.patterns)) in early:
+        if key is None or (point := ring.point_of(key)) in early:
             rest.append(call)
         else:
             batches.setdefault(ring.owner_of(point), []).append(call)

@@ -19,10 +19,10 @@ class Members:
         self.ring: Ring | None = None
         """None until a node has named several groups."""
 
-    def note_groups(self, groups: int, tag_patterns: bytes = b"") -> None:
+    def note_groups(self, groups: int, rules: bytes = b"") -> None:
         """The first ring stays. Nodes forward whatever it sends astray."""
         if groups and self.ring is None:
-            self.ring = Ring(groups, tag_patterns)
+            self.ring = Ring(groups, rules)
         self.is_welcomed = True
 
     def learn(self, source: str, leaves: list[bytes]) -> None:

@@ -6,6 +6,8 @@ from bisect import bisect_left
 from collections.abc import Sequence
 
 _POINTS_PER_GROUP = 150
+_HOME = 1
+"""The point of all keys of the home group, which is owner 0."""
 _S0, _S1 = 0x2D358DCCAA6C78A5, 0x8BB84B93962EACC9
 _S2, _S3 = 0x4B33A62ED433D4A3, 0x4D5A2DA51DE1AA47
 _LOW = (1 << 64) - 1
@@ -73,10 +75,14 @@ def point_of(key: bytes, patterns: Sequence[list[bytes]] = ()) -> int:
 
 
 class Ring:
-    def __init__(self, groups: int, tag_patterns: bytes = b"") -> None:
+    def __init__(self, groups: int, rules: bytes = b"") -> None:
+        """`rules` has the tag patterns, and after a comma the spread prefixes."""
+        tag_patterns, _, prefixes = rules.partition(b",")
+        self.has_rules = bool(rules)
+        self._prefixes = tuple(prefixes.split())
         points = sorted(
             (wyhash(struct.pack("<II", owner, number)), owner)
-            for owner in range(groups)
+            for owner in range(1 if prefixes else 0, groups)
             for number in range(_POINTS_PER_GROUP)
         )
         self.groups = groups
@@ -85,6 +91,14 @@ class Ring:
         self._places = [place for place, _ in points]
         self._owners = [owner for _, owner in points]
 
+    def point_of(self, key: bytes) -> int:
+        """Keys with the same point keep their order."""
+        if self._prefixes and not key.startswith(self._prefixes):
+            return _HOME
+        return point_of(key, self.patterns)
+
     def owner_of(self, point: int) -> int:
         """The owner of the first point at or after this one, from 0."""
+        if point == _HOME and self._prefixes:
+            return 0
         return self._owners[bisect_left(self._places, point) % len(self._owners)]

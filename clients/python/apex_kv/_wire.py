@@ -165,10 +165,11 @@ def _decode_other(kind: int, reader: Reader) -> Reply:
     if kind == REPLY_PONG:
         return Answer(kind)
     if kind == REPLY_WELCOME:
-        ring = reader.take(20)[1:2]  # The number of groups, and then the tag patterns.
+        ring = reader.take(20)[1:2]  # The number of groups, and then the ring's rules.
         reader.string()
         if not reader.is_at_end:
-            ring = reader.take(4)[3:] + reader.string()
+            word = reader.take(4)  # With spread prefixes, the number is in the second lowest byte.
+            ring = bytes([word[2] | word[3]]) + reader.string()
         return Answer(kind, value=ring)
     if kind == REPLY_METRICS:
         return Answer(kind, value=reader.take(32))

@@ -116,3 +116,9 @@ def test_the_ring_finds_the_owners_of_the_corpus(groups: int) -> None:
         key = bytes.fromhex(vector["key"])
         assert _ring.wyhash(key) == int(vector["wholeHash"], 16)
         assert ring.owner_of(_ring.point_of(key)) == vector[f"of{groups}"]
+
+
+def test_spread_prefixes_give_the_groups_of_the_corpus() -> None:
+    for it in json.loads((CORPUS / "spread.json").read_bytes()):
+        ring = _ring.Ring(4, it["rules"].encode())
+        assert ring.owner_of(ring.point_of(it["key"].encode())) == it["of4"]

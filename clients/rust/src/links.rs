@@ -12,7 +12,7 @@ use crate::{Access, Options, Result};
 
 type Settings = (Members, Options, Access);
 
-/// The point of all calls that started before the ring was known. Tag patterns may change theirs.
+/// The point of all calls that started before the ring was known. Its rules may change theirs.
 const BLIND: u64 = 0;
 
 pub struct Links<L> {
@@ -72,10 +72,9 @@ impl<'a, L> Placer<'a, L> {
         let size = self.all.first.len();
         if self.routes {
             let ring = self.all.settings.0.ring().filter(|_| !self.of_groups.is_empty());
-            let patterns = ring.map_or(&[][..], |ring| &ring.patterns);
-            let point = point_of(key, patterns);
+            let point = ring.map_or_else(|| point_of(key, &[]), |ring| ring.point_of(key));
             let mut early = lock(&self.all.early);
-            let is_unsure = !patterns.is_empty() && early.contains_key(&BLIND);
+            let is_unsure = ring.is_some_and(|ring| ring.has_rules) && early.contains_key(&BLIND);
             if let Some(ring) = ring.filter(|_| !is_unsure && !early.contains_key(&point)) {
                 return size + usize::from(ring.owner_of(point));
             }

@@ -39,9 +39,9 @@ impl Members {
     }
 
     /// The first ring stays. Nodes forward whatever it sends astray.
-    pub fn note_groups(&self, groups: u8, tag_patterns: &[u8]) {
+    pub fn note_groups(&self, groups: u8, rules: &[u8]) {
         if groups > 0 {
-            self.1.ring.get_or_init(|| Ring::new(groups, tag_patterns));
+            self.1.ring.get_or_init(|| Ring::new(groups, rules));
         }
         self.1.is_welcomed.store(true, Ordering::Release);
     }

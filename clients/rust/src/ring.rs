@@ -1,6 +1,8 @@
 //! Which group owns a key, as every node computes it. clients/conformance/ring.json has examples.
 
 const POINTS_PER_GROUP: u64 = 150;
+/// The point of all keys of the home group, which is owner 0.
+const HOME: u64 = 1;
 const S0: u64 = 0x2d35_8dcc_aa6c_78a5;
 const S1: u64 = 0x8bb8_4b93_962e_acc9;
 const S2: u64 = 0x4b33_a62e_d433_d4a3;
@@ -84,25 +86,43 @@ pub fn point_of(key: &[u8], patterns: &[Vec<u8>]) -> u64 {
 #[derive(Debug)]
 pub struct Ring {
     pub groups: u8,
+    pub has_rules: bool,
     pub patterns: Vec<Vec<u8>>,
+    /// Those of the spread keys. Without any, all keys are spread.
+    prefixes: Vec<Vec<u8>>,
     /// Each place with its owner, in order.
     points: Vec<(u64, u8)>,
 }
 
 impl Ring {
-    pub fn new(groups: u8, tag_patterns: &[u8]) -> Self {
+    /// `rules` has the tag patterns, and after a comma the spread prefixes.
+    pub fn new(groups: u8, rules: &[u8]) -> Self {
+        let mut lists = rules.split(|&byte| byte == b',').map(|list| {
+            let words = list.split(|&byte| byte == b' ').filter(|it| !it.is_empty());
+            words.map(<[u8]>::to_vec).collect::<Vec<_>>()
+        });
+        let patterns = lists.next().unwrap_or_default();
+        let prefixes = lists.next().unwrap_or_default();
         let of = |owner: u8| {
             let name = move |number: u64| (number << 32 | u64::from(owner)).to_le_bytes();
             (0..POINTS_PER_GROUP).map(move |number| (wyhash(&name(number)), owner))
         };
-        let mut points: Vec<_> = (0..groups).flat_map(of).collect();
+        let mut points: Vec<_> = (u8::from(!prefixes.is_empty())..groups).flat_map(of).collect();
         points.sort_unstable();
-        let patterns = tag_patterns.split(|&byte| byte == b' ').filter(|it| !it.is_empty());
-        Self { groups, patterns: patterns.map(<[u8]>::to_vec).collect(), points }
+        Self { groups, has_rules: !rules.is_empty(), patterns, prefixes, points }
+    }
+
+    /// Keys with the same point keep their order.
+    pub fn point_of(&self, key: &[u8]) -> u64 {
+        let is_spread = self.prefixes.iter().any(|prefix| key.starts_with(prefix));
+        if is_spread || self.prefixes.is_empty() { point_of(key, &self.patterns) } else { HOME }
     }
 
     /// The owner of the first point at or after this one, from 0.
     pub fn owner_of(&self, point: u64) -> u8 {
+        if point == HOME && !self.prefixes.is_empty() {
+            return 0;
+        }
         let at = self.points.partition_point(|&(place, _)| place < point);
         self.points.get(at).or(self.points.first()).map_or(0, |&(_, owner)| owner)
     }

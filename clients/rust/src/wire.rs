@@ -211,12 +211,13 @@ fn decode(kind: u8, mut fields: Fields<'_>) -> Option<Reply> {
         0x10 | 0x12 => Reply::Answer(Answer { status: kind - 0x10, ..result }),
         0x11 => Reply::Answer(Answer { status: 1, value: fields.bytes()?, ..result }),
         REPLY_PONG => Reply::Answer(Answer { kind, ..result }),
-        // Its status is the number of groups, and its value has the tag patterns.
+        // Its status is the number of groups, and its value has the ring's rules.
         REPLY_WELCOME => {
             let (mut status, mut value) = (*fields.take(20)?.get(1)?, Vec::new());
             fields.bytes()?;
             if let Some(groups) = fields.take(4) {
-                (status, value) = (*groups.last()?, fields.bytes()?);
+                // With spread prefixes, the number is in the second lowest byte.
+                (status, value) = (groups.get(2)? | groups.get(3)?, fields.bytes()?);
             }
             Reply::Answer(Answer { kind, status, value, ..result })
         }

@@ -18,7 +18,8 @@ imagePullSecrets: []
 replicas: 3
 # The most that each group stores, in MiB or GiB. The pods' memory follows from it.
 quota: 1GiB
-# The number of Raft groups. It is fixed when the cluster forms.
+# The number of Raft groups. It is fixed when the cluster forms, and so are the settings
+# `spread-prefixes` and `tag-patterns` below, which keep keys together.
 groups: 1
 # Other settings of docs/reference/settings.md, such as `maxmemory-policy: allkeys-lru`. They change
 # without a restart. A setting that you take out of this map keeps its value.

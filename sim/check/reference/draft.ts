@@ -145,6 +145,13 @@ export class Draft {
     return this.#before.owns !== null;
   }
 
+  /** The prefixes whose keys the other groups have, if this is the home group. Otherwise null. */
+  get spreadElsewhere(): string[] | null {
+    const { spreadPrefixes } = this.#before.settings.named;
+    const isHome = this.isSplit && spreadPrefixes !== '' && this.#before.group === 1;
+    return isHome ? spreadPrefixes.split(' ') : null;
+  }
+
   owns(key: string): boolean {
     return this.#before.owns?.(key) ?? true;
   }

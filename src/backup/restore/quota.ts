@@ -25,7 +25,7 @@ type QuotaJob = Job & { readonly keepsEtcdLeases: boolean };
 
 /** `first`: the backup's group 0. It says what becomes of the total. */
 export async function chooseQuota(job: QuotaJob, first: StoreState, status: GroupStatus) {
-  const { groupCount } = first.settings!;
+  const { groupCount, named: source } = first.settings!;
   const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
   const total = totalOf(first);
   const named = (quota: number, cause: string | null): number => {
@@ -39,7 +39,8 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
   if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
-  const isSpreadAnew = groups > 1 && groups !== before;
+  const isSpreadAnew =
+    groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
   const mayNotFit = isSpreadAnew || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;

@@ -45,7 +45,7 @@ export interface GroupStatus {
 
 /** The ring of the cluster that has this status. */
 export function ringIn({ groups, named = '{}' }: GroupStatus): Ring {
-  return keyRing(groups, (JSON.parse(named) as Partial<NamedSettings>).tagPatterns);
+  return keyRing(groups, JSON.parse(named) as Partial<NamedSettings>);
 }
 
 export class Target {

@@ -40,6 +40,7 @@ import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
+import { lostRules } from '../lost-rules.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
@@ -256,7 +257,10 @@ class WholeRestore {
     const quota = await chooseQuota(this.#job, state, this.#status);
     this.report.settings = this.#within(quota, earlySettings(this.#status, state, quota));
     this.report.lateSettings = await lateSettings(this.#job, state, quota);
-    this.#notePatterns(state.settings!.named.tagPatterns);
+    for (const { text, flag } of lostRules(state.settings!, this.#filler.ring)) {
+      const effect = `Those keys no longer stay together. Form it with the backup's ${flag} to keep them`;
+      this.#job.progress.say(`note: the cluster ${text}. ${effect}`);
+    }
     return null;
   }
 
@@ -267,15 +271,6 @@ class WholeRestore {
     const what = `a maxmemory of ${sizeText(maxmemory)}`;
     this.#job.progress.say(`note: ${what} is left out, because the quota is lower`);
     return rest;
-  }
-
-  /** Only a formation sets them, so the restore cannot. */
-  #notePatterns(old: string): void {
-    const { isSplit, tagPatterns } = this.#filler.ring;
-    const lost = old.split(' ').filter((it) => it !== '' && !tagPatterns.split(' ').includes(it));
-    if (!isSplit || lost.length === 0) return;
-    const effect = 'Their keys no longer stay together. See kv serve --tag-patterns';
-    this.#job.progress.say(`note: the cluster lacks the tag patterns ${lost.join(' ')}. ${effect}`);
   }
 
   #takeScripts(state: StoreState) {

@@ -38,6 +38,7 @@ import { usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { demandComplete } from '../incomplete.ts';
+import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
 import { absentFrom } from '../restore/users.ts';
@@ -241,14 +242,9 @@ export class ClusterImporter {
         "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over",
       );
     }
-    const { featureLevel, named } = state.settings!;
-    const { isSplit, tagPatterns } = this.#fence.ring;
-    const lost = named.tagPatterns
-      .split(' ')
-      .filter((it) => !['', ...tagPatterns.split(' ')].includes(it));
-    if (isSplit && lost.length > 0)
-      notes.push(`the cluster lacks the tag patterns ${lost.join(' ')}`);
-    if (featureLevel < SINCE.following)
+    for (const { text } of lostRules(state.settings!, this.#fence.ring))
+      notes.push(`the cluster ${text}`);
+    if (state.settings!.featureLevel < SINCE.following)
       notes.push('a cut-over needs feature level 5 in the source too');
     for (const note of notes) this.#note(note, note);
   }

@@ -59,6 +59,11 @@ export const MEMBERSHIP = {
     'The empty nodes were not all started with the same set of ids in `--peers`.',
     'Start every node with the same list in `--peers`. A node may omit itself.',
   ),
+  FORMATION_PREFIXES_DIFFER: notApplied(
+    EXIT.USAGE,
+    'The empty nodes were not all started with the same `--spread-prefixes`.',
+    'Start every node with the same prefixes, or all without any. They are fixed when the cluster forms.',
+  ),
   FORMATION_INCOMPLETE: notApplied(
     EXIT.UNAVAILABLE,
     'A new cluster forms only when every listed peer responds, and some have not.',

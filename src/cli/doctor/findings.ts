@@ -58,6 +58,7 @@ export const FINDINGS = {
   PLACEMENT_BLOCKED: ['groups', 'warning', 'Add nodes in further zones or with more memory, or lower the number with `kv config set replicas`.'],
   FEW_REPLICAS: ['groups', 'warning', 'Run `kv config set replicas 3`.'],
   ZONE_MISSING: ['groups', 'warning', 'Restart those nodes with --zone. Until then each counts as a zone of its own.'],
+  HOME_GROUP_CROWDED: ['groups', 'warning', 'Find its large prefixes with `kv memory`. Raise the quota, or move to a new cluster whose --spread-prefixes name them.'],
   QUOTA_NEARLY_FULL: ['store', 'warning', FILL_REMEDIES.QUOTA_NEARLY_FULL],
   STORE_FULL: ['store', 'error', FILL_REMEDIES.QUOTA_NEARLY_FULL],
   WRITES_REFUSED: ['store', 'error', "Read the event writes.refused in the node's log."],

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { addressText } from '../../client/address.ts';
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
@@ -26,6 +27,21 @@ const REQUESTS: Readonly<Record<string, string | null>> = {
   'EVAL #!lua\tflags=no-cluster\nreturn(1) 1 a': 'no-cluster in a script',
 };
 
+const NO_CLUSTER = 'EVAL #!lua\tflags=no-cluster\nreturn(1) 1';
+
+/** The same with `c:` as the spread prefix. */
+// biome-ignore format: a table
+const WITH_HOME: Readonly<Record<string, string | null>> = {
+  'MSET a 1 b 2 d 3': null, 'MULTI;KEYS a*;SCAN 0 MATCH b*;GET d;EXEC': null, 'MGET a c:1 c:2': null,
+  "EVAL return({redis.call('GET','a'),redis.call('GET','b'),redis.call('KEYS','d*')}) 0": null,
+  "EVAL return({redis.call('SCAN',0,'MATCH','d*'),redis.call('SORT','l','BY','w*')}) 1 a": null,
+  'SORT l BY w* GET o*->f': null, [`${NO_CLUSTER} a`]: null, 'MSET c:{a}1 1 c:{a}2 2': null,
+  'MSET {a} 1 c:{a} 2': 'mset', 'MULTI;KEYS c*;EXEC': 'exec', 'SORT c:l BY w*': 'sort',
+  [`EVAL ${GET_ARGUMENT} 0 c:1`]: 'script', [`${NO_CLUSTER} c:1`]: 'script', 'SWAPDB 4 5': 'swapdb',
+  "EVAL return(redis.call('KEYS','*')) 0": 'keys in a script',
+  "EVAL return(redis.call('KEYS','a*')) 1 c:1": 'script',
+};
+
 async function isRefused(node: LoneNode, request: string): Promise<boolean> {
   const connection = new ClusterConnection([node.address()], 60_000, { tls: null, login: null });
   const wordsOf = (line: string) => line.split(' ').map((word) => word.replace('\t', ' '));
@@ -35,11 +51,14 @@ async function isRefused(node: LoneNode, request: string): Promise<boolean> {
   return replies.some(({ bytes }) => refusal.test(`${Buffer.from(bytes)}`));
 }
 
-test('one group reports just the requests that several groups refuse', async () => {
-  const named = { ...USUAL_NAMED, tagPatterns: PATTERNS };
+test.each([
+  ['', REQUESTS],
+  ['c:', WITH_HOME],
+])('one group reports just what several refuse that spread "%s"', async (prefixes, requests) => {
+  const named = { ...USUAL_NAMED, tagPatterns: PATTERNS, spreadPrefixes: prefixes };
   const [one, several] = [await LoneNode.boot(), await LoneNode.boot({ groupCount: 5, named })];
-  for (const [request, command] of Object.entries(REQUESTS)) {
-    await one.run(`CROSSSLOT START 600000 ${PATTERNS}`);
+  for (const [request, command] of Object.entries(requests)) {
+    await one.run(`CROSSSLOT START 600000 ${PATTERNS}${prefixes && ` SPREAD ${prefixes}`}`);
     const refusals = [await isRefused(one, request), await isRefused(several, request)];
     const [, , kinds] = (await one.run('CROSSSLOT REPORT')) as [number, number, string[][]];
     expect([request, ...refusals, ...kinds.map((it) => it[2])]).toEqual(
@@ -51,30 +70,67 @@ test('one group reports just the requests that several groups refuse', async () 
   expect(await one.run('CROSSSLOT REPORT')).toEqual([0, 0, []]);
 });
 
-test('kv group check sums requests that differ only in numbers, also those of a pipeline', async () => {
-  const node = await LoneNode.boot();
+/** Runs the command around `load`, and ends it with Ctrl-C. */
+async function checked(node: LoneNode, load: () => Promise<unknown>) {
   const { crossings } = node.members[0]!.daemon.node.state;
   const spies = [process.stdout, process.stderr].map((it) =>
     vi.spyOn(it, 'write').mockReturnValue(true),
   );
   const others = process.listeners('SIGINT');
-  const args = ['group', 'check', '--for=1h', `--nodes=${node.hostPort}`];
+  const args = [
+    'group',
+    'check',
+    '--for=1h',
+    `--nodes=${node.hostPort}`,
+    `--http=${addressText(node.address(1, 'httpPort'))}`,
+  ];
   const checking = runProgram(newProgram([groups]), args);
   await until(() => process.listenerCount('SIGINT') > others.length);
-  const connection = new ClusterConnection([node.address()], 60_000, { tls: null, login: null });
-  await connection.send([1, 2, 3].map((at) => ['MSET', `user:${at}`, '', `cart:${at}`, '']));
-  connection.close();
-  await node.client.getMany(['a', 'b']);
+  await load();
   process.listeners('SIGINT').at(-1)!('SIGINT');
   await checking;
   const [listed, said] = spies.map((spy) => spy.mock.calls.map(([chunk]) => chunk).join(''));
   for (const spy of spies) spy.mockRestore();
   const { exitCode } = process;
   process.exitCode = undefined;
-  expect({ exitCode, listed, said, isOn: crossings.isOn }).toEqual({
+  return { exitCode, listed, said, isOn: crossings.isOn };
+}
+
+test('kv group check sums requests that differ only in numbers, also those of a pipeline', async () => {
+  const node = await LoneNode.boot();
+  const result = await checked(node, async () => {
+    const connection = new ClusterConnection([node.address()], 60_000, { tls: null, login: null });
+    await connection.send([1, 2, 3].map((at) => ['MSET', `user:${at}`, '', `cart:${at}`, '']));
+    connection.close();
+    await node.client.getMany(['a', 'b']);
+  });
+  expect(result).toEqual({
     exitCode: 1,
     listed: '3\tmset\tuser:1\tcart:1\n1\ttransaction\ta\tb\n',
     said: 'watching 1 node for 1h\nseveral groups would refuse 4 of 4 requests\n',
     isOn: false,
   });
+});
+
+test('kv group check proposes the large prefixes whose keys no request combines', async () => {
+  const node = await LoneNode.boot();
+  const fill = (prefix: string, count: number) =>
+    node.run(['MSET', ...Array.from({ length: count }, (_, at) => [prefix + at, 'v']).flat()]);
+  for (const prefix of ['cache:', 'app:page:', 'app:job:', 'rq:', 'w:', 'cart:'])
+    await fill(prefix, 60);
+  await fill('few:', 10);
+  const { said } = await checked(node, async () => {
+    for (const request of [
+      'MGET cache:1 cache:2 rq:1',
+      'MULTI;GET cache:1;EXPIRE cache:1 100;EXEC',
+      'MSET cart:{7}:a 1 cart:{7}:b 2',
+      'RENAME app:job:1 app:job:x',
+      `EVAL ${GET_ARGUMENT} 0 rq:1`,
+      'SORT l BY w:*',
+    ])
+      await isRefused(node, request);
+  });
+  expect(said).toMatch(
+    /^proposal: --spread-prefixes '?app:page:,cache:,cart:'?\. .* \d+ % of the data/m,
+  );
 });

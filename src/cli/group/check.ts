@@ -1,9 +1,13 @@
-/** `kv group check`: watches a cluster of one group for requests that several groups would refuse. */
+/**
+ * `kv group check`: watches a cluster of one group for requests that several groups would refuse, and
+ * proposes the prefixes to spread.
+ */
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import { exactDurationText, parseDuration } from '../../base/quantities.ts';
-import { isDenial } from '../../client/access.ts';
+import { type Access, isDenial } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
+import { httpAddressOf } from '../../client/http.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { CROSSINGS_MS_MAX } from '../../core/protocol/resp/commands/crossslot.ts';
@@ -12,16 +16,23 @@ import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { runTransfer, TransferFailure } from '../../transfer/failure.ts';
+import { isFailure, MemberApi } from '../member/cluster.ts';
+import { readSurvey } from '../memory.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from '../options/access-flags.ts';
 import { addresses, outputOption, timeoutOption, valueParser } from '../options/arguments.ts';
-import { tagPatternsParser } from '../serve/groups.ts';
+import { spreadPrefixesParser, tagPatternsParser } from '../serve/groups.ts';
+import { candidatesIn, proposalText } from './proposal.ts';
 
 const FOR_MS = 60_000;
 const TIMEOUT_MS = 10_000;
+/** The sizes of the prefixes are estimated from the keys that this time covers. */
+const SURVEY_MS = 5000;
 
 interface Flags extends ClusterFlags {
   readonly for?: number;
   readonly tagPatterns?: string;
+  readonly spreadPrefixes?: string;
+  readonly http?: readonly Address[];
   readonly output?: OutputForm;
 }
 
@@ -40,7 +51,7 @@ export function addCheck(group: Command): void {
   const command = group
     .command('check')
     .description(
-      'watch a cluster with one group, and list the requests that several groups would refuse',
+      'watch a cluster with one group, list the requests that several groups would refuse, and propose prefixes to spread',
     )
     .option('--for <duration>', 'how long to watch, unless Ctrl-C ends it (default: 1m)', span)
     .option(
@@ -48,14 +59,24 @@ export function addCheck(group: Command): void {
       "check with these tag patterns instead of the cluster's setting",
       tagPatternsParser,
     )
+    .option(
+      '--spread-prefixes <prefixes>',
+      "check with these spread prefixes instead of the cluster's setting",
+      spreadPrefixesParser,
+    )
     .addOption(nodesOption())
+    .option(
+      '--http <addresses>',
+      "the nodes' HTTP addresses (default: client ports + 2000)",
+      addresses,
+    )
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'));
   withAccess(command).action((flags: Flags) => runTransfer((progress) => check(flags, progress)));
 }
 
 async function check(flags: Flags, progress: Progress): Promise<number> {
-  const { for: forMs = FOR_MS, tagPatterns } = flags;
+  const { for: forMs = FOR_MS, tagPatterns, spreadPrefixes } = flags;
   const access = await accessOf(flags);
   const ask = async (nodes: readonly Address[], words: Word[]) => {
     const connection = new ClusterConnection(nodes, flags.timeout, access);
@@ -68,8 +89,21 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
     items.length < 2 ? [flags.nodes] : items.map((it) => addresses(textOf(it.items[1]!)!));
   const askAll = (words: Word[]) => Promise.all(members.map((it) => ask(it, words)));
 
-  const patterns = tagPatterns === undefined ? [] : [tagPatterns];
-  await askAll(['CROSSSLOT', 'START', `${forMs}`, ...patterns]);
+  const survey = await surveyOf(flags, access, progress);
+  const candidates = survey === null ? [] : candidatesIn(survey);
+  const start = [
+    ...['CROSSSLOT', 'START', `${forMs}`],
+    ...(tagPatterns === undefined ? [] : [tagPatterns]),
+    ...(spreadPrefixes === undefined ? [] : ['SPREAD', spreadPrefixes]),
+  ];
+  const asked = candidates.map(({ prefix }) => prefix).join(' ');
+  try {
+    await askAll(asked === '' ? start : [...start, 'CANDIDATES', asked]);
+  } catch (error) {
+    if (!(error instanceof OlderNode) || asked === '') throw error;
+    await askAll(start);
+    progress.say('note: no prefixes are proposed, because a node runs an earlier version');
+  }
   progress.say(`watching ${countText(members.length, 'node')} for ${exactDurationText(forMs)}`);
   await timeOrInterrupt(forMs);
   const reports = await askAll(['CROSSSLOT', 'REPORT']);
@@ -86,14 +120,33 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
   progress.say(
     `several groups would refuse ${refused} of ${countText(sumOf(0), 'request')}${unlisted}`,
   );
+  if (survey !== null && reports.every(({ items }) => items.length > 3)) {
+    const combined = reports.flatMap(({ items }) => items[3]!.items.map((it) => textOf(it)!));
+    progress.say(proposalText(candidates, new Set(combined), survey.total.bytes));
+  }
   return refused === 0 ? EXIT.OK : EXIT.ERROR;
 }
+
+/** The check itself needs no HTTP, so it goes on without the sizes. */
+async function surveyOf({ http, nodes }: Flags, access: Access, progress: Progress) {
+  const api = new MemberApi(http ?? nodes.flatMap((it) => httpAddressOf(it) ?? []), access);
+  const survey = await readSurvey(api, '', { timeout: SURVEY_MS });
+  if (!isFailure(survey)) return survey;
+  progress.say(`note: no prefixes are proposed, because their sizes are unknown: ${survey.detail}`);
+  return null;
+}
+
+/** A node knows neither SPREAD nor CANDIDATES. */
+class OlderNode extends TransferFailure {}
 
 function accepted(reply: RespReply): RespReply {
   if (reply.kind !== '-') return reply;
   const text = textOf(reply)!;
   if (codeOf(reply) === 'UNKNOWN_COMMAND') {
     throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
+  }
+  if (text.includes('wrong number of arguments')) {
+    throw new OlderNode(EXIT.ERROR, '--spread-prefixes needs a later version on every node.');
   }
   const exit = isDenial(codeOf(reply)) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
   throw new TransferFailure(exit, `a node refused the check: ${text}`);

@@ -50,7 +50,8 @@ export function groupsText(view: GroupsView, form: OutputForm): string {
     return [...place, `${keys}`, size(bytes), share(bytes, view.quota)];
   });
   const listing = { columns: GROUP_COLUMNS, rows, items: view.groups, whole: view };
-  return textIn(form, listing) + (form === 'table' ? footOf(view) : '');
+  const home = view.homeGroup === undefined ? '' : `group ${view.homeGroup} is the home group\n`;
+  return textIn(form, listing) + (form === 'table' ? footOf(view) + home : '');
 }
 
 export function nodesText(view: GroupsView, form: OutputForm): string {

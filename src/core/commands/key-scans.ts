@@ -8,8 +8,10 @@
 
 import { getU32BE } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
+import { splitPattern } from '../access/rights.ts';
 import { SINCE } from '../capabilities.ts';
 import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../transaction.ts';
+import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { TYPE } from './collections/collection.ts';
 import { COLLECTION_TYPES } from './collections/types.ts';
 import {
@@ -98,6 +100,17 @@ export function readCursor(text: string): number | null {
   return digits < 2n ** 64n ? Number(BigInt.asUintN(53, digits)) : null;
 }
 
+/** The bytes with which every match of a pattern starts. */
+export const fixedStart = (pattern: Uint8Array): Uint8Array =>
+  latin1Bytes(splitPattern(latin1(pattern.subarray(0, PATTERN_BYTES_MAX))).start);
+
+/** The bytes with which every key starts that a SCAN with these words returns. */
+export function scannedPrefix(args: Arguments): Uint8Array {
+  let match = 0;
+  for (let word = 2; word + 1 < args.count; word += 2) if (args.is(word, 'MATCH')) match = word + 1;
+  return fixedStart(match === 0 ? EVERY_KEY : args.view(match));
+}
+
 const scan: Translate = (call) => {
   const { args } = call;
   const cursor = readCursor(args.quoted(1));
@@ -148,9 +161,11 @@ const dbsize: Translate = ({ payload }) => {
 // biome-ignore format: a table
 export const LISTING_COMMANDS = translated('generic', SINCE.transactions, [
   ['SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]', -2, READS | SPANS_KEYS, NO_KEY, scan,
-    'Returns a page of keys and the next cursor', { split: 'by-cursor', scope: 'match' }],
+    'Returns a page of keys and the next cursor',
+    { split: 'by-cursor', scope: 'match', keyPrefixes: (args) => [scannedPrefix(args)] }],
   ['KEYS pattern', 2, READS | SPANS_KEYS | COMMAND.PAGED, NO_KEY, keys,
-    'Returns all keys that match a pattern', { split: 'to-all', merge: 'join', scope: 'pattern' }],
+    'Returns all keys that match a pattern',
+    { split: 'to-all', merge: 'join', scope: 'pattern', keyPrefixes: (args) => [fixedStart(args.view(1))] }],
   ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey,
     'Returns a random key', { split: 'to-all', merge: 'random-key' }],
   ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize,

@@ -55,6 +55,12 @@ export interface KeySpace {
   readonly isInScript: boolean;
   /** This group has all keys. */
   readonly isOnlyGroup: boolean;
+  /** This group is the only one, or the home group. So it has all keys that are not spread. */
+  readonly isHome: boolean;
+  /** Whether the key belongs to this group. */
+  holdsKey(key: Uint8Array): boolean;
+  /** Whether all keys that start with these bytes belong to this group. */
+  holdsPrefix(bytes: Uint8Array): boolean;
   /** Only with USES_RIGHTS: whether the caller may read every key of the database. */
   readonly mayReadAll: boolean;
   /** The same for one key, and for all keys with a prefix. Names have one character for each byte. */

@@ -203,11 +203,17 @@ export interface Traits {
    * - null: it is refused with CROSSSLOT.
    * - `by-key`: keys follow the name. Each group gets its own, and any words after the last key.
    * - `to-all`: each group gets the whole command.
-   * - `by-prefix`: the same, unless the prefix in word 1 has a tag, and so lies in one group.
+   * - `by-prefix`: the same, unless all keys with the prefix in word 1 lie in one group.
    * - `by-cursor`: the cursor in word 1 goes through one group after the other.
    * - `by-group`: with CATALOG, it runs in the group that word 2 names.
+   * - `at-home`: it names no key, and runs in the home group. Its `run` must check `keys.isHome`.
    */
-  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-group' | null;
+  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-group' | 'at-home' | null;
+  /**
+   * What the keys start with that it uses without naming them. If the home group has all such keys,
+   * it runs the command alone, also in a transaction or a script.
+   */
+  readonly keyPrefixes: ((args: Arguments) => Uint8Array[]) | null;
   /**
    * What a write does to each of its keys. An importer needs that if the source has run it on keys
    * that lie in several groups here (replayed/effects.ts). Null: the importer refuses it then.
@@ -227,7 +233,7 @@ export interface Traits {
     | `moves-${'member' | 'element'}`
     | `stores-${'first' | 'last'}`
     | null;
-  /** For `kv group check`: whether its `run` refuses these words with several groups. */
+  /** For `kv group check`: whether its `run` refuses these words with several groups, unless `keyPrefixes` allows them. */
   readonly needsOneGroup: ((args: Arguments) => boolean) | null;
   /**
    * How the replies of those parts become one. `latest` takes any. `sum` adds integers, `join` puts
@@ -330,6 +336,7 @@ const DEFAULT_TRAITS: Traits = {
   events: null,
   split: null,
   effect: null,
+  keyPrefixes: null,
   needsOneGroup: null,
   merge: 'latest',
   cost: 'values',

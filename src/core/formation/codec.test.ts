@@ -12,6 +12,7 @@ const statuses: fc.Arbitrary<Status> = fc.record({
   echo: u32,
   isEmpty: fc.boolean(),
   isSeeking: fc.boolean(),
+  spreadPrefixes: fc.constantFrom('', 'cache:', 'session:', 'cache: session:'),
   ids: fc
     .uniqueArray(fc.integer({ min: 1, max: 0xffff }), { minLength: 1, maxLength: IDS_MAX })
     .map((ids) => ids.sort((left, right) => left - right) as NodeId[]),
@@ -28,7 +29,14 @@ describe('a status', () => {
   });
 
   test('has these bytes', () => {
-    const status = { nonce: 0x1234, echo: 9, isEmpty: true, isSeeking: false, ids: [1, 2, 3] };
+    const status = {
+      nonce: 0x1234,
+      echo: 9,
+      isEmpty: true,
+      isSeeking: false,
+      ids: [1, 2, 3],
+      spreadPrefixes: '',
+    };
     const hex = '34120000 09000000 01 00 0300 0100 0200 0300 000000000000'.replaceAll(' ', '');
     expect(toHex(encodeStatus(status as unknown as Status))).toBe(hex);
     expect(decodeStatus(fromHex(hex))).toEqual(status);

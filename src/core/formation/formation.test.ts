@@ -40,6 +40,7 @@ class Bench {
       nonce: ++this.#nonce,
       announceMs: ANNOUNCE_MS,
       isEmpty: options.isEmpty ?? true,
+      spreadPrefixes: '',
     };
     const node = { member, state: formation.init(config), ids, formed: [], seekers: [] };
     this.nodes.set(id, node);
@@ -186,7 +187,22 @@ describe('a reply counts only for this process run', () => {
     isEmpty: true,
     isSeeking: true,
     ids: [1, 2] as NodeId[],
+    spreadPrefixes: '',
     ...part,
+  });
+
+  test.each([
+    ['', 1],
+    ['cache:', 0],
+  ])('a peer with the spread prefixes "%s" lets %i clusters form', (spreadPrefixes, count) => {
+    const bench = new Bench();
+    bench.add(1, [1, 2]);
+    const event = {
+      kind: 'status',
+      from: memberOf(2),
+      status: status({ spreadPrefixes }),
+    } as const;
+    expect(Math.sign(bench.step(1, event).form.length)).toBe(count);
   });
 
   test('a reply to an earlier run is ignored', () => {
@@ -256,7 +272,14 @@ describe('talk', () => {
   test('a member answers any empty node that asks, and says that it is not empty', () => {
     const bench = new Bench();
     bench.add(1, [1, 2], { isEmpty: false });
-    const asked = { nonce: 77, echo: 0, isEmpty: true, isSeeking: true, ids: [9] as NodeId[] };
+    const asked = {
+      nonce: 77,
+      echo: 0,
+      isEmpty: true,
+      isSeeking: true,
+      ids: [9] as NodeId[],
+      spreadPrefixes: '',
+    };
     const out = bench.step(1, { kind: 'status', from: memberOf(9), status: asked });
     expect(out.statuses).toMatchObject([{ to: 9, status: { echo: 77, isEmpty: false } }]);
     expect(out.seekers).toEqual([memberOf(9)]);

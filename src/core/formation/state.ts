@@ -2,8 +2,8 @@
  * Bootstraps a cluster from empty stores (docs/internals/architecture.md, "Identity").
  *
  * An empty node tells its peers that it is empty and which ids are in its list. If every listed
- * peer replies "empty, same list", the lowest id forms the cluster. A reply counts only if it
- * echoes this boot's nonce, so delayed replies to an earlier process run are ignored.
+ * peer replies "empty, same list, same spread prefixes", the lowest id forms the cluster. A reply
+ * counts only if it echoes this boot's nonce, so delayed replies to an earlier process run are ignored.
  */
 import type { Millis, NodeId } from '../../base/units.ts';
 import type { Member } from '../types.ts';
@@ -17,6 +17,8 @@ export interface FormationConfig {
   readonly announceMs: number;
   /** Whether the store holds nothing yet. */
   readonly isEmpty: boolean;
+  /** The flag's value, in its stored form. */
+  readonly spreadPrefixes: string;
 }
 
 /** The status that a node announces. */
@@ -29,6 +31,8 @@ export interface Status {
   readonly isSeeking: boolean;
   /** Sorted ids of the address list, or of the members if a cluster already exists. */
   readonly ids: readonly NodeId[];
+  /** Those with which an empty sender was started. Otherwise it is empty. */
+  readonly spreadPrefixes: string;
 }
 
 export interface Heard {

@@ -71,7 +71,9 @@ function ownStatus(state: FormationState, to: NodeId): Status {
   const echo = state.heard.get(to)?.status.nonce ?? 0;
   const { isSeeking, mayForm } = state;
   const ids = state.ids.slice(0, IDS_MAX);
-  return { nonce: state.config.nonce, echo, isEmpty: state.isEmpty && mayForm, isSeeking, ids };
+  const isEmpty = state.isEmpty && mayForm;
+  const spreadPrefixes = isEmpty ? state.config.spreadPrefixes : '';
+  return { nonce: state.config.nonce, echo, isEmpty, isSeeking, ids, spreadPrefixes };
 }
 
 function receive(
@@ -118,5 +120,6 @@ function decide(state: FormationState, now: Millis, out: FormationOut): void {
 function agrees(state: FormationState, status: Status): boolean {
   const sameIds =
     status.ids.length === state.ids.length && status.ids.every((id, n) => id === state.ids[n]);
-  return status.isEmpty && status.echo === state.config.nonce && sameIds;
+  const samePrefixes = status.spreadPrefixes === state.config.spreadPrefixes;
+  return status.isEmpty && status.echo === state.config.nonce && sameIds && samePrefixes;
 }

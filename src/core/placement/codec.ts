@@ -7,7 +7,8 @@ import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
 import { GROUPS_MAX } from '../settings.ts';
-import { areTagPatterns, TAG_PATTERNS_BYTES_MAX } from '../tag-patterns.ts';
+import { areSpreadPrefixes } from '../spread-prefixes.ts';
+import { areTagPatterns } from '../tag-patterns.ts';
 import { type Configuration, DATABASES } from '../types.ts';
 import { HEAL_AFTER_MS_MIN, isZone, REPLICAS_MAX } from './record.ts';
 
@@ -21,6 +22,7 @@ export interface Announcement {
   readonly isSettled: boolean;
   readonly groupCount: number;
   readonly tagPatterns: string;
+  readonly spreadPrefixes: string;
   readonly keys: number;
   /** As the quota counts them. */
   readonly bytes: number;
@@ -60,6 +62,11 @@ const PRESENCE_WORDS = 6;
 const ABLE_BITS = 30;
 /** The length of the tag patterns shares a word with `isSettled`. Below level 5 it is 0. */
 const PATTERN_BYTES_UNIT = 256;
+/**
+ * So does the length of the spread prefixes, which is 0 below level 7. An earlier version takes it for
+ * patterns that are too long. So it drops the announcement, and never routes by a wrong ring.
+ */
+const PREFIX_BYTES_UNIT = 65_536;
 
 function padded(text: string): Uint8Array {
   const bytes = new Uint8Array(align8(text.length));
@@ -84,12 +91,15 @@ export function encodeAnnouncement(it: Announcement): Uint8Array {
   for (const [at, { id }] of it.configuration.voters.slice(0, ABLE_BITS).entries()) {
     if (it.able.includes(id)) able |= 1 << at;
   }
-  const flags = Number(it.isSettled) + PATTERN_BYTES_UNIT * it.tagPatterns.length;
+  const flags =
+    Number(it.isSettled) +
+    PATTERN_BYTES_UNIT * it.tagPatterns.length +
+    PREFIX_BYTES_UNIT * it.spreadPrefixes.length;
   const state = [it.term, it.commitIndex, flags, it.groupCount, able];
   const figures = [it.keys, it.bytes, it.reads, it.writes, it.bytesSent, it.bytesTotal];
   return concatBytes([
     encodeWords([...state, ...figures, ...it.databases]),
-    padded(it.tagPatterns),
+    padded(it.tagPatterns + it.spreadPrefixes),
     encodeConfiguration(it.configuration),
   ]);
 }
@@ -99,11 +109,14 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | null {
   if (words === null) return null;
   const [term, commitIndex, flags = 0, groupCount = 0, able = 0] = words;
   const tail = body.subarray(8 * ANNOUNCEMENT_WORDS);
-  const patternBytes = Math.floor(flags / PATTERN_BYTES_UNIT);
-  if (patternBytes > Math.min(tail.length, TAG_PATTERNS_BYTES_MAX)) return null;
+  const patternBytes = Math.floor((flags % PREFIX_BYTES_UNIT) / PATTERN_BYTES_UNIT);
+  const textBytes = patternBytes + Math.floor(flags / PREFIX_BYTES_UNIT);
+  if (textBytes > tail.length) return null;
   const tagPatterns = latin1(tail.subarray(0, patternBytes));
-  const configuration = decodeConfiguration(tail, align8(patternBytes), tail.length);
-  if (configuration === null || !areTagPatterns(tagPatterns)) return null;
+  const spreadPrefixes = latin1(tail.subarray(patternBytes, textBytes));
+  if (!areTagPatterns(tagPatterns) || !areSpreadPrefixes(spreadPrefixes)) return null;
+  const configuration = decodeConfiguration(tail, align8(textBytes), tail.length);
+  if (configuration === null) return null;
   const [keys = 0, bytes = 0, reads = 0, writes = 0, bytesSent = 0, bytesTotal = 0] =
     words.slice(5);
   if (groupCount < 2 || groupCount > GROUPS_MAX) return null;
@@ -114,6 +127,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | null {
     isSettled: flags % PATTERN_BYTES_UNIT === 1,
     groupCount,
     tagPatterns,
+    spreadPrefixes,
     keys,
     bytes,
     databases: words.slice(-2 * DATABASES),

@@ -47,6 +47,7 @@ describe('messages', () => {
     isSettled: true,
     groupCount: 13,
     tagPatterns: '',
+    spreadPrefixes: '',
     keys: 1,
     bytes: 2,
     databases: Array.from({ length: 32 }, (_, at) => at),
@@ -71,6 +72,8 @@ describe('messages', () => {
     expect(decodeAnnouncement(encodeAnnouncement(announcement))).toEqual(announcement);
     const tagged = { ...announcement, tagPatterns: 'bull:*: rq:' };
     expect(decodeAnnouncement(encodeAnnouncement(tagged))).toEqual(tagged);
+    const spread = { ...tagged, spreadPrefixes: 'cache: session:' };
+    expect(decodeAnnouncement(encodeAnnouncement(spread))).toEqual(spread);
     expect(decodePresence(encodePresence(presence))).toEqual(presence);
   });
 

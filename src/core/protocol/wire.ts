@@ -71,7 +71,7 @@ export const FEATURE = {
   TYPED: 4,
 } as const;
 export const FEATURES_KNOWN = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED;
-/** The second byte of the requested features is the connection's home group. */
+/** The second byte of the requested features is the group whose leader the connection wants. */
 export const HOME_SHIFT = 8;
 
 export const ROLE = { CLIENT: 0, PEER: 1 } as const;

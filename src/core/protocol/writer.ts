@@ -207,15 +207,21 @@ export interface WelcomeFields {
   /** The groups with keys, if there are several. */
   readonly groups?: number;
   readonly tagPatterns?: string;
+  readonly spreadPrefixes?: string;
 }
 
-/** Answers a client's HELLO. A ring with tag patterns goes where only clients that know them look. */
+/**
+ * Answers a client's HELLO. A ring with tag patterns or spread prefixes goes where only clients that
+ * know them look. Other clients see one group.
+ */
 export function writeWelcome(writer: FrameWriter, seq: number, welcome: WelcomeFields): void {
-  const { groups = 0, tagPatterns = '' } = welcome;
-  const [server, patterns] = [encodeUtf8(welcome.server), encodeUtf8(tagPatterns)];
+  const { groups = 0, tagPatterns = '', spreadPrefixes = '' } = welcome;
+  const hasHome = spreadPrefixes !== '';
+  const server = encodeUtf8(welcome.server);
+  const rules = encodeUtf8(hasHome ? `${tagPatterns},${spreadPrefixes}` : tagPatterns);
   const tailAt = WELCOME_FIXED_BYTES + server.length;
-  const hasTail = groups > 0 && patterns.length > 0;
-  const size = hasTail ? tailAt + 8 + patterns.length : tailAt;
+  const hasTail = groups > 0 && rules.length > 0;
+  const size = hasTail ? tailAt + 8 + rules.length : tailAt;
   const at = writer.frame(REPLY.WELCOME, FLAG.TYPED, seq, size);
   const { bytes } = writer;
   bytes[at] = WIRE_VERSION;
@@ -227,6 +233,6 @@ export function writeWelcome(writer: FrameWriter, seq: number, welcome: WelcomeF
   putU32BE(bytes, at + 16, SESSION_WINDOW);
   writer.string(at + 20, server, 0, server.length);
   if (!hasTail) return;
-  putU32BE(bytes, at + tailAt, groups);
-  writer.string(at + tailAt + 4, patterns, 0, patterns.length);
+  putU32BE(bytes, at + tailAt, hasHome ? groups << 8 : groups);
+  writer.string(at + tailAt + 4, rules, 0, rules.length);
 }

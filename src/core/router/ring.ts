@@ -8,8 +8,10 @@
  *    A match of the cluster's tag patterns comes before both (tag-patterns.ts).
  * 2. The owner is the group of the first point at or after the key's, wrapping at the end; of equal
  *    points the lower group's counts.
- * 3. Group count, vnodes and patterns are settings, so every node and every client computes the same ring;
- *    nothing here may ever change for the same ones.
+ * 3. With spread prefixes, rules 1 and 2 place only the keys that start with one. The home group has
+ *    all other keys, and no point on the ring (ADR 0117).
+ * 4. Group count, vnodes, patterns and prefixes are settings, so every node and every client computes
+ *    the same ring; nothing here may ever change for the same ones.
  *
  *        0                                             2^64
  *        ├──●1───●0──k──●2────●1─────●0──────●2──●1────┤      k belongs to 2
@@ -20,8 +22,9 @@ import { assert } from '../../base/assert.ts';
 import { putU32 } from '../../base/bytes.ts';
 import { compareHash, Wyhash } from '../../base/hash.ts';
 import type { GroupId } from '../../base/units.ts';
+import { SpreadPrefixes } from '../spread-prefixes.ts';
 import { TagPatterns } from '../tag-patterns.ts';
-import type { Settings } from '../types.ts';
+import { HOME_GROUP, type Settings } from '../types.ts';
 
 export const VNODES = 150;
 
@@ -35,6 +38,15 @@ export interface RingPoint {
   readonly group: number;
 }
 
+/** The settings that keep keys together, in their stored form. A missing one is empty. */
+export interface RingRules {
+  readonly tagPatterns?: string | undefined;
+  readonly spreadPrefixes?: string | undefined;
+}
+
+/** All keys of the home group share this point, as the keys of one tag share theirs. */
+const HOME_POINT: RingPoint = { high: 0, low: 0, group: HOME_GROUP };
+
 export class Ring {
   /** One more than the highest group. */
   readonly groups: number;
@@ -42,17 +54,25 @@ export class Ring {
   readonly isSplit: boolean;
   /** In their stored form. */
   readonly tagPatterns: string;
+  readonly spreadPrefixes: string;
+  /** Null: there is one group, or all keys are spread. */
+  readonly homeGroup: GroupId | null;
   readonly #patterns: TagPatterns | null;
+  /** Null: there is no home group. */
+  readonly #spread: SpreadPrefixes | null;
   /** The points in order, as halves, each with its group. */
   readonly #high: Uint32Array;
   readonly #low: Uint32Array;
   readonly #group: Uint32Array;
   readonly #hash = new Wyhash(0, 0);
-  /** The only group, which owns every key; null if there are several. */
+  /** The group that has every point of the ring; null if several have points. */
   readonly #only: GroupId | null;
 
   /** Takes points in any order. `buildRing` makes the real ones. */
-  constructor(points: readonly RingPoint[], tagPatterns = '') {
+  constructor(
+    points: readonly RingPoint[],
+    { tagPatterns = '', spreadPrefixes = '' }: RingRules = {},
+  ) {
     assert(points.length > 0, 'internal', 'a ring without points');
     this.tagPatterns = tagPatterns;
     this.#patterns = tagPatterns === '' ? null : new TagPatterns(tagPatterns);
@@ -62,6 +82,9 @@ export class Ring {
     this.#group = Uint32Array.from(sorted, (point) => point.group);
     this.groups = this.#group.reduce((count, group) => Math.max(count, group + 1), 0);
     this.isSplit = this.groups > 1;
+    this.spreadPrefixes = spreadPrefixes;
+    this.homeGroup = this.isSplit && spreadPrefixes !== '' ? HOME_GROUP : null;
+    this.#spread = this.homeGroup === null ? null : new SpreadPrefixes(spreadPrefixes);
     const first = this.#group[0]! as GroupId;
     this.#only = this.#group.every((group) => group === first) ? first : null;
   }
@@ -72,6 +95,7 @@ export class Ring {
 
   /** The group that owns the key in bytes [from, to). Allocates nothing. */
   ownerOf(bytes: Uint8Array, from: number, to: number): GroupId {
+    if (this.#spread !== null && !this.#spread.spreads(bytes, from, to)) return HOME_GROUP;
     if (this.#only !== null) return this.#only;
     this.#hashKey(bytes, from, to);
     return this.ownerOfPoint(this.#hash.high, this.#hash.low);
@@ -79,13 +103,26 @@ export class Ring {
 
   /** Where a key lies, and the group that owns it. */
   pointOf(key: Uint8Array): RingPoint {
+    if (this.#spread !== null && !this.#spread.spreads(key, 0, key.length)) return HOME_POINT;
     this.#hashKey(key, 0, key.length);
     const { high, low } = this.#hash;
     return { high, low, group: this.ownerOfPoint(high, low) };
   }
 
-  /** Whether the bytes have a tag. Then all keys that start with them have its group. */
-  hasTag(bytes: Uint8Array): boolean {
+  /** The group that has all keys that start with these bytes. Null: they may lie in several. */
+  groupOfPrefix(bytes: Uint8Array): GroupId | null {
+    if (this.#spread !== null && !this.#spread.spreads(bytes, 0, bytes.length)) {
+      return this.#spread.overlapping(bytes) === null ? HOME_GROUP : null;
+    }
+    return !this.isSplit || this.#hasTag(bytes) ? this.ownerOf(bytes, 0, bytes.length) : null;
+  }
+
+  /** The spread prefix that these bytes start with, or else one that starts with them. */
+  spreadPrefixOf(bytes: Uint8Array): string | null {
+    return this.#spread?.overlapping(bytes) ?? null;
+  }
+
+  #hasTag(bytes: Uint8Array): boolean {
     const first = bytes.indexOf(OPEN);
     if ((this.#patterns?.endIn(bytes, 0, first < 0 ? bytes.length : first) ?? -1) >= 0) return true;
     for (let open = first; open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
@@ -139,15 +176,20 @@ export const dataGroupCount = (groupCount: number): number => Math.max(1, groupC
 /** The setting `groupCount` of a cluster with that many groups of keys. */
 export const groupCountFor = (dataGroups: number): number => (dataGroups > 1 ? dataGroups + 1 : 1);
 
-/** A cluster's ring. With several groups, owner `i` of `buildRing` is group `i` + 1. */
-export function keyRing(groupCount: number, tagPatterns = ''): Ring {
-  if (groupCount === 1) return new Ring(ringPoints(1), tagPatterns);
+/** The points of a cluster's ring. With several groups, owner `i` of `buildRing` is group `i` + 1. */
+export function keyPoints(groupCount: number, { spreadPrefixes = '' }: RingRules): RingPoint[] {
+  if (groupCount === 1) return ringPoints(1);
   const points = ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 }));
-  return new Ring(points, tagPatterns);
+  // A lone group of keys keeps its points, because no other group could take the spread keys.
+  if (spreadPrefixes === '' || groupCount === 2) return points;
+  return points.filter(({ group }) => group !== HOME_GROUP);
 }
 
+export const keyRing = (groupCount: number, rules: RingRules = {}): Ring =>
+  new Ring(keyPoints(groupCount, rules), rules);
+
 export const ringOf = ({ groupCount, named }: Pick<Settings, 'groupCount' | 'named'>): Ring =>
-  keyRing(groupCount, named.tagPatterns);
+  keyRing(groupCount, named);
 
 /** The points of groups 0…groupCount - 1, by group. */
 export function ringPoints(groupCount: number, vnodes = VNODES): RingPoint[] {

@@ -12,7 +12,7 @@ const vectors: Record<'patterns' | 'key' | 'tag', string>[] = JSON.parse(
 test('each key of tags.json lies where its tag does', () => {
   const plain = keyRing(13);
   for (const { patterns, key, tag } of vectors) {
-    const ring = keyRing(13, patterns);
+    const ring = keyRing(13, { tagPatterns: patterns });
     const point = plain.pointOf(encodeUtf8(tag));
     expect([key, ring.pointOf(encodeUtf8(key))]).toEqual([key, point]);
     const among = encodeUtf8(`bull:${key}:}`);
@@ -21,17 +21,18 @@ test('each key of tags.json lies where its tag does', () => {
 });
 
 test('a key that has a tag keeps its place when it grows', () => {
-  const ring = keyRing(3, '*:*a a*:');
+  const ring = keyRing(3, { tagPatterns: '*:*a a*:' });
+  const hasTag = (bytes: Uint8Array): boolean => ring.groupOfPrefix(bytes) !== null;
   let tagged = 0;
   const visit = (key: string): void => {
     const bytes = encodeUtf8(key);
     for (const next of key.length < 6 ? 'a:{}' : '') {
       const longer = encodeUtf8(key + next);
-      const stays = ring.pointOf(longer).low === ring.pointOf(bytes).low && ring.hasTag(longer);
-      if (ring.hasTag(bytes) && !stays) expect.fail(`${key} moves with ${next}`);
+      const stays = ring.pointOf(longer).low === ring.pointOf(bytes).low && hasTag(longer);
+      if (hasTag(bytes) && !stays) expect.fail(`${key} moves with ${next}`);
       visit(key + next);
     }
-    if (ring.hasTag(bytes)) tagged++;
+    if (hasTag(bytes)) tagged++;
   };
   visit('');
   expect(tagged).toBeGreaterThan(1000);

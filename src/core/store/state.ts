@@ -85,6 +85,7 @@ export interface ScriptObserver {
 }
 
 export interface KeyOwners {
+  groupOfPrefix(bytes: Uint8Array): number | null;
   ownerOf(bytes: Uint8Array, from: number, to: number): number;
 }
 

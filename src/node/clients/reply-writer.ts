@@ -22,6 +22,7 @@ import {
   framePlainResult,
   newReplyView,
   type Request,
+  type WelcomeFields,
   type WireMetrics,
   writeFailure,
   writeMetrics,
@@ -49,7 +50,7 @@ export interface LocalAnswers extends Server {
   readonly server: string;
   metrics(): WireMetrics;
   /** `groups` counts those with keys, if there are several. Otherwise it is 0. */
-  ring(): { readonly groups?: number; readonly tagPatterns?: string };
+  ring(): Pick<WelcomeFields, 'groups' | 'tagPatterns' | 'spreadPrefixes'>;
   /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }

@@ -145,6 +145,7 @@ function serve(node: LifecycleView): void {
     nonce: node.nonce,
     announceMs: node.config.announceMs,
     isEmpty: hasNoHistory(node),
+    spreadPrefixes: node.config.settings.named.spreadPrefixes,
   });
   checkOwnMembership(node);
   const { userWatch, roster } = node;

@@ -6,7 +6,7 @@
  * itself for a new one.
  */
 import { putU32, toHex } from '../../base/bytes.ts';
-import type { ClusterId } from '../../base/units.ts';
+import type { ClusterId, NodeId } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
@@ -43,7 +43,7 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
   for (const { to, status } of out.statuses) {
     const head = { channel: CHANNEL.FORMATION, type: STATUS_TYPE, group: 0 };
     node.peers!.send({ id: to, store: ANY_STORE }, head, [
-      encodeStatus(withMemberIds(node, status)),
+      encodeStatus(readableBy(node, to, withMemberIds(node, status))),
     ]);
   }
   if (out.seekers.length > 0) answerSeekers(node, out.seekers);
@@ -80,6 +80,17 @@ function withMemberIds({ groups }: MembershipView, status: Status): Status {
   const members = allMembers(currentConfiguration(groups[0]!.raft));
   const ids = [...new Set(members.map(({ id }) => id))].slice(0, IDS_MAX);
   return ids.length === 0 ? status : { ...status, ids };
+}
+
+/**
+ * An earlier version drops a status with spread prefixes. A reply that counts for a formation answers
+ * a frame of the peer, so the peer's level is known by then.
+ */
+function readableBy(node: MembershipView, to: NodeId, status: Status): Status {
+  if (status.spreadPrefixes === '') return status;
+  const peer = node.formation!.heard.get(to)?.member;
+  const level = peer === undefined ? 0 : (levelKnownBy(node, peer) ?? 0);
+  return level >= SINCE.homeGroup ? status : { ...status, spreadPrefixes: '' };
 }
 
 /** Whether no group has an entry or a term. */

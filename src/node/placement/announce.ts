@@ -69,6 +69,7 @@ function announce(node: PlacementView, group: Group): void {
     isSettled: !isChangePending(raft),
     groupCount: node.ring!.groups,
     tagPatterns: node.ring!.tagPatterns,
+    spreadPrefixes: node.ring!.spreadPrefixes,
     keys: clientKeys(store),
     bytes: logicalBytes(store),
     databases: databaseCounts(store),
@@ -138,7 +139,7 @@ export function receivePlacement(node: PlacementView, view: PeerFrameView, from:
   }
   const route = node.routes[view.group];
   if (announcement !== null && node.ring === null) {
-    node.placement.ring ??= keyRing(announcement.groupCount, announcement.tagPatterns);
+    node.placement.ring ??= keyRing(announcement.groupCount, announcement);
   } else if (announcement === null || route === undefined) node.counters.badFrames++;
   else hear(node, route, from, announcement);
 }

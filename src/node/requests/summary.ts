@@ -24,6 +24,7 @@ import { WORK } from '../../core/budget.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { type CommandView, newCommandView, readCommand, rewritten } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
+import { fixedStart } from '../../core/commands/key-scans.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
@@ -53,6 +54,12 @@ export const NO_OWNER = -1;
 export const SEVERAL_OWNERS = -2;
 
 const NO_BYTES = new Uint8Array(0);
+
+/**
+ * The group that orders the messages whose channel has no tag. Without a home group it is the
+ * catalog's, which every node has.
+ */
+export const messageGroupOf = (ring: Ring): GroupId => ring.homeGroup ?? CATALOG_GROUP;
 
 /** It gets each part of an entry's requests. A request of etcd's API counts as plain. */
 export interface RequestVisitor {
@@ -95,6 +102,8 @@ export class Summary {
   caching = 0;
   /** Its first command that runs only in a cluster of one group. */
   ofOneGroup: Command | null = null;
+  /** The `keyPrefixes` of its commands, and the prefixes of its scans. */
+  readonly prefixes: Uint8Array[] = [];
   /** The sources of the scripts that it loads, as offsets too, and whether each stays for good. */
   readonly scripts = new Arguments();
   readonly isPinned: boolean[] = [];
@@ -230,6 +239,7 @@ export class Summary {
     if (this.#source === NO_BYTES) return;
     this.#source = NO_BYTES;
     this.step.bytes = NO_BYTES;
+    if (this.prefixes.length > 0) clearList(this.prefixes);
     this.#list.end();
     this.#estimator.release();
   }
@@ -255,6 +265,7 @@ export class Summary {
     this.ofOneGroup = null;
     this.scripts.begin(NO_BYTES);
     clearList(this.isPinned);
+    clearList(this.prefixes);
   }
 
   #readBody(source: Uint8Array, ring: Ring | null): void {
@@ -338,7 +349,9 @@ export class Summary {
     if (operation === TX.COPY) this.expansion += VALUE_BYTES_MAX;
     if (!usesKey(operation)) this.flags |= COMMAND.SPANS_KEYS;
     if (this.#ring === null) return;
-    if (!usesKey(operation) && !namesGroup(step)) this.spanning++;
+    if (operation === TX.SCAN && !namesGroup(step) && this.#areAtHome([prefixOfScan(step)])) {
+      this.#noteKey(bytes, 0, 0);
+    } else if (!usesKey(operation) && !namesGroup(step)) this.spanning++;
     else this.#noteKey(bytes, keyAt, keyBytes);
     if (hasTarget(operation)) this.#noteKey(bytes, step.valueAt, step.valueBytes);
   }
@@ -354,11 +367,27 @@ export class Summary {
     if (this.#ring === null) return;
     if (this.#isConfined) return void someKey(command, args, this.#noteWord);
     this.#isConfined = command.passesFence;
+    const { split, keyPrefixes } = command;
+    if (split === 'at-home' || (keyPrefixes !== null && this.#areAtHome(keyPrefixes(args)))) {
+      if (this.#ring.homeGroup === null) this.ofOneGroup ??= command;
+      someKey(command, args, this.#noteWord);
+      // The empty key is never spread.
+      this.#noteKey(args.source, 0, 0);
+      return;
+    }
     if (command.needsOneGroup?.(args)) this.ofOneGroup ??= command;
     if (command.scriptCache !== null) this.#noteScript(command, args);
     if (command.split === 'to-all' && command.merge === 'sum') this.counting++;
     if (this.#spansGroups(command, args)) this.spanning++;
     else this.#noteGroups(this.#ring, command, args);
+  }
+
+  /** Notes the prefixes. Returns whether there are some, and the home group holds all their keys. */
+  #areAtHome(prefixes: readonly Uint8Array[]): boolean {
+    const ring = this.#ring!;
+    for (const prefix of prefixes) this.prefixes.push(prefix);
+    if (ring.homeGroup === null || prefixes.length === 0) return false;
+    return prefixes.every((prefix) => ring.groupOfPrefix(prefix) === ring.homeGroup);
   }
 
   #noteScript({ scriptCache }: Command, { at, bytes }: Arguments): void {
@@ -370,7 +399,7 @@ export class Summary {
   }
 
   #spansGroups(command: Command, args: Arguments): boolean {
-    if (command.split === 'by-prefix') return !this.#ring!.hasTag(args.view(1));
+    if (command.split === 'by-prefix') return this.#ring!.groupOfPrefix(args.view(1)) === null;
     if (command.scriptCache === 'clears' || hasFlag(command, COMMAND.SPANS_KEYS)) return true;
     // A restore declares the indexes and loads the libraries of one group at a time.
     const isForAll = command.split === 'to-all' || command.scope === 'libraries';
@@ -382,9 +411,13 @@ export class Summary {
     if (command.split === 'by-prefix') this.#noteWord(args, 1);
     else if (hasFlag(command, COMMAND.SCRIPT)) this.fallback = ring.ownerOf(NO_BYTES, 0, 0);
     else if (hasFlag(command, COMMAND.PUBLISHES)) {
-      // Other messages go through the catalog's group, which every node has. So they keep one order.
-      if (!command.isSharded && !ring.hasTag(args.view(1))) return;
-      this.fallback = ring.ownerOf(args.source, args.at[1]!, args.at[1]! + args.bytes[1]!);
+      const channel = args.view(1);
+      const group = command.isSharded
+        ? ring.ownerOf(channel, 0, channel.length)
+        : ring.groupOfPrefix(channel);
+      // Other messages go through the group of messages, so that they keep one order.
+      if (group !== null) this.fallback = group;
+      else if (this.fallback === CATALOG_GROUP) this.fallback = messageGroupOf(ring);
     } else if (hasFlag(command, COMMAND.RESTORES) || command.split === 'by-group') {
       const named = args.integer(2) ?? NO_OWNER;
       if (named >= 0 && named < ring.groups) this.#noteOwner(named as GroupId);
@@ -410,3 +443,10 @@ export class Summary {
 /** A step on all keys may name a key, and then acts only on that key's group. */
 const namesGroup = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
   keyBytes > 0 && !equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
+
+/** The bytes with which every key starts that a SCAN step returns. */
+export function prefixOfScan(step: TxReader): Uint8Array {
+  const { bytes, expectedAt, expectedBytes, valueAt, valueBytes } = step;
+  if (expectedBytes > 0) return bytes.subarray(expectedAt, expectedAt + expectedBytes);
+  return fixedStart(bytes.subarray(valueAt, valueAt + valueBytes));
+}

@@ -27,8 +27,10 @@ import { markIfAfterPop } from '../requests/after-pop.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { park, requestOf, takeParked } from '../requests/park.ts';
 import { refuseOne } from '../requests/replies.ts';
+import { messageGroupOf } from '../requests/summary.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
+import { crossingDetail } from '../spreading/planner.ts';
 import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
@@ -115,7 +117,10 @@ function routeCommand(
   const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';
   const plan = isPlanned ? node.planner.plan(node, request, row) : CATALOG_GROUP;
   if (plan === 'CROSSSLOT') {
-    refuseOne(node, request.requester, slot, plan);
+    node.connections.refuse(connection.id, slot, {
+      code: plan,
+      detail: crossingDetail(node, request),
+    });
     return;
   }
   count(node, operation);
@@ -152,8 +157,8 @@ function routePlanned(
     return;
   }
   slots.group[at] = plan;
-  const isMessage = plan === CATALOG_GROUP && planner.publishes;
-  if (isMessage && heldPublishes.hold(connection, request)) return;
+  const isMessage = planner.onlyPublishes && plan === messageGroupOf(node.ring!);
+  if (isMessage && heldPublishes.hold(connection, request, plan)) return;
   routeTo(node, node.routes[plan]!, connection, request);
   if (planner.mayLoadScripts && slots.isOpen(request.slot)) {
     sendErrands(node, requester, planner.scripts.errandsFor(node, request, plan), send);
@@ -172,7 +177,7 @@ function routeTo(node: RoutingView, route: Route, connection: Connection, reques
   else send(node, route.id, request);
 }
 
-/** With several groups no node leads them all. So a connection is redirected only for its home group. */
+/** With several groups no node leads them all. So a connection is redirected only for the group that it has named. */
 function wantsRedirect({ ring }: RoutingView, { id }: Route, connection: Connection, slot: number) {
   const { slots, protocol } = connection;
   if ((slots.flags[slots.at(slot)]! & FLAG.REDIRECT) === 0) return false;

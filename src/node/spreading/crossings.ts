@@ -1,18 +1,24 @@
 /**
  * In a cluster of one group: counts the requests that several groups would refuse, mostly with CROSSSLOT.
  *
- * 1. It compares tags, not groups. Keys with different tags are together only by chance.
+ * 1. It compares tags, not groups. Keys with different tags are together only by chance. With spread
+ *    prefixes, all keys of the home group count as one tag.
  * 2. It sees the requests of this node's clients, and the commands of the scripts that it answers for.
  * 3. Its callers test `isOn` first, so it costs nothing while it is off. It turns itself off.
  */
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
-import type { Crossing, CrossingCounter } from '../../core/protocol/resp/crossings.ts';
+import type {
+  Crossing,
+  CrossingCounter,
+  CrossingRules,
+} from '../../core/protocol/resp/crossings.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import type { ScriptObserver } from '../../core/store/state.ts';
 import { isTransaction } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { NO_OWNER } from '../requests/summary.ts';
+import { Candidates, Combination } from './candidates.ts';
 import { mustStayTogether } from './planner.ts';
 import type { SpreadingView } from './view.ts';
 
@@ -21,6 +27,8 @@ const SOME_GROUP_COUNT = 3;
 const KINDS_MAX = 100;
 const KEY_BYTES_SHOWN = 128;
 const SCRIPT_KEYS_AT = 3;
+/** It is never spread, and a script without keys runs in its group. */
+const EMPTY_KEY = new Uint8Array(0);
 
 /** The first key, and the first with another tag. */
 class Tags {
@@ -60,15 +68,29 @@ export class Crossings implements CrossingCounter, ScriptObserver {
   /** What the running script has used: keys, and a command or flag that needs all keys. */
   #used = new Tags();
   #spanning: string | null = null;
+  /** Both are null if the check has no candidates. The second is that of the running script. */
+  #candidates: Candidates | null = null;
+  #combination: Combination | null = null;
 
   constructor(node: () => SpreadingView) {
     this.#node = node;
   }
 
-  start(forMs: number, tagPatterns: string | null): boolean {
+  get combined(): readonly string[] | null {
+    return this.#candidates?.combined ?? null;
+  }
+
+  start(forMs: number, rules: CrossingRules): boolean {
     const { ring, now } = this.#node();
     if (ring === null || ring.isSplit) return false;
-    this.#ring = keyRing(SOME_GROUP_COUNT, tagPatterns ?? ring.tagPatterns);
+    const tagPatterns = rules.tagPatterns ?? ring.tagPatterns;
+    const spreadPrefixes = rules.spreadPrefixes ?? ring.spreadPrefixes;
+    this.#ring = keyRing(SOME_GROUP_COUNT, { tagPatterns, spreadPrefixes });
+    this.#candidates =
+      rules.candidates.length === 0
+        ? null
+        : new Candidates(rules.candidates, keyRing(SOME_GROUP_COUNT, { tagPatterns }));
+    this.#combination = this.#newCombination();
     [this.isOn, this.#until, this.requests, this.unlisted] = [forMs > 0, now + forMs, 0, 0];
     [this.#used, this.#spanning] = [new Tags(), null];
     this.kinds.clear();
@@ -86,17 +108,21 @@ export class Crossings implements CrossingCounter, ScriptObserver {
     const { flags, keys, spanning, commands, owner, caching, ofOneGroup } = summary;
     const isForAll = owner === NO_OWNER && caching === commands;
     if (isPop || isForAll || (flags & (COMMAND.CATALOG | COMMAND.RESTORES)) !== 0) return;
+    if (ofOneGroup === null && !mustStayTogether(summary, request.operation, isExec)) return;
+    const [tags, combination] = [new Tags(), this.#newCombination()];
+    for (let word = 0; word < keys.count; word++) {
+      const at = keys.at[word]!;
+      const key = request.source.subarray(at, at + keys.bytes[word]!);
+      tags.add(this.#ring!, key);
+      combination?.addKey(key);
+    }
+    for (const prefix of summary.prefixes) combination?.addPrefix(prefix);
+    this.#candidates?.note(combination!);
     if (ofOneGroup !== null) {
       this.#count(ofOneGroup.name, []);
       return;
     }
-    const tags = new Tags();
-    for (let key = 0; key < keys.count; key++) {
-      const at = keys.at[key]!;
-      tags.add(this.#ring!, request.source.subarray(at, at + keys.bytes[key]!));
-    }
     if (spanning === 0 && tags.keys.length < 2) return;
-    if (!mustStayTogether(summary, request.operation, isExec)) return;
     const isLone = !isTransaction(request.operation) && commands === 1;
     const name = isExec ? 'exec' : isLone ? summary.command!.name : 'transaction';
     this.#count(name, tags.keys.length < 2 ? [] : tags.keys);
@@ -104,28 +130,51 @@ export class Crossings implements CrossingCounter, ScriptObserver {
 
   noteScriptCommand(command: Command<unknown>, args: Arguments): void {
     const isWide = hasFlag(command, COMMAND.SPANS_KEYS) || command.needsOneGroup?.(args);
-    if (isWide) this.#spanning ??= command.name;
+    const ring = this.#ring!;
+    const prefixes = command.keyPrefixes?.(args) ?? [];
+    for (const prefix of prefixes) this.#combination?.addPrefix(prefix);
+    const readsAtHome =
+      prefixes.length > 0 && prefixes.every((it) => ring.groupOfPrefix(it) === ring.homeGroup);
+    if (readsAtHome || command.split === 'at-home') this.#needHome(command.name);
+    else if (isWide) this.#spanning ??= command.name;
     someKey(command, args, (_, word) => {
-      this.#used.add(this.#ring!, args.view(word));
+      this.#used.add(ring, args.view(word));
+      this.#combination?.addKey(args.view(word));
       return false;
     });
   }
 
   noteNoCluster(): void {
-    this.#spanning ??= 'no-cluster';
+    this.#needHome('no-cluster');
+  }
+
+  /** The running script does something that only the home group allows. */
+  #needHome(name: string): void {
+    this.#combination?.addKey(EMPTY_KEY);
+    if (this.#ring!.homeGroup === null) this.#spanning ??= name;
+    else this.#used.add(this.#ring!, EMPTY_KEY);
+  }
+
+  #newCombination(): Combination | null {
+    return this.#candidates === null ? null : new Combination(this.#candidates);
   }
 
   /** `args` are the script's own words. One that names no key runs in the group of the empty key. */
   endScript(args: Arguments, isOwn: boolean): void {
-    const [used, spanning] = [this.#used, this.#spanning];
-    [this.#used, this.#spanning] = [new Tags(), null];
+    const [used, spanning, combination] = [this.#used, this.#spanning, this.#combination];
+    [this.#used, this.#spanning, this.#combination] = [new Tags(), null, this.#newCombination()];
     if (!this.#staysOn() || !isOwn) return;
     const tags = new Tags();
     const end = Math.min(args.count, SCRIPT_KEYS_AT + (args.integer(2) ?? 0));
-    for (let word = SCRIPT_KEYS_AT; word < end; word++) tags.add(this.#ring!, args.view(word));
+    for (let word = SCRIPT_KEYS_AT; word < end; word++) {
+      tags.add(this.#ring!, args.view(word));
+      combination?.addKey(args.view(word));
+    }
+    if (tags.keys.length === 0) combination?.addKey(EMPTY_KEY);
+    this.#candidates?.note(combination!);
     // The request itself was counted.
     if (tags.keys.length > 1) return;
-    if (tags.keys.length === 0) tags.add(this.#ring!, new Uint8Array(0));
+    if (tags.keys.length === 0) tags.add(this.#ring!, EMPTY_KEY);
     tags.addAll(used);
     if (spanning !== null) this.#count(`${spanning} in a script`, []);
     else if (tags.keys.length > 1) this.#count('script', tags.keys);

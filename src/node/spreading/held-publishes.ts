@@ -1,8 +1,9 @@
 /**
  * Groups run a connection's requests side by side. But a message often says that an earlier write
- * is done. So a PUBLISH that goes to the catalog's group waits here for the connection's earlier
+ * is done. So a PUBLISH that goes to the group of messages (`messageGroupOf`) waits here for the connection's earlier
  * requests in other groups.
  */
+import type { GroupId } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
@@ -15,12 +16,15 @@ import type { SpreadingView } from './view.ts';
 /** The intake bounds each connection's. */
 export class HeldPublishes {
   readonly byConnection = new Map<Connection, RoutedRequest[]>();
+  /** The group of messages, which never changes. */
+  #group = CATALOG_GROUP;
 
   /** False: it need not wait. */
-  hold(connection: Connection, request: RoutedRequest): boolean {
+  hold(connection: Connection, request: RoutedRequest, group: GroupId): boolean {
+    this.#group = group;
     const held = this.byConnection.get(connection) ?? [];
     const { slots } = connection;
-    if (held.length === 0 && firstElsewhere(connection, request.slot) === request.slot)
+    if (held.length === 0 && this.#firstElsewhere(connection, request.slot) === request.slot)
       return false;
     // Then it is refused if one of those requests is lost.
     slots.group[slots.at(request.slot)] = SEVERAL;
@@ -32,7 +36,7 @@ export class HeldPublishes {
   get isDue(): boolean {
     if (this.byConnection.size === 0) return false;
     for (const [connection, [first]] of this.byConnection) {
-      if (firstElsewhere(connection, first!.slot) === first!.slot) return true;
+      if (this.#firstElsewhere(connection, first!.slot) === first!.slot) return true;
     }
     return false;
   }
@@ -43,11 +47,11 @@ export class HeldPublishes {
       let count = node.connections.find(id) === connection ? 0 : held.length;
       for (let from = slots.head; count < held.length; count++) {
         const request = held[count]!;
-        if (firstElsewhere(connection, request.slot, from) < request.slot) break;
+        if (this.#firstElsewhere(connection, request.slot, from) < request.slot) break;
         from = request.slot;
         if (!slots.isOpen(from)) continue;
-        slots.group[slots.at(from)] = CATALOG_GROUP;
-        send(node, CATALOG_GROUP, request);
+        slots.group[slots.at(from)] = this.#group;
+        send(node, this.#group, request);
       }
       held.splice(0, count);
       if (held.length === 0) this.byConnection.delete(connection);
@@ -60,12 +64,12 @@ export class HeldPublishes {
     }
     this.byConnection.clear();
   }
-}
 
-/** The first open request of another group before `end`, or else `end`. */
-function firstElsewhere({ slots }: Connection, end: number, from = slots.head): number {
-  for (let slot = Math.max(from, slots.head); slot < end; slot++) {
-    if (slots.isOpen(slot) && slots.group[slots.at(slot)] !== CATALOG_GROUP) return slot;
+  /** The first open request of another group before `end`, or else `end`. */
+  #firstElsewhere({ slots }: Connection, end: number, from = slots.head): number {
+    for (let slot = Math.max(from, slots.head); slot < end; slot++) {
+      if (slots.isOpen(slot) && slots.group[slots.at(slot)] !== this.#group) return slot;
+    }
+    return end;
   }
-  return end;
 }

@@ -24,15 +24,16 @@ export class Planner {
   readonly scripts = new ScriptSpread();
   /** The second step of a spread waits for the next turn. */
   hasParkedParts = false;
-  /** Of the last request. */
-  publishes = false;
+  /** The last request publishes, and uses no keys. */
+  onlyPublishes = false;
+  /** The last request has the source of a script. */
   mayLoadScripts = false;
 
   /** The request is that of `row` in the turn's requests. */
   plan(node: SpreadingView, request: RoutedRequest, row: number): Plan {
     const { requests } = node.connections.out;
     const { operation } = request;
-    this.publishes = false;
+    this.onlyPublishes = false;
     this.mayLoadScripts = false;
     if (requests.group[row] !== 0) return requests.group[row] as GroupId;
     if (operation === OPERATION.OPEN_SESSION) return this.sessions.open(node);
@@ -40,7 +41,8 @@ export class Planner {
     const summary = node.summary.read(request, node.ring);
     const { flags, owner, commands, spanning } = summary;
     if ((flags & COMMAND.CATALOG) !== 0) return owner < 0 ? CATALOG_GROUP : (owner as GroupId);
-    this.publishes = (flags & COMMAND.PUBLISHES) !== 0;
+    const usesKeys = owner !== NO_OWNER || (flags & COMMAND.SCRIPT) !== 0;
+    this.onlyPublishes = (flags & COMMAND.PUBLISHES) !== 0 && !usesKeys;
     // A restore gives each group its scripts itself.
     this.mayLoadScripts = summary.scripts.count > 0 && (flags & COMMAND.RESTORES) === 0;
     if (owner === NO_OWNER && summary.caching === commands)
@@ -64,4 +66,20 @@ export function mustStayTogether(summary: Summary, operation: number, isExec: bo
   if (isExec || watched > 0) return true;
   if (counting === commands) return false;
   return commands !== 1 || (command!.split === null && command!.scope !== 'libraries');
+}
+
+/** For a request that `plan` has just refused: the spread prefix that is the cause, as an error's detail. */
+export function crossingDetail({ ring, summary }: SpreadingView, { source }: RoutedRequest) {
+  const { homeGroup, spreadPrefixes } = ring!;
+  if (homeGroup === null) return null;
+  const { at, bytes, count } = summary.keys;
+  let prefix: string | null = null;
+  let isMixed = summary.spanning > 0;
+  for (let key = 0; key < count; key++) {
+    const [from, to] = [at[key]!, at[key]! + bytes[key]!];
+    if (ring!.ownerOf(source, from, to) === homeGroup) isMixed = true;
+    else prefix ??= ring!.spreadPrefixOf(source.subarray(from, to));
+  }
+  const cause = `the keys that start with ${prefix ?? spreadPrefixes} are spread`;
+  return isMixed ? `${cause}, and no tag puts them into the home group with the other keys` : cause;
 }

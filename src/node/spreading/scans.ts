@@ -3,21 +3,21 @@
  *
  * 1. The upper 5 bits of a cursor are the group's id less 1, and the rest is the upper part of the
  *    group's own cursor. Rounding down skips no key.
- * 2. If all wanted keys start with the same tag, only their group is read.
+ * 2. If all wanted keys lie in one group, only that group is read.
+ * 3. A scan of only the home group's keys does not come here. It has that group's own cursor, which
+ *    is also valid in a transaction or a script.
  */
 
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
-import { splitPattern } from '../../core/access/rights.ts';
-import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { readCursor } from '../../core/commands/key-scans.ts';
+import { readCursor, scannedPrefix } from '../../core/commands/key-scans.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
-import type { Summary } from '../requests/summary.ts';
+import { prefixOfScan, type Summary } from '../requests/summary.ts';
 import type { Result, Spread } from './spread.ts';
 
 const GROUP_BITS = 5n;
@@ -38,7 +38,7 @@ interface Page {
 
 function pageAt(ring: Ring, cursor: bigint, bits: bigint, prefix: Uint8Array): Page {
   const shift = bits - GROUP_BITS;
-  const only = ring.hasTag(prefix) ? ring.ownerOf(prefix, 0, prefix.length) : null;
+  const only = ring.groupOfPrefix(prefix);
   const named = Number(cursor >> shift) + 1;
   const last = only ?? ring.groups - 1;
   const group = (only ?? Math.min(named, last)) as GroupId;
@@ -52,9 +52,6 @@ function pageAt(ring: Ring, cursor: bigint, bits: bigint, prefix: Uint8Array): P
   };
 }
 
-const fixedStart = (pattern: Uint8Array): Uint8Array =>
-  latin1Bytes(splitPattern(latin1(pattern)).start);
-
 const getCursor = (bytes: Uint8Array, at: number): bigint =>
   (BigInt(getU32BE(bytes, at)) << 32n) | BigInt(getU32BE(bytes, at + 4));
 
@@ -64,12 +61,8 @@ function putCursor(bytes: Uint8Array, at: number, cursor: bigint): void {
 }
 
 export function scanStep(ring: Ring, request: RoutedRequest, { step }: Summary): Spread {
-  const { bytes, numberAt, expectedAt, expectedBytes, valueAt, valueBytes } = step;
-  const prefix =
-    expectedBytes > 0
-      ? bytes.subarray(expectedAt, expectedAt + expectedBytes)
-      : fixedStart(bytes.subarray(valueAt, valueAt + valueBytes));
-  const page = pageAt(ring, getCursor(bytes, numberAt), STEP_BITS, prefix);
+  const { bytes, numberAt } = step;
+  const page = pageAt(ring, getCursor(bytes, numberAt), STEP_BITS, prefixOfScan(step));
   const command = commandOf(request);
   putCursor(command, numberAt - request.at, page.from);
   if (step.second < KEYS_MIN) putU32BE(command, numberAt - request.at + COUNT_LOW_AT, KEYS_MIN);
@@ -85,11 +78,7 @@ export function scanWords(ring: Ring, summary: Summary): Spread {
   const { args } = summary;
   const words = Array.from({ length: args.count }, (_, word) => args.view(word));
   const cursor = readCursor(args.quoted(1));
-  let prefix: Uint8Array = new Uint8Array(0);
-  for (let word = 2; word + 1 < args.count; word += 2) {
-    if (args.is(word, 'MATCH')) prefix = fixedStart(args.view(word + 1));
-  }
-  const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, prefix);
+  const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, scannedPrefix(args));
   if (cursor !== null) words[1] = asciiBytes(`${page.from}`);
   const parts = [{ group: page.group, command: summary.withWords(words) }];
   return { parts, errands: [], merge: ([result]) => withNextCursor(result!, page) };

@@ -11,8 +11,8 @@ import { ALL_GROUPS, covers } from './watcher.ts';
 
 export function groupOf({ ring }: WatchView, { name, isPrefix }: Scope): number {
   const bytes = latin1Bytes(name);
-  const isOne = ring !== null && (!isPrefix || ring.hasTag(bytes));
-  return isOne ? ring.ownerOf(bytes, 0, bytes.length) : ALL_GROUPS;
+  const group = isPrefix ? ring?.groupOfPrefix(bytes) : ring?.ownerOf(bytes, 0, bytes.length);
+  return group ?? ALL_GROUPS;
 }
 
 export const routesOf = ({ routes }: WatchView, scope: number): Route[] =>

@@ -70,6 +70,7 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
   if (settings === null) return null;
   const { quotaBytes: quota, durability, groupCount, named } = settings;
   const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
+  const prefixes = named.spreadPrefixes === '' ? {} : { spreadPrefixes: named.spreadPrefixes };
   const name = named.clusterName === '' ? {} : { clusterName: named.clusterName };
   const { redeliverPrefixes } = named;
   const redelivery = redeliverPrefixes.length === 0 ? {} : { redeliverPrefixes };
@@ -85,6 +86,7 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
     groups: dataGroupCount(groupCount),
     eviction,
     ...patterns,
+    ...prefixes,
     ...name,
     ...redelivery,
   };

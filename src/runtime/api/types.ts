@@ -75,6 +75,8 @@ export interface SettingsStatus {
   readonly groups: number;
   /** Missing: there are none. */
   readonly tagPatterns?: string;
+  /** Missing: there are none. */
+  readonly spreadPrefixes?: string;
   /** Missing: the cluster has no name. */
   readonly clusterName?: string;
   /** Older nodes leave it out, like the counts of hits, misses and evicted keys. */

@@ -34,6 +34,8 @@ export interface GroupsView extends Moves {
   readonly healAfterMs: number | null;
   /** Why a leaving node keeps its groups, or groups have fewer replicas than `replicas`. */
   readonly blocked: string | null;
+  /** The group that has the keys without a spread prefix. Missing: there is none. */
+  readonly homeGroup?: number;
   /** The groups with keys, by id. */
   readonly groups: readonly GroupPlace[];
   readonly nodes: readonly NodePlace[];

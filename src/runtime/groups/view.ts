@@ -1,9 +1,11 @@
 /** Where the groups live, as this node knows it. It asks no other node. */
+
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
+import { HOME_GROUP } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { placementStatus } from '../../node/placement/status.ts';
 import type { Route } from '../../node/route.ts';
@@ -31,7 +33,14 @@ export function groupsView(node: NodeState): GroupsView | null {
     const isAvailable = group.leader !== null || isAnnounced(node, node.routes[group.id]!);
     return { ...group, isAvailable };
   });
-  return { ...common, ...rest, healing: isPaused ? 'paused' : rest.healing, groups: places };
+  const home = settings.named.spreadPrefixes === '' ? {} : { homeGroup: HOME_GROUP };
+  return {
+    ...common,
+    ...rest,
+    ...home,
+    healing: isPaused ? 'paused' : rest.healing,
+    groups: places,
+  };
 }
 
 export const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);

@@ -203,9 +203,17 @@ export function explainNoLeader(
     .map(({ member }) => member.id);
   const { awaitsRestore, named } = config.settings;
   const ringFlag = named.tagPatterns === '' ? '--groups' : '--tag-patterns';
-  const flag = awaitsRestore ? '--await-restore' : ringFlag;
+  const earlierFlag = awaitsRestore ? '--await-restore' : ringFlag;
+  const flag = named.spreadPrefixes === '' ? earlierFlag : '--spread-prefixes';
   if (older.length > 0)
     return `FORMATION_INCOMPLETE: ${flag} needs a newer version on ${listOf(older)}`;
+  const others = heard
+    .filter(({ status }) => status.echo === formation.config.nonce)
+    .filter(({ status }) => status.spreadPrefixes !== named.spreadPrefixes)
+    .map(({ member }) => member.id);
+  // Health pages need no login, so this does not name the prefixes.
+  if (others.length > 0)
+    return `FORMATION_PREFIXES_DIFFER: --spread-prefixes differs on ${listOf(others)}`;
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
 }
 

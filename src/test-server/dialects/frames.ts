@@ -39,7 +39,7 @@ import {
   lockKey,
 } from './resp.ts';
 
-/** The byte of HELLO's payload that names the home group. */
+/** The byte of HELLO's payload that names the connection's group. */
 const HOME_AT = 6;
 /** The bytes of a transaction's step before its strings. */
 const STEP_HEAD_BYTES = TX_COMMAND_BYTES - 12;

@@ -104,7 +104,10 @@ export class Fence {
     );
     try {
       const fields = await fence.#fieldsOf(0);
-      fence.ring = keyRing(Number(fields.get('groups')), fields.get('tagPatterns'));
+      fence.ring = keyRing(Number(fields.get('groups')), {
+        tagPatterns: fields.get('tagPatterns'),
+        spreadPrefixes: fields.get('spreadPrefixes'),
+      });
       return fence;
     } catch (error) {
       await fence.close();

@@ -8,6 +8,7 @@ import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import {
   type Effect,
   effectsOf,
+  type KeyPlaces,
   keyWordsOf,
   type Words,
 } from '../../core/commands/replayed/effects.ts';
@@ -51,6 +52,14 @@ function ownerOf({ command, args }: Change, ring: Ring): number {
     return before !== NO_GROUP && before !== owner;
   });
   return isSpread ? SEVERAL_GROUPS : owner;
+}
+
+function placesOn(ring: Ring): KeyPlaces {
+  const groupOf = (key: Uint8Array): number => ring.ownerOf(key, 0, key.length);
+  // No spread prefix starts with a zero byte.
+  const startOf = (key: Uint8Array): string =>
+    groupOf(key) === ring.homeGroup ? '\0' : (ring.spreadPrefixOf(key) ?? '');
+  return { groupOf, startOf };
 }
 
 async function spread(sink: CommandSink, unit: Unit): Promise<void> {
@@ -98,7 +107,7 @@ class Plan {
 
   /** The change is number `at` of its unit. */
   async addEffects(change: Change, at: number): Promise<void> {
-    const effects = effectsOf(change, (key) => this.#groupOf(key));
+    const effects = effectsOf(change, placesOn(this.#sink.fence.ring));
     if (effects === null) throw this.#fault(change.args, 'its effect is unknown');
     for (const effect of effects) {
       const group = this.#groupOf(effect.key);
@@ -145,7 +154,12 @@ class Plan {
   }
 
   #fault(args: Arguments, reason: string): StreamFault {
-    const message = `${commandText(args)} spans several groups, and ${reason}. ${REMEDY}`;
+    const { homeGroup, spreadPrefixes } = this.#sink.fence.ring;
+    const remedy =
+      homeGroup === null
+        ? REMEDY
+        : `The cluster spreads the keys that start with ${spreadPrefixes}. Form one whose --spread-prefixes leave these keys together`;
+    const message = `${commandText(args)} spans several groups, and ${reason}. ${remedy}`;
     return new StreamFault(message, this.#unit.mark.offset);
   }
 }

@@ -34,7 +34,9 @@ function at(turns: number, radius: number): string {
 export const byGroup = (arcs: readonly Arc[]): [number, Arc[]][] =>
   [...Map.groupBy(arcs, ({ group }) => group)].sort(([left], [right]) => left - right);
 
-export function Drawing({ arcs, point }: { arcs: readonly Arc[]; point: RingPoint }) {
+/** `isHome`: the key is in the home group, so it has no place on the ring. */
+export function Drawing(props: { arcs: readonly Arc[]; point: RingPoint; isHome: boolean }) {
+  const { arcs, point, isHome } = props;
   const stretch = ({ from, to }: Arc) =>
     `M${at(from, RADIUS)}A${RADIUS} ${RADIUS} 0 0 1 ${at(to + SEAM / arcs.length, RADIUS)}`;
   const tick = ({ to }: Arc) => `M${at(to, RADIUS + 15)}L${at(to, RADIUS + 24)}`;
@@ -45,7 +47,7 @@ export function Drawing({ arcs, point }: { arcs: readonly Arc[]; point: RingPoin
       class="ring"
       viewBox="-200 -200 400 400"
       role="img"
-      aria-label={`The key lies at ${percent} of the ring, in group ${point.group}`}
+      aria-label={`The key lies ${isHome ? 'outside' : `at ${percent} of`} the ring, in group ${point.group}`}
     >
       {byGroup(arcs).map(([group, own]) => (
         <g key={group} style={colorOf(group)}>
@@ -53,15 +55,17 @@ export function Drawing({ arcs, point }: { arcs: readonly Arc[]; point: RingPoin
           <path class="tick" d={own.map(tick).join('')} />
         </g>
       ))}
-      <g class="needle" style={{ transform: `rotate(${turns}turn)` }}>
-        <path d={`M0 -84V${-RADIUS}`} />
-        <circle cy={-RADIUS} r={8} />
-      </g>
+      {!isHome && (
+        <g class="needle" style={{ transform: `rotate(${turns}turn)` }}>
+          <path d={`M0 -84V${-RADIUS}`} />
+          <circle cy={-RADIUS} r={8} />
+        </g>
+      )}
       <text class="title" y={2}>
         Group {point.group}
       </text>
       <text class="note" y={26}>
-        the key is at {percent}
+        {isHome ? 'the key is not spread' : `the key is at ${percent}`}
       </text>
     </svg>
   );

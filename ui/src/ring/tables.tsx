@@ -44,13 +44,16 @@ function roleOf(node: number, group: GroupPlace, view: ClusterView): keyof typeo
 
 interface GroupTableProps {
   readonly arcs: readonly Arc[];
+  /** It has no arcs. Null: there is none. */
+  readonly homeGroup: number | null;
   /** Null in a preview. */
   readonly placement: GroupsView | null;
   readonly loads: ReadonlyMap<number, Load>;
   readonly view: ClusterView;
 }
 
-export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
+export function GroupTable({ arcs, homeGroup, placement, loads, view }: GroupTableProps) {
+  const home: [number, Arc[]][] = homeGroup === null ? [] : [[homeGroup, []]];
   const nodes = placement === null ? [] : view.nodes.map(({ node }) => node);
   const span = placement && <small>load of the last {duration(LOAD_SPAN_MS)}</small>;
   return (
@@ -59,7 +62,7 @@ export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
         <table class="figures group-roles">
           <Head columns={[...FIGURES, ...nodes.map((node) => `Node ${node}`)]} />
           <tbody>
-            {byGroup(arcs).map(([id, own]) => {
+            {[...home, ...byGroup(arcs)].map(([id, own]) => {
               const share = own.reduce((sum, { from, to }) => sum + to - from, 0);
               const group = placement?.groups.find((each) => each.id === id);
               const load = group && loads.get(id);
@@ -71,7 +74,7 @@ export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
                     </span>
                     {group?.isAvailable === false && <small> no leader</small>}
                   </th>
-                  <td>{percent(share, 1)}</td>
+                  <td>{id === homeGroup ? 'home' : percent(share, 1)}</td>
                   <td>{count(group?.keys ?? null)}</td>
                   <td>{group ? size(group.bytes) : NONE}</td>
                   <td>{group ? fillOf(view, group.id) : NONE}</td>

@@ -162,3 +162,12 @@ fn the_ring_finds_the_owners_of_the_corpus() {
         }
     }
 }
+
+#[test]
+fn spread_prefixes_give_the_groups_of_the_corpus() {
+    for it in vectors("spread") {
+        let [rules, key] = ["rules", "key"].map(|name| it[name].as_str().unwrap());
+        let ring = crate::ring::Ring::new(4, rules.as_bytes());
+        assert_eq!(it["of4"], ring.owner_of(ring.point_of(key.as_bytes())), "{key}");
+    }
+}

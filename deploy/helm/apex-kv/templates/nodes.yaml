@@ -88,6 +88,9 @@ spec:
             {{- with get (.Values.settings | default dict) "tag-patterns" }}
             - { name: APEX_TAG_PATTERNS, value: {{ include "apex-kv.setting" . | quote }} }
             {{- end }}
+            {{- with get (.Values.settings | default dict) "spread-prefixes" }}
+            - { name: APEX_SPREAD_PREFIXES, value: {{ include "apex-kv.setting" . | quote }} }
+            {{- end }}
             - { name: APEX_TLS, value: {{ .Values.tls.mode }} }
             - { name: APEX_TLS_CERT, value: /etc/apex-kv/tls.crt }
             - { name: APEX_TLS_KEY, value: /etc/apex-kv/tls.key }

@@ -30,6 +30,15 @@ export type Find = (words: readonly string[], level: number) => Found;
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
 const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL', 'SWAPDB'];
 
+/** Whether the command lists keys in the home group, and cannot match a spread one. */
+function staysHome({ spreadElsewhere }: Draft, [name, first = '', ...options]: string[]): boolean {
+  const match = options.findLast((_, at) => at % 2 === 1 && upper(options[at - 1]) === 'MATCH');
+  const pattern = { KEYS: first, SCAN: match }[upper(name)] ?? '*';
+  const literal = /^(?:\\.|[^*?[])*/s.exec(pattern)![0].replace(/\\(.)/gs, '$1');
+  const start = upper(name) === 'RANGE' ? first : literal;
+  return spreadElsewhere?.every((it) => !it.startsWith(start) && !start.startsWith(it)) === true;
+}
+
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 
 /** Where the workloads put a wrong number of keys before real keys. */
@@ -119,8 +128,13 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     checkAllowed(draft, found, words);
     if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
     const isForeign = keysIn(words, draft.level).some((key) => !draft.owns(key));
-    if (isForeign || (draft.isSplit && ON_ALL_KEYS.includes(found.name))) {
-      fail('Script attempted to access a non local key in a cluster node');
+    if (
+      isForeign ||
+      (draft.isSplit && ON_ALL_KEYS.includes(found.name) && !staysHome(draft, words))
+    ) {
+      const { spreadPrefixes } = draft.settings.named;
+      const why = `. The keys that start with ${spreadPrefixes} are spread over other groups than the rest`;
+      fail(`Script attempted to access a non local key in a cluster node${spreadPrefixes && why}`);
     }
     if (found.isWrite && !hasWritten) draft.request.hasMargin ||= found.frees;
     hasWritten ||= found.isWrite;

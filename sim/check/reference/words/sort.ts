@@ -23,7 +23,8 @@ function checkPattern(draft: Draft, option: string, pattern: string): void {
   if (draft.level < SINCE.moreKeyCommands && (option === 'BY' ? namesKeys : pattern !== '#')) {
     refuse('is not supported with a pattern. Read the other keys in a script.');
   }
-  if (namesKeys && draft.isSplit) refuse('denied with several groups.');
+  if (namesKeys && draft.isSplit && draft.spreadElsewhere === null)
+    refuse('denied with several groups.');
   if (namesKeys && RIGHTS.get(draft.request.rights) === 'keys') {
     refuse('denied due to insufficient ACL permissions.');
   }
@@ -52,8 +53,17 @@ function optionsIn(draft: Draft, words: string[], mayStore: boolean) {
   return { ...options, gets: gets.length > 0 ? gets : ['#'], target };
 }
 
+const partsOf = (pattern: string) => /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
+
+/** Every element counts, also one that LIMIT leaves out. */
+function checkOwned(draft: Draft, pattern: string, elements: readonly string[]): void {
+  const [, before, after] = partsOf(pattern);
+  if (before === undefined || elements.every((it) => draft.owns(before + it + after))) return;
+  fail('a pattern of SORT names a key that spread-prefixes places in another group');
+}
+
 function lookUp(draft: Draft, pattern: string, element: string): string | null {
-  const [, before, after, field] = /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
+  const [, before, after, field] = partsOf(pattern);
   if (before === undefined) return pattern === '#' ? element : null;
   const key = before + element + after;
   const value = draft.find(key)?.value ?? null;
@@ -82,6 +92,7 @@ const sort =
     const sign = options.order === 'DESC' ? -1 : 1;
     const type = typeOf(draft.find(key)?.value ?? '');
     let elements = elementsAt(draft, key, type);
+    for (const pattern of isKept ? gets : [by, ...gets]) checkOwned(draft, pattern, elements);
     const isUnordered = isKept && type === 'set';
     const isForced = isUnordered && (target !== null || draft.isInScript);
     if (isForced || (!isKept && isAlpha)) {

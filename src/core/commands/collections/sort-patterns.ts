@@ -23,13 +23,19 @@ export function hasStar(args: Arguments, word: number): boolean {
   return false;
 }
 
+/** The bytes before the star of the pattern in `word`, with which all its keys start. */
+export function prefixOf(args: Arguments, word: number): Uint8Array {
+  const pattern = args.view(word);
+  return pattern.subarray(0, pattern.indexOf(STAR));
+}
+
 /** Why this option cannot have a pattern, or null. Neither routing nor the node's check sees its keys. */
 export function refusalOf(option: 'BY' | 'GET', keys: KeySpace): string | null {
   const start = `ERR ${option} option of SORT`;
   if (keys.level < SINCE.moreKeyCommands) {
     return `${start} is not supported with a pattern. Read the other keys in a script.`;
   }
-  if (!keys.isOnlyGroup) return `${start} denied with several groups.`;
+  if (!keys.isHome) return `${start} denied with several groups.`;
   return keys.mayReadAll ? null : `${start} denied due to insufficient ACL permissions.`;
 }
 
@@ -57,8 +63,31 @@ export class Patterns {
     if (this.#args.is(word, '#')) return element;
     const keys = this.#keys;
     const pattern = this.#args.view(word);
-    keys.charge(WORK.KEY / 4 + pattern.length + element.bytes);
-    keys.spend(2 * WORK.KEY);
+    const bytes = this.#keyFor(pattern, element);
+    if (bytes === null) return null;
+    const arrow = bytes.length + 1 - element.bytes;
+    const name = this.#name;
+    name.begin(bytes);
+    name.push(0, bytes.length);
+    const type = keys.typeOf(name, 0);
+    if (arrow === pattern.length) {
+      return type === TYPE.STRING ? spanOf(keys.bytes(keys.anyKey(name, 0))) : null;
+    }
+    const hash = type === TYPE.HASH ? keys.collection(name, 0, HASH) : null;
+    const fields = hash?.expiring ?? hash?.cells;
+    return fields?.find(spanOf(pattern.subarray(arrow + 2))) ? fields.value : null;
+  }
+
+  /** Whether the pattern in `word` gives a key of another group for an element. */
+  leavesGroup(word: number, element: Span): boolean {
+    const key = this.#keyFor(this.#args.view(word), element);
+    return key !== null && !this.#keys.holdsKey(key);
+  }
+
+  /** Null: the pattern has no star, or the name would be too long for a key. */
+  #keyFor(pattern: Uint8Array, element: Span): Uint8Array | null {
+    this.#keys.charge(WORK.KEY / 4 + pattern.length + element.bytes);
+    this.#keys.spend(2 * WORK.KEY);
     const star = pattern.indexOf(STAR);
     const arrow = arrowIn(pattern, star);
     const nameBytes = arrow - 1 + element.bytes;
@@ -68,15 +97,6 @@ export class Patterns {
     bytes.set(pattern.subarray(0, star));
     bytes.set(viewOf(element), star);
     bytes.set(pattern.subarray(star + 1, arrow), star + element.bytes);
-    const name = this.#name;
-    name.begin(bytes);
-    name.push(0, nameBytes);
-    const type = keys.typeOf(name, 0);
-    if (arrow === pattern.length) {
-      return type === TYPE.STRING ? spanOf(keys.bytes(keys.anyKey(name, 0))) : null;
-    }
-    const hash = type === TYPE.HASH ? keys.collection(name, 0, HASH) : null;
-    const fields = hash?.expiring ?? hash?.cells;
-    return fields?.find(spanOf(pattern.subarray(arrow + 2))) ? fields.value : null;
+    return bytes;
   }
 }

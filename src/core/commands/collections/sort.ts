@@ -1,4 +1,5 @@
 /** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (sort-patterns.ts). */
+import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
@@ -19,11 +20,13 @@ import {
 import { readingWork, readLoosely } from '../zsets/scores.ts';
 import { memberOf, orderedOf } from '../zsets/sorted-set.ts';
 import { type Cells, EMPTY, type Job, type Span, TYPE } from './collection.ts';
-import { hasStar, Patterns, refusalOf } from './sort-patterns.ts';
+import { hasStar, Patterns, prefixOf, refusalOf } from './sort-patterns.ts';
 import { Sorter } from './sorter.ts';
 import { LIST, SET, ZSET } from './types.ts';
 import { ALL_CELLS_COSTLY } from './words.ts';
 
+const PREFIXED_WORDS_MAX = 1024;
+const SPREAD_KEY = 'ERR a pattern of SORT names a key that spread-prefixes places in another group';
 const NOT_NUMBERS = "ERR One or more scores can't be converted into double";
 /** Redis refuses smaller weights. Valkey takes them, so a group that follows must too. */
 const NORMAL_MIN = 2.2250738585072014e-308;
@@ -216,6 +219,42 @@ function storedOrder({ cells, current }: Elements): Order {
   };
 }
 
+/** The words that are patterns with a star. A BY that does not sort reads no keys. */
+function patternWords(args: Arguments, { by, isSorting }: Options, gets: readonly number[]) {
+  return [...(by > 0 && isSorting ? [by] : []), ...gets.filter((word) => hasStar(args, word))];
+}
+
+/** Routing calls this outside any budget. So a SORT of very many words counts as one that may read any key. */
+function keyPrefixes(args: Arguments): Uint8Array[] {
+  if (args.count > PREFIXED_WORDS_MAX) return [new Uint8Array(0)];
+  const gets: number[] = [];
+  const options = readOptions(args, true, gets);
+  return patternWords(args, options, gets).map((word) => prefixOf(args, word));
+}
+
+/**
+ * In the home group: whether a pattern names a spread key for some element. The reply cannot become
+ * an error once it has begun, so this is checked first.
+ */
+function* namesSpreadKey(
+  args: Arguments,
+  words: readonly number[],
+  { cells, current }: Elements,
+  keys: KeySpace,
+): Generator<void, boolean, void> {
+  const patterns = new Patterns(args, keys);
+  for (const word of words) {
+    keys.charge(WORK.KEY / 4 + args.bytes[word]!);
+    if (keys.isDue) yield;
+    if (keys.holdsPrefix(prefixOf(args, word))) continue;
+    for (let has = cells.seek(0); has; has = cells.next()) {
+      if (patterns.leavesGroup(word, current())) return true;
+      if (keys.isDue) yield;
+    }
+  }
+  return false;
+}
+
 const sort = (mayStore: boolean): Run =>
   function* (args, keys, out): Job {
     const gets: number[] = [];
@@ -224,6 +263,10 @@ const sort = (mayStore: boolean): Run =>
     if (fault !== null) return out.error(fault);
     const elements = elementsOf(args, keys);
     if (elements === null) return out.error(WRONG_TYPE_TEXT);
+    if (options.firstPattern !== null && !keys.isOnlyGroup) {
+      const words = patternWords(args, options, gets);
+      if (yield* namesSpreadKey(args, words, elements, keys)) return out.error(SPREAD_KEY);
+    }
     const { cells, isSet } = elements;
     const { isSorting, offset, limit, target } = options;
     const patterns = new Patterns(args, keys);
@@ -258,6 +301,7 @@ const OPTIONS = 'key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | 
 const TRAITS = {
   cost: 'cells',
   portion: ALL_CELLS_COSTLY,
+  keyPrefixes,
   needsOneGroup: (args: Arguments) => readOptions(args, true).firstPattern !== null,
 } as const;
 

@@ -102,11 +102,13 @@ export const isOfOtherApi = (record: Pick<FollowRecord, 'api'>, api: MovedApi): 
 const status: Run = (_, keys, out) => {
   const { group } = keys;
   const { api, ...record } = recordIn(keys);
+  const { spreadPrefixes } = group.settings.named;
   const fields = Object.entries({
     ...record,
     empty: Number(group.isEmpty),
     groups: group.settings.groupCount,
     tagPatterns: group.settings.named.tagPatterns,
+    ...(spreadPrefixes !== '' && { spreadPrefixes }),
     quota: group.settings.quotaBytes,
     time: Math.floor(keys.clockMs),
     ...(keys.level >= SINCE.standby && {

@@ -91,7 +91,7 @@ export const RANGE_COMMANDS = commands('index', SINCE.ranges, [
   ['RANGE prefix [FROM key] [AFTER key] [TO key] [BEFORE key] [REV] [LIMIT count] [KEYSONLY] ' +
     '[WITHCOUNT]', -2, READS | SPANS_KEYS, NO_KEY, range,
     'Returns a page of the keys with an indexed prefix, in order',
-    { split: 'by-prefix', merge: 'pages', cost: 'page', scope: 'prefix' }],
+    { split: 'by-prefix', merge: 'pages', cost: 'page', scope: 'prefix', keyPrefixes: (args) => [args.view(1)] }],
   ['INDEX|ADD prefix', 3, ADMIN | FREES, NO_KEY, add, 'Indexes the keys with a prefix, so that RANGE can read them in order', { split: 'to-all' }],
   ['INDEX|REMOVE prefix', 3, ADMIN | FREES, NO_KEY, remove, 'Removes an index. Its keys stay', { split: 'to-all' }],
   ['INDEX|LIST', 2, ADMIN | READS, NO_KEY, list,

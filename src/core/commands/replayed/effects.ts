@@ -13,7 +13,12 @@ export type Words = readonly (Uint8Array | string | number | bigint)[];
  */
 type Steps = Generator<readonly [string, Uint8Array, ...string[]], Words[], Uint8Array | null>;
 
-type GroupOf = (key: Uint8Array) => number;
+/** Where the target cluster places keys. */
+export interface KeyPlaces {
+  groupOf(key: Uint8Array): number;
+  /** A name that starts with this text reaches the key's group with some tag after it. */
+  startOf(key: Uint8Array): string;
+}
 
 export interface Effect {
   /** The key that changes. */
@@ -31,7 +36,7 @@ export function keyWordsOf({ command, args }: Change): number[] {
 }
 
 /** Null: only the source knows, as for a script. The stream has only commands that took effect. */
-export function effectsOf(change: Change, groupOf: GroupOf): Effect[] | null {
+export function effectsOf(change: Change, places: KeyPlaces): Effect[] | null {
   const { args, command, database } = change;
   const [one, two] = [args.view(1), args.view(2)];
   const plain = (key: Uint8Array, ...words: Words): Effect => ({
@@ -76,9 +81,9 @@ export function effectsOf(change: Change, groupOf: GroupOf): Effect[] | null {
       ];
     }
     case 'stores-first':
-      return [computing(change, keyWordsOf(change)[0]!, groupOf)];
+      return [computing(change, keyWordsOf(change)[0]!, places)];
     case 'stores-last':
-      return [computing(change, keyWordsOf(change).at(-1)!, groupOf)];
+      return [computing(change, keyWordsOf(change).at(-1)!, places)];
   }
 }
 
@@ -93,17 +98,18 @@ function copying(from: Uint8Array, key: Uint8Array, database: number): Effect {
 }
 
 /** The command runs in its target's group, on copies of the other groups' keys that it removes again. */
-function computing(change: Change, target: number, groupOf: GroupOf): Effect {
+function computing(change: Change, target: number, { groupOf, startOf }: KeyPlaces): Effect {
   const { args, database } = change;
   const key = args.view(target);
   const foreign = keyWordsOf(change).filter((word) => groupOf(args.view(word)) !== groupOf(key));
   function* steps(): Steps {
+    const start = startOf(key);
     let tag = 0;
-    while (groupOf(asciiBytes(`{${tag}}`)) !== groupOf(key)) tag++;
+    while (groupOf(asciiBytes(`${start}{${tag}}`)) !== groupOf(key)) tag++;
     const words: Words[number][] = wordsOf(args);
     const copies: Words[] = [];
     for (const word of foreign) {
-      words[word] = `{${tag}}\0follow:${word}`;
+      words[word] = `${start}{${tag}}\0follow:${word}`;
       const value = yield ['DUMP', args.view(word)];
       if (value !== null) copies.push(['RESTORE', words[word], 0, value]);
     }

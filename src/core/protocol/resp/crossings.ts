@@ -10,9 +10,22 @@ export interface Crossing {
   count: number;
 }
 
+/** A node keeps a bit for each. */
+export const CANDIDATES_MAX = 30;
+
+export interface CrossingRules {
+  /** For both, null stands for the cluster's own setting. */
+  readonly tagPatterns: string | null;
+  readonly spreadPrefixes: string | null;
+  /** Prefixes for which the caller wants to know whether they could be spread. */
+  readonly candidates: readonly string[];
+}
+
 export interface CrossingCounter {
-  /** Null stands for the cluster's own patterns. False: the cluster has not just one group. */
-  start(forMs: number, tagPatterns: string | null): boolean;
+  /** False: the cluster has not just one group. */
+  start(forMs: number, rules: CrossingRules): boolean;
+  /** The candidates whose keys some request has combined with others. Null: there are no candidates. */
+  readonly combined: readonly string[] | null;
   readonly requests: number;
   readonly kinds: ReadonlyMap<string, Crossing>;
   /** The requests for whose kind there was no room. */

@@ -31,7 +31,7 @@ import {
 } from '../../script-engine.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import type { KeyOwners, StoreState } from '../state.ts';
+import type { StoreState } from '../state.ts';
 import { namesMissingLongKey } from '../transactions/long-keys.ts';
 import { RUN } from '../transactions/progress.ts';
 import { beginSteps, runSteps } from '../transactions/run.ts';
@@ -39,6 +39,7 @@ import { type Callable, findCallable, UNKNOWN } from './callable.ts';
 import type { EffectsReader, EffectsWriter } from './effects.ts';
 import { Fuel } from './fuel.ts';
 
+const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 const NONE = new Uint8Array(0);
 /** These two bound the memory of a long script: the words and steps of its commands, and its draft. */
 export const SENT_BYTES_MAX = TX_WORK_BYTES_MAX;
@@ -65,7 +66,6 @@ export class Host implements ScriptHost {
   /** Takes the replies of replayed commands, which nobody reads. */
   readonly #unread = new RespWriter();
   #sentBytes = 0;
-  #ring: KeyOwners | null = null;
   /** The running command: the rest of it, or the reply of its steps. */
   #job: Job | null = null;
   #reply: Reply | null = null;
@@ -219,16 +219,23 @@ export class Host implements ScriptHost {
     const { observer } = this.#state.config.scripts;
     if (observer?.isOn) observer.noteScriptCommand(command, words);
     if (this.#state.settings!.groupCount === 1 || this.#staysInGroup(command, words)) return null;
-    return 'ERR Script attempted to access a non local key in a cluster node';
+    const { spreadPrefixes } = this.#state.settings!.named;
+    if (spreadPrefixes === '') return NOT_LOCAL;
+    return `${NOT_LOCAL}. The keys that start with ${spreadPrefixes} are spread over other groups than the rest`;
   }
 
   #staysInGroup(command: Callable, words: Arguments): boolean {
-    const { settings, config } = this.#state;
-    this.#ring ??= config.scripts.ringOf(settings!);
-    const ring = this.#ring;
+    const { config, scratch } = this.#state;
+    const { call } = scratch.transaction;
+    if (command.split === 'at-home') return call.isHome;
+    if (hasFlag(command, COMMAND.SPANS_KEYS)) {
+      const prefixes = call.isHome ? command.keyPrefixes?.(words) : undefined;
+      return prefixes?.every((prefix) => call.holdsPrefix(prefix)) === true;
+    }
+    const { ring } = call;
     const isForeign = ({ source, at, bytes }: Arguments, word: number): boolean =>
       ring.ownerOf(source, at[word]!, at[word]! + bytes[word]!) !== config.group;
-    return !hasFlag(command, COMMAND.SPANS_KEYS) && !someKey(command, words, isForeign);
+    return !someKey(command, words, isForeign);
   }
 
   #beginRecorded(command: Callable, words: Arguments, out: RespWriter): number {

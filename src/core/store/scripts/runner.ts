@@ -213,7 +213,6 @@ export class ScriptRunner implements Scripts {
 
   /** Applies the script's flags, and runs it. So far its seed is a hash of its name. */
   #start(flags: number, isReadOnly: boolean, out: RespWriter): void {
-    const { groupCount } = this.#state.settings!;
     const host = this.#host;
     const { call, list } = this.#context;
     // The hash depends on the table seed, and the offset tells the scripts of an entry apart.
@@ -224,7 +223,7 @@ export class ScriptRunner implements Scripts {
     host.rights = this.#context.list.rights;
     const { observer } = this.#state.config.scripts;
     if ((flags & SCRIPT_FLAG.NO_CLUSTER) !== 0 && observer?.isOn) observer.noteNoCluster();
-    if (groupCount > 1 && (flags & SCRIPT_FLAG.NO_CLUSTER) !== 0) {
+    if ((flags & SCRIPT_FLAG.NO_CLUSTER) !== 0 && !call.isHome) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     } else if (isReadOnly && flags !== 0 && (flags & SCRIPT_FLAG.NO_WRITES) === 0) {
       out.error('ERR Can not execute a script with write flag using *_ro command.');

@@ -22,14 +22,14 @@ import { Payload } from '../../commands/steps.ts';
 import { digestOf } from '../../commands/strings/digests.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { CATALOG, DATABASES } from '../../types.ts';
+import { CATALOG, DATABASES, HOME_GROUP } from '../../types.ts';
 import { idOf } from '../cache/use-counts.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { DraftGroup } from '../restore.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ReadKeys } from '../scripts/read-keys.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
-import type { StoreState } from '../state.ts';
+import type { KeyOwners, StoreState } from '../state.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { DraftMessages } from './draft-messages.ts';
@@ -89,6 +89,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   /** The first `allocate` of each request gets it. A new array would cost more than filling it. */
   #spare = NONE;
   #isSpareFree = false;
+  #ring: KeyOwners | null = null;
   readonly #draft: Draft;
 
   constructor(args: Arguments, draft: Draft) {
@@ -118,6 +119,26 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get isOnlyGroup(): boolean {
     return this.state.settings!.groupCount === 1;
+  }
+
+  /** The settings that shape the ring never change. */
+  get ring(): KeyOwners {
+    this.#ring ??= this.state.config.scripts.ringOf(this.state.settings!);
+    return this.#ring;
+  }
+
+  get isHome(): boolean {
+    if (this.isOnlyGroup) return true;
+    const { settings, config } = this.state;
+    return settings!.named.spreadPrefixes !== '' && config.group === HOME_GROUP;
+  }
+
+  holdsKey(key: Uint8Array): boolean {
+    return this.isOnlyGroup || this.ring.ownerOf(key, 0, key.length) === this.state.config.group;
+  }
+
+  holdsPrefix(bytes: Uint8Array): boolean {
+    return this.isOnlyGroup || this.ring.groupOfPrefix(bytes) === this.state.config.group;
   }
 
   get isFollowing(): boolean {

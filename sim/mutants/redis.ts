@@ -165,4 +165,33 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
       },
     ],
   },
+  {
+    id: 'RESP14',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a node gives up the outcomes of forwarded writes as soon as it begins to close',
+    edits: [
+      { file: OUTCOMES, find: 'isAboutToStop(node) &&', replace: 'node.stopping !== null &&' },
+    ],
+  },
+  {
+    id: 'RESP15',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a closing node refuses the parked part of a split write',
+    edits: [
+      {
+        file: 'src/node/lifecycle/stopping.ts',
+        find: 'if (isAboutToStop(node)) refuseParked(node);',
+        replace: 'if (node.stopping !== null) refuseParked(node);',
+      },
+    ],
+  },
+  {
+    id: 'RESP16',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a follower refuses Redis clients while a transfer fills its window',
+    edits: [{ file: 'src/node/forwarding/to-leader.ts', find: ' && !mustWait) {', replace: ') {' }],
+  },
 ]);

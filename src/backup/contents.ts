@@ -216,9 +216,12 @@ export function settingsOf(state: StoreState): Assignment[] {
   return assignmentsIn(values).filter(([{ level }]) => level <= settings.featureLevel);
 }
 
-/** The settings that have a default, and differ from it. */
+/** The settings that have a default, and differ from that of a new and of an upgraded cluster. */
 export const unusualSettingsOf = (state: StoreState): Assignment[] =>
-  settingsOf(state).filter(([{ usual }, value]) => !isSameValue(value, usual ?? value));
+  settingsOf(state).filter(
+    ([{ usual, initial }, value]) =>
+      ![usual ?? value, initial].some((it) => isSameValue(value, it)),
+  );
 
 /** The lines of the catalog's record. None: the cluster never had users. */
 export function usersOf(state: StoreState, name = USERS_RECORD): string[] {

@@ -140,7 +140,7 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
   },
   {
     id: 'RESP12',
-    tier: 2,
+    tier: 'directed',
     violates: ['LIN'],
     note: 'a write in doubt is answered with LOADING',
     edits: [

@@ -278,6 +278,9 @@ async function fullStore(machines: Machines): Promise<void> {
   assert.match(status, / 86 % .*QUOTA_NEARLY_FULL.*EVICTION_SCOPE_EMPTY/);
   await grow(2 ** 20);
   await expect(doctor, [scope, ['STORE_FULL', null, /100 %/]]);
+  // An upgraded cluster has this value.
+  await output([LAUNCHER, 'config', 'set', 'outage-reply', 'clusterdown', addressOf(7)]);
+  await expect(doctor, [scope, ['STORE_FULL', null, /./], ['OUTAGE_REPLY_OLD', null, /Celery/]]);
   await machines.end([7], 'SIGKILL');
 }
 

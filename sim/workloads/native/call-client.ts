@@ -16,6 +16,7 @@ import { violate } from '../../check/online/violate.ts';
 import type { Answer } from '../../check/reference/answer.ts';
 import { textIn } from '../../check/reference/commands.ts';
 import type { Stream } from '../../world/streams.ts';
+import { BLOOM_CALLS } from '../draws/calls/bloom.ts';
 import { COMBINED_CALLS } from '../draws/calls/combined.ts';
 import { FIELD_CALLS } from '../draws/calls/hashes.ts';
 import { TYPE_CALLS } from '../draws/calls/index.ts';
@@ -45,9 +46,15 @@ const ACKNOWLEDGING_PERMILLE = 100;
 /** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
 /** Of the clients that have no other favourite. */
 const FIELDS_PERMILLE = 700;
+const BLOOM_PERMILLE = 300;
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
-const BUSY_FAVOURITES: readonly (Favourite | null)[] = [RANGE_CALLS, FIELD_CALLS, COMBINED_CALLS];
+const BUSY_FAVOURITES: readonly (Favourite | null)[] = [
+  BLOOM_CALLS,
+  RANGE_CALLS,
+  FIELD_CALLS,
+  COMBINED_CALLS,
+];
 
 interface Call {
   readonly drawn: DrawnCall;
@@ -97,6 +104,15 @@ export class CallClient {
       cluster.world.streams.stream('fields').permille(FIELDS_PERMILLE)
     ) {
       this.#favourite = this.#stream.pick([FIELD_CALLS, COMBINED_CALLS]);
+    }
+    const hasFilters = cluster.config.node.settings.featureLevel >= SINCE.bloomFilters;
+    const isFree = !this.#isGrowing && !this.#wantsIndex;
+    if (
+      hasFilters &&
+      isFree &&
+      cluster.world.streams.stream('bloom-filters').permille(BLOOM_PERMILLE)
+    ) {
+      this.#favourite = BLOOM_CALLS;
     }
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());

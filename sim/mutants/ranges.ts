@@ -16,6 +16,32 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'SEARCH1',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'a search index keeps the terms that a document has lost',
+    edits: [
+      {
+        file: 'src/core/store/search/update.ts',
+        find: 'if (!terms.has(term)) tree.delete',
+        replace: 'if (terms.size === 0) tree.delete',
+      },
+    ],
+  },
+  {
+    id: 'SEARCH2',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'a search index does not follow the expiry of fields',
+    edits: [
+      {
+        file: 'src/core/store/expire-fields.ts',
+        find: 'if (state.search.isUsed &&',
+        replace: 'if (state.search.isBusy &&',
+      },
+    ],
+  },
+  {
     id: 'LEASE1',
     tier: 2,
     violates: ['SMS', 'LIN'],

@@ -6,6 +6,7 @@ import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { hasPagesToTidy } from '../../src/core/store/collections/garbage.ts';
+import { hasSearchWork } from '../../src/core/store/search/background.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
 import { type Group, isLeading } from '../../src/node/group.ts';
@@ -28,7 +29,8 @@ const DUE_SOON_MS = 5_000;
  */
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
-  const hasPageWork = hasPagesToTidy(group.store) || group.store.indexes.isBuilding;
+  const hasPageWork =
+    hasPagesToTidy(group.store) || group.store.indexes.isBuilding || hasSearchWork(group.store);
   if (hasPageWork && node.space.level !== 'exhausted') return true;
   const stamp = stampOf(node, group);
   const soonMs = stamp > group.store.logTime ? DUE_SOON_MS : 0;

@@ -27,6 +27,7 @@ import { Scenario } from '../scenarios/scenario.ts';
 import { startCombinedFeatures } from '../workloads/entries/combined-features.ts';
 import { EdgeCaseCommands } from '../workloads/entries/edge-case-commands.ts';
 import { ExpiringKeys } from '../workloads/entries/expiring-keys.ts';
+import { startSearchIndexes } from '../workloads/entries/search-indexes.ts';
 import { EtcdClients } from '../workloads/etcd/clients.ts';
 import { Bursts } from '../workloads/native/bursts.ts';
 import { CallClient } from '../workloads/native/call-client.ts';
@@ -313,6 +314,7 @@ class Run {
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#edgeCases.startScripts();
     startCombinedFeatures(this.#cluster, () => this.#nemesis.isOver);
+    startSearchIndexes(this.#cluster, () => this.#nemesis.isOver);
     this.#bursts.start(this.#config.workload.burstMs);
     for (const workload of this.#workloads) workload.start();
     this.#malformed.start(this.#config.workload.rudeMs);

@@ -156,6 +156,8 @@ const FIRST_LEVELS = {
   movesByApi: 7,
   /** A standby needs no more quota than its source. */
   standbyMargin: 7,
+  /** Search indexes, and the commands `FT.*`. */
+  search: 7,
   /** Valkey's rule `alldbs`. */
   valkeyRules: 7,
   /** Followers replay the effects of scripts instead of running their Lua. */

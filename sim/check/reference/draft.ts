@@ -10,11 +10,13 @@ import { isEvicting, limitOf } from './eviction.ts';
 import { matchesGlob } from './glob.ts';
 import { scanned, startOf } from './indexes.ts';
 import {
+  CATALOG,
   DATABASES,
   endOf,
   type KeySpace,
   NEVER,
   type Place,
+  SEARCH_RECORD,
   type StoredKey,
   type Value,
 } from './key-space.ts';
@@ -180,6 +182,14 @@ export class Draft {
     return this.find(key, database)?.value as string | undefined;
   }
 
+  /** The same when the request began. */
+  textBefore(key: string, database: number): string | undefined {
+    const first = this.#changes.find((it) => it.database === database && it.key === key);
+    return first === undefined
+      ? this.text(key, database)
+      : (first.old?.value as string | undefined);
+  }
+
   hashOf(key: string): bigint {
     return this.#before.keys.hashOf(key);
   }
@@ -241,6 +251,7 @@ export class Draft {
       for (const key of [...keys.keys()]) this.#change(database, key, null);
       this.ended.length = length;
     }
+    if (scope === 'all' || this.database === 0) this.remove(SEARCH_RECORD, CATALOG);
   }
 
   /** The deadline in log time, for a duration or for a time by the clocks. */

@@ -11,6 +11,7 @@ export const DATABASES = 16;
 const TABLES = 18;
 export const CATALOG = 16;
 export const INDEXES_RECORD = 'indexes';
+export const SEARCH_RECORD = 'search';
 export const KEY_OVERHEAD = 64;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */
@@ -73,6 +74,7 @@ export interface Place {
 export class KeySpace {
   /** All fields include expired keys that are not yet removed. */
   size = 0;
+  /** It includes what search.ts has last counted for the search indexes. */
   logicalBytes = 0;
   /** Only of the strings. witness.ts has the rest. */
   readonly digest = new Sum();
@@ -140,7 +142,8 @@ export class KeySpace {
       keys.set(key, stored);
       this.size++;
       // An index has pages too.
-      this.hasHadCollections ||= database === CATALOG && key === INDEXES_RECORD;
+      this.hasHadCollections ||=
+        database === CATALOG && [INDEXES_RECORD, SEARCH_RECORD].includes(key);
       this.logicalBytes += this.#countedOf(database, key, value);
       if (typeof value === 'string') {
         const element = this.#elementOf(database, key, value, stored);

@@ -33,6 +33,7 @@ import { Lease } from './lease.ts';
 import { databaseOf, isValidCommand, settingsAfter, ticketKeyOf } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
+import { ReferenceSearch } from './search.ts';
 import { ReferenceSessions } from './sessions.ts';
 import { record } from './trail.ts';
 import { runTransaction } from './transaction.ts';
@@ -59,6 +60,7 @@ export class ReferenceStore {
   readonly keys: KeySpace;
   readonly sessions: ReferenceSessions;
   readonly etcd: ReferenceEtcd;
+  readonly search: ReferenceSearch;
   settings: Settings;
   revision = 0;
   time = 0;
@@ -80,6 +82,7 @@ export class ReferenceStore {
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
     this.etcd = new ReferenceEtcd(this, expiredPerEntryMax);
+    this.search = new ReferenceSearch(this.keys);
     this.group = group;
     const ring = ringOf(settings);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
@@ -119,6 +122,10 @@ export class ReferenceStore {
     const draft = new Draft(this);
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
+    this.search.settle();
+    if (this.keys.logicalBytes < this.etcd.ceilingOfOthers(limitOf(this))) {
+      this.search.buildStep(this.#expiredPerEntryMax);
+    }
     this.etcd.endEntry();
     return draft.isChanged;
   }
@@ -232,6 +239,7 @@ export class ReferenceStore {
 
   #run(command: TextCommand): Answer {
     const { operation, value } = command;
+    this.search.settle();
     switch (operation) {
       case OPERATION.TRANSACTION: {
         if (this.isRestoring) return RESTORING;
@@ -290,12 +298,14 @@ export class ReferenceStore {
 
   /** Undoes the changes if they, their result or a script exceed a limit. */
   #withinLimits(draft: Draft, run: () => Answer, mayGrow = true): Answer {
+    this.search.recount();
     const before = this.#keyBytes();
     const catalogBefore = this.keys.bytesIn(CATALOG);
     const quotaBytes = limitOf(this);
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
+      if (draft.isChanged) this.search.recount();
       const { libraryBytes } = draft.request;
       const added = this.#keyBytes() + libraryBytes - before;
       if (!draft.isChanged || added <= 0 || draft.request.hasReturned) return result;

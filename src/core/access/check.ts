@@ -115,6 +115,7 @@ function allowsScope(rights: Rights, command: Row, args: Arguments, database: nu
   const { scope } = command;
   if (scope === 'prefix') return allowsPrefix(rights, database, args.view(command.keys[1] + 1));
   if (scope === 'libraries') return rights.allowsKeys(ACCESS.BOTH, EVERY_DATABASE, '');
+  if (scope === 'index') return true;
   // INFO has the same count.
   if (scope === 'count' || !hasFlag(command, COMMAND.SPANS_KEYS)) return true;
   if (scope === 'databases') {

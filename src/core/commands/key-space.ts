@@ -10,6 +10,7 @@ import type { Collection, CollectionType, Span } from './collections/collection.
 import type { KeyEvent } from './events.ts';
 import type { OrderedKeys } from './ranges/ordered-keys.ts';
 import type { Scripts } from './scripts.ts';
+import type { SearchSpace } from './search/definitions/search-space.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {
@@ -81,6 +82,7 @@ export interface KeySpace {
   readonly scripts: Scripts;
   readonly group: WholeGroup;
   readonly ordered: OrderedKeys;
+  readonly search: SearchSpace;
   readonly database: number;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;

@@ -205,10 +205,19 @@ export interface Traits {
    * - `to-all`: each group gets the whole command.
    * - `by-prefix`: the same, unless all keys with the prefix in word 1 lie in one group.
    * - `by-cursor`: the cursor in word 1 goes through one group after the other.
+   * - `by-index`: it runs in the group of the hash tag in a search index's name, or else in the home group.
    * - `by-group`: with CATALOG, it runs in the group that word 2 names.
    * - `at-home`: it names no key, and runs in the home group. Its `run` must check `keys.isHome`.
    */
-  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-group' | 'at-home' | null;
+  readonly split:
+    | 'by-key'
+    | 'to-all'
+    | 'by-prefix'
+    | 'by-cursor'
+    | 'by-index'
+    | 'by-group'
+    | 'at-home'
+    | null;
   /**
    * What the keys start with that it uses without naming them. If the home group has all such keys,
    * it runs the command alone, also in a transaction or a script.
@@ -268,6 +277,7 @@ export interface Traits {
    * - `count`: nothing, because it only counts keys.
    * - `database`: it writes only the keys of the selected database.
    * - `databases`: it reads and writes the keys of the databases that its words name.
+   * - `index`: nothing, because it checks the rights to the keys of a search index itself.
    * - `prefix`: the keys that start with the word after its own keys.
    * - `pattern`, `match`: the keys that word 1, or the option MATCH, can match.
    * - `channels`, `patterns`: the channels that its words name, or can match.
@@ -325,6 +335,7 @@ type Scope =
   | 'count'
   | 'database'
   | 'databases'
+  | 'index'
   | 'prefix'
   | 'pattern'
   | 'match'

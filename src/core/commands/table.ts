@@ -38,6 +38,7 @@ import { RANGE_COMMANDS } from './ranges/table.ts';
 import { REDELIVERY_COMMANDS } from './redelivery/table.ts';
 import { COMMAND, type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
+import { SEARCH_COMMANDS } from './search/table.ts';
 import { SETTING_COMMANDS } from './settings/general.ts';
 import { NOTIFICATION_COMMANDS } from './settings/notifications.ts';
 import { STREAM_COMMANDS } from './streams/table.ts';
@@ -85,6 +86,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...SORT_COMMANDS,
   ...LEASE_COMMANDS,
   ...RANGE_COMMANDS,
+  ...SEARCH_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...ETCD_AUTH_COMMANDS,

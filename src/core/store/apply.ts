@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → build an index → etcd's leases and history → free and seal pages → hash chain → applied index
+ *   → build indexes → etcd's leases and history → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -45,6 +45,7 @@ import { continueEtcdWrite, endEtcdEntry } from './etcd/write.ts';
 import { removeExpiredFields } from './expire-fields.ts';
 import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
+import { doSearchWork } from './search/background.ts';
 import {
   dropExcessValues,
   dropSilentValues,
@@ -158,14 +159,15 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  run.ending ??=
-    state.indexes.isBuilding || state.etcd !== null ? workAndEnd(state) : endEntry(state);
+  const hasWork = state.indexes.isBuilding || state.search.isBusy || state.etcd !== null;
+  run.ending ??= hasWork ? workAndEnd(state) : endEntry(state);
   return run.ending.next().done === true;
 }
 
 /** Once etcd's keys are used, they have pages. */
 function* workAndEnd(state: StoreState): Job {
   if (state.indexes.isBuilding) yield* state.indexes.build();
+  if (state.search.isBusy) yield* doSearchWork(state);
   if (state.etcd !== null) yield* endEtcdEntry(state.etcd);
   yield* endEntry(state);
 }
@@ -387,7 +389,7 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
   return sessions.time - session.lastUsedTime > settings!.sessionIdleMs;
 }
 
-/** Returns 0 at its end. After a hash it may pause. Call it again then, with what it has returned. */
+/** Returns 0 at its end. After a hash or an indexed key it may pause. Call it again then, with what it has returned. */
 function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
   const most = state.config.expiredPerEntryMax;
@@ -402,7 +404,7 @@ function removeExpiredKeys(state: StoreState, removedBefore: number): number {
     removed += fields || 1 + state.endedLeases.release();
     state.budget.spent += WORK.KEY;
     state.table = selected;
-    if (fields > 0 && state.budget.isSpent) return removed;
+    if ((fields > 0 || state.search.isUsed) && state.budget.isSpent) return removed;
   }
   return 0;
 }

@@ -17,6 +17,7 @@ import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
 import { loadFence } from './fence.ts';
 import { isReporting, reportRemoval, reportWrite } from './reports.ts';
+import { nameIn } from './search/cells.ts';
 import type { Session } from './sessions/sessions.ts';
 import type { StoreState } from './state.ts';
 import { TableIterator } from './table/iterator.ts';
@@ -145,19 +146,24 @@ export function noteDeleted(state: StoreState, key: ChangedKey): void {
 }
 
 /**
- * Makes the trees of the record located last garbage. No draft may have opened it. If it is a lease,
- * the caller must release its keys afterwards (ended-leases.ts).
+ * Makes the trees of the record located last garbage, and takes it out of the search indexes. No draft
+ * may have opened it. If it is a lease, the caller must release its keys afterwards (ended-leases.ts).
+ * `isReplaced`: a draft has already indexed the key's next value.
  */
-export function dropStoredTrees({ table, slab, pages, scratch, endedLeases }: StoreState): void {
+export function dropStoredTrees(state: StoreState, isReplaced = false): void {
+  const { table, slab, pages, scratch, endedLeases, search } = state;
   const { record } = scratch;
   if (table.typedKeys === 0 || table.address === 0) return;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   if (!record.isTyped) return;
+  const mayBeIndexed = search.isUsed && table.database === 0 && !isReplaced;
+  const name = mayBeIndexed ? nameIn(record.bytes, record) : null;
   if (record.bytes[record.valueAt] === TYPE.LEASE) endedLeases.noteStored(record);
   for (const root of rootsOfTyped(record.bytes, record.valueAt)) {
     dropTree(pages, root, table.database);
   }
   pages.commit();
+  if (name !== null) search.remove(name);
 }
 
 /**
@@ -188,7 +194,7 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
 /** Reports the located key, which has expired and is about to be overwritten. */
 export function noteExpired(state: StoreState, key: ChangedKey): void {
   state.expiredKeys++;
-  dropStoredTrees(state);
+  dropStoredTrees(state, true);
   reportRemoval(state, CHANGE.EXPIRE, key);
 }
 
@@ -220,6 +226,7 @@ export function replaceTables(state: StoreState, tables: Table[]): void {
   state.tables = tables;
   state.table = tables[0]!;
   state.indexes.load();
+  state.search.load();
   loadFence(state);
 }
 

@@ -12,6 +12,7 @@ import { checkFieldDeadlines } from './collections/check-deadlines.ts';
 import { Sum } from './digest.ts';
 import { checkEtcd } from './etcd/check.ts';
 import { checkIndexes } from './indexes/check.ts';
+import { checkSearchIndexes } from './search/check.ts';
 import { liveKeys, type StoreState } from './state.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from './table/blocks.ts';
 import { roomUnitsMax } from './table/large-records.ts';
@@ -36,10 +37,11 @@ export function checkWholeStore(state: StoreState): void {
     checkTrees(state);
     state.budget.exempt(() => checkFieldDeadlines(state));
     state.budget.exempt(() => checkIndexes(state));
+    state.budget.exempt(() => checkSearchIndexes(state));
     state.budget.exempt(() => checkEtcd(state));
   }
   for (const table of sealedTables(state)) {
-    let logicalBytes = 0;
+    let logicalBytes = table.database === PAGES ? state.search.bytes : 0;
     for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);
     assert(logicalBytes === table.logicalBytes, 'internal', 'logical bytes miscounted');
   }

@@ -6,6 +6,7 @@
  */
 import { getU16, getU32 } from '../../base/bytes.ts';
 import { WORK } from '../budget.ts';
+import { latin1 } from '../commands/arguments.ts';
 import { copyOf, ORDER, TYPE } from '../commands/collections/collection.ts';
 import { LEASE } from '../commands/collections/types.ts';
 import { revisionIn } from '../commands/leases.ts';
@@ -91,6 +92,8 @@ export class EndedLeases {
       const key = draft.find(name, 0, name.length, database);
       if (key.revision !== revision || key.type === TYPE.LEASE) continue;
       draft.remove(key);
+      // The request has indexed its keys before this.
+      if (database === 0 && this.#state.search.isUsed) this.#state.search.remove(latin1(name));
       draft.notifier?.endStep({ operation: TX.DELETE, expiry: EXPIRY.NONE });
     }
   }

@@ -6,9 +6,11 @@
  */
 import { assert } from '../../base/assert.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
+import { concernsIndexes } from './search/draft-search.ts';
 import type { StoreState } from './state.ts';
 import { hasPassed, readRecord } from './table/record.ts';
 import { commit } from './transactions/commit.ts';
+import { RUN } from './transactions/progress.ts';
 
 /** A field counts as one key, and one more for each so many bytes of its name. */
 const NAME_BYTES_PER_KEY = 1024;
@@ -33,6 +35,9 @@ export function removeExpiredFields(state: StoreState, most: number): number {
   let removed = 0;
   while (removed < most && fields.expiredCount > 0) {
     removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
+  }
+  if (state.search.isUsed && concernsIndexes(state, draft)) {
+    while (draft.searchSpace.index() === RUN.PAUSED);
   }
   assert(
     removed > 0 && commit(state, draft),

@@ -35,6 +35,7 @@ import type { QuotaRefusals } from './quota-refusals.ts';
 import type { ReadCursor } from './reads.ts';
 import type { RestoreView } from './restore.ts';
 import type { EntryEffects } from './scripts/entry-effects.ts';
+import { SearchIndexes } from './search/search-indexes.ts';
 import { Sessions } from './sessions/sessions.ts';
 import type { SnapshotFault } from './snapshot/format.ts';
 import type { SnapshotReader } from './snapshot/reader.ts';
@@ -171,6 +172,7 @@ export interface StoreState {
   readonly slab: Slab;
   readonly pages: Pages;
   readonly indexes: KeyIndexes;
+  readonly search: SearchIndexes;
   readonly endedLeases: EndedLeases;
   /** The logical bytes beyond which writes are refused. It follows from the state (cache/eviction.ts). */
   limitBytes: number;
@@ -325,7 +327,7 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
 const NO_SEED = '0000000000000000';
 
 /** The parts that refer to the whole state. */
-type Linked = 'pages' | 'indexes' | 'endedLeases';
+type Linked = 'pages' | 'indexes' | 'search' | 'endedLeases';
 
 export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
@@ -350,6 +352,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     slab,
     pages: null,
     indexes: null,
+    search: null,
     endedLeases: null,
     limitBytes: 0,
     etcdReserveBytes: 0,
@@ -384,6 +387,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
   };
   state.pages = new Pages(state as StoreState);
   state.indexes = new KeyIndexes(state as StoreState);
+  state.search = new SearchIndexes(state as StoreState);
   state.endedLeases = new EndedLeases(state as StoreState);
   return state as StoreState;
 }
@@ -442,7 +446,7 @@ export function liveKeys({ tables }: Tables): number {
   return keys;
 }
 
-/** Σ(key + value + 64): what the quota bounds. */
+/** Σ(key + value + 64), and the search indexes: what the quota bounds. */
 export function logicalBytes({ tables }: Tables): number {
   let bytes = 0;
   for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;

@@ -190,6 +190,8 @@ function choose(
   const { sweep } = evictor;
   const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - evictor.choseAt + 1);
   const sample = isBusy ? SAMPLE.BUSY : SAMPLE.CAREFUL;
+  // A document frees its part of the search indexes too. The mean over all collections stands for it.
+  const indexedBytes = Math.floor(store.search.bytes / Math.max(1, store.tables[0]!.typedKeys));
   evictor.choseAt = node.now;
   while (victims.bytes < wanted && victims.list.used < LIST_BYTES_MAX && !sweep.isBarren) {
     const left = visitsLeft(node);
@@ -203,6 +205,7 @@ function choose(
       sweep.chosen.add(id);
       if (evictor.forecast.isWritten(id)) continue;
       victims.bytes += logicalBytesOf(record, store.settings!.featureLevel);
+      if (record.isTyped && sweep.databases[at] === 0) victims.bytes += indexedBytes;
     }
   }
   if (!sweep.isBarren) return;

@@ -18,7 +18,8 @@ import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/data
 import { hasHistoryWork } from '../../core/store/etcd/compaction.ts';
 import { countedBytes } from '../../core/store/etcd/share.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
-import { earliestDeadline } from '../../core/store/state.ts';
+import { hasSearchWork } from '../../core/store/search/background.ts';
+import { earliestDeadline, type StoreState } from '../../core/store/state.ts';
 import type { Table } from '../../core/store/table/table.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -40,7 +41,7 @@ const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 export function tickExpiry(node: ProposalsView, group: Group): void {
   if (!mayExpire(group)) return;
   if (isPageWorkDue(node, group)) {
-    proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
+    proposeEmpty(node, group, isBuilding(group.store) ? BUILD_ENTRIES : 1);
     if (!mayExpire(group)) return;
   }
   const due = entryDueAt(node, group);
@@ -83,11 +84,14 @@ export function makeRoom(node: ProposalsView, group: Group, entry: Uint8Array): 
 const hasSpaceFor = (node: ProposalsView, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
+const isBuilding = (store: StoreState): boolean => store.indexes.isBuilding || hasSearchWork(store);
+
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
 function isPageWorkDue(node: ProposalsView, group: Group): boolean {
   const { store } = group;
   const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
-  if (!store.indexes.isBuilding && !isSweepDue && !hasPagesToTidy(store)) return false;
+  const mayBuild = store.indexes.isBuilding || store.search.isBusy;
+  if (!(mayBuild && isBuilding(store)) && !isSweepDue && !hasPagesToTidy(store)) return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }

@@ -8,7 +8,7 @@
 
 import { WORK } from '../../core/budget.ts';
 import type { CommandView } from '../../core/command.ts';
-import type { Arguments } from '../../core/commands/arguments.ts';
+import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
@@ -18,9 +18,11 @@ import {
   lastKey,
   someKey,
 } from '../../core/commands/row.ts';
+import { coversKey, NAME_BYTES_MAX } from '../../core/commands/search/definitions/definition.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
+import type { SearchIndexes } from '../../core/store/search/search-indexes.ts';
 import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -66,6 +68,8 @@ const PENDING_WORK = WORK.CELL / 4;
 const EXACT_KEYS_MAX = 2;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;
+/** The commands of these groups can write a hash or a JSON key. */
+const INDEXED_GROUPS = ['hash', 'json', 'generic'];
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -108,9 +112,14 @@ export class Estimator {
     if (command.cost === 'script') return this.#scriptWork(node, command, args);
     if (command.cost === 'page') return this.#pageWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
-    if (command.cost === 'cells') return WORK.KEY + this.#cellsWork(node, command, args);
-    if (command.cost === 'documents') return WORK.KEY + this.#documentsWork(node, command, args);
-    return WORK.KEY + this.#valuesWork(node, command, args);
+    let work = WORK.KEY;
+    for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {
+      const { search } = node.groups[at]!.store;
+      if (search.isUsed && database === 0) work += indexingWork(search, command, args);
+    }
+    if (command.cost === 'cells') return work + this.#cellsWork(node, command, args);
+    if (command.cost === 'documents') return work + this.#documentsWork(node, command, args);
+    return work + this.#valuesWork(node, command, args);
   }
 
   release(): void {
@@ -330,6 +339,19 @@ export class Estimator {
     }
     return 0;
   }
+}
+
+/** Each key that a search index covers costs what such keys have cost lately. */
+function indexingWork(search: SearchIndexes, command: Command, args: Arguments): number {
+  if (!INDEXED_GROUPS.includes(command.group)) return 0;
+  let work = 0;
+  someKey(command, args, (_, word) => {
+    const start = latin1(args.view(word).subarray(0, NAME_BYTES_MAX));
+    const isCovered = search.catalog.indexes.some((index) => coversKey(index, start));
+    work += isCovered ? search.meanWork : WORK.KEY;
+    return work >= WORK_MAX;
+  });
+  return Math.min(work, WORK_MAX);
 }
 
 /** A command on collections that stores in its last key has only one source, which is word 1. */

@@ -28,6 +28,7 @@ import { fixedStart } from '../../core/commands/key-scans.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { indexNameIn } from '../../core/commands/search/definitions/rows.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingWrite } from '../../core/etcd/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
@@ -37,6 +38,7 @@ import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/tra
 import { TxReader } from '../../core/transaction-reader.ts';
 import {
   CATALOG_GROUP,
+  HOME_GROUP,
   isCommandList,
   isRead,
   isTransaction,
@@ -375,6 +377,10 @@ export class Summary {
       this.#noteKey(args.source, 0, 0);
       return;
     }
+    if (command.split === 'by-index') {
+      this.#noteIndex(command, args);
+      return;
+    }
     if (command.needsOneGroup?.(args)) this.ofOneGroup ??= command;
     if (command.scriptCache !== null) this.#noteScript(command, args);
     if (command.split === 'to-all' && command.merge === 'sum') this.counting++;
@@ -388,6 +394,14 @@ export class Summary {
     for (const prefix of prefixes) this.prefixes.push(prefix);
     if (ring.homeGroup === null || prefixes.length === 0) return false;
     return prefixes.every((prefix) => ring.groupOfPrefix(prefix) === ring.homeGroup);
+  }
+
+  #noteIndex(command: Command, args: Arguments): void {
+    const ring = this.#ring!;
+    const group = ring.groupOfPrefix(indexNameIn(command, args)) ?? ring.homeGroup;
+    // No such index can exist then. The first group says so, or refuses to create it.
+    if (group === null) this.ofOneGroup ??= command;
+    this.#noteOwner(group ?? HOME_GROUP);
   }
 
   #noteScript({ scriptCache }: Command, { at, bytes }: Arguments): void {

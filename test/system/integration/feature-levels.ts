@@ -33,6 +33,7 @@ const COMMANDS: readonly Command[] = [
   { text: 'SETTINGS GET timeout', level: 6 },
   { text: 'JSON.SET document $ 1', level: 7 },
   { text: 'BF.ADD filter item', level: 7 },
+  { text: 'FT._LIST', level: 7 },
 ];
 
 /** A command above level 4 is unknown, unless the node is not sure of its level. */

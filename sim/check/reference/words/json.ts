@@ -18,7 +18,7 @@ import { finish } from '../payloads.ts';
 import { CELL_OVERHEAD } from './hashed.ts';
 import { ErrorReply, modelAt, type Reply, type Rows, type Run } from './row.ts';
 
-interface DocumentModel extends Model {
+export interface DocumentModel extends Model {
   readonly text: string;
 }
 

@@ -36,6 +36,7 @@ import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
 import { REDELIVERY_ROWS } from './redelivery.ts';
 import { type Access, ErrorReply, fail, type Reply, type Run, upper } from './row.ts';
+import { SEARCH_ROWS } from './search.ts';
 import { SET_ROWS } from './sets.ts';
 import { SETTING_COMMAND_ROWS } from './settings.ts';
 import { SORT_ROWS } from './sort.ts';
@@ -88,6 +89,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...SORT_ROWS,
     ...LEASE_ROWS,
     ...RANGE_ROWS,
+    ...SEARCH_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...ETCD_AUTH_ROWS,

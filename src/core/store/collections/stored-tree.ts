@@ -1,6 +1,6 @@
 /**
- * A tree of keys without values that belongs to no client's key. Its first cell has an empty key,
- * so it is never empty. It changes only where nothing can be undone. Its user commits the pages.
+ * A tree that belongs to no client's key. Its first cell has an empty key, so it is never empty.
+ * Its user commits the pages, and makes a new cursor after a change was undone.
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { EMPTY, ORDER, type Span } from '../../commands/collections/collection.ts';

@@ -20,6 +20,7 @@ import type { Job } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
+import { indexNameIn } from '../../commands/search/definitions/rows.ts';
 import { hasLongKey, takesStoredLongKeys } from '../../commands/table.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import {
@@ -228,6 +229,10 @@ export class Host implements ScriptHost {
     const { config, scratch } = this.#state;
     const { call } = scratch.transaction;
     if (command.split === 'at-home') return call.isHome;
+    if (command.split === 'by-index') {
+      const group = call.ring.groupOfPrefix(indexNameIn(command, words));
+      return group === null ? call.isHome : group === config.group;
+    }
     if (hasFlag(command, COMMAND.SPANS_KEYS)) {
       const prefixes = call.isHome ? command.keyPrefixes?.(words) : undefined;
       return prefixes?.every((prefix) => call.holdsPrefix(prefix)) === true;

@@ -7,6 +7,7 @@
 import type { ResultLane } from '../../results.ts';
 import { nextRevision, storeRecord } from '../changes.ts';
 import { select } from '../databases.ts';
+import { concernsIndexes } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { describeWrite, dropIfDue, endDraft } from '../transactions/commit.ts';
 import type { TxContext } from '../transactions/context.ts';
@@ -23,6 +24,12 @@ export function runOnOneKey(state: StoreState, lane: ResultLane): void {
   const run = runCommand(context);
   if (run === RUN.PAUSED) {
     sealRecord(state);
+    return;
+  }
+  if (run === RUN.DONE && state.search.isUsed && concernsIndexes(state, draft)) {
+    sealRecord(state);
+    progress.phase = PHASE.INDEX;
+    continueWords(state, lane);
     return;
   }
   draft.hasMargin ||= progress.onlyFrees;

@@ -167,7 +167,8 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     clockOffset: state.clockOffset,
     leaseLagMs: state.leaseClock.lagMs,
     isLeaseClockStopped: state.leaseClock.isStopped,
-    logicalBytes: logicalBytes(state),
+    // A reader counts the records, and learns the size of the search indexes only when they are loaded.
+    logicalBytes: logicalBytes(state) - state.search.bytes,
     useCount: state.sessions.useCount,
     sessionTime: state.sessions.time,
     sessions: state.sessions.count,

@@ -66,7 +66,7 @@ const NO_ENGINE = {
   localFuel: 0,
 };
 
-const CONFIG: StoreConfig = {
+export const CONFIG: StoreConfig = {
   group: GROUP,
   allocate: (bytes) => new Uint8Array(bytes),
   keyLookup: null,

@@ -18,6 +18,7 @@ import type { KeySpace, KeyUse, StringKey } from '../../commands/key-space.ts';
 import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run } from '../../commands/row.ts';
+import type { SearchSpace } from '../../commands/search/definitions/search-space.ts';
 import { Payload } from '../../commands/steps.ts';
 import { digestOf } from '../../commands/strings/digests.ts';
 import { RespWriter } from '../../commands/writer.ts';
@@ -115,6 +116,10 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get ordered(): OrderedKeys {
     return this.#draft.ordered;
+  }
+
+  get search(): SearchSpace {
+    return this.#draft.searchSpace;
   }
 
   get isOnlyGroup(): boolean {

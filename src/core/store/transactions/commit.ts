@@ -45,6 +45,7 @@ export function exceedsQuota(state: StoreState, draft: Draft): boolean {
  */
 export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
+  if (draft.search !== null) draft.search.settle();
   if (state.revision < draft.revision) {
     state.endedLeases.settle(draft);
     // Only restores and importers skip revisions.

@@ -39,6 +39,7 @@ import { tableOf } from '../databases.ts';
 import { DraftOrder } from '../indexes/draft-order.ts';
 import type { KeyIndexes } from '../indexes/key-indexes.ts';
 import type { Notifier } from '../notifier.ts';
+import { DraftSearch } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
 import { logicalBytesOf, type Table } from '../table/table.ts';
@@ -85,6 +86,8 @@ export class DraftKey {
   /** An earlier request has left it in the draft, and this one has not asked for it yet. */
   isCarried = false;
   isChanged = false;
+  /** With `isChanged`: the value is as it was, so no search index needs to read it. */
+  hasOnlyNewDeadline = false;
   /** Its record has expired, but is still in the table. */
   wasExpired = false;
   /** It existed or was written. A SET counts even if its expiry had passed. */
@@ -145,6 +148,8 @@ export class Draft {
   notifier: Notifier | null = null;
   /** The key that `hold` has kept. Null: the draft has ended, or the running request has taken it over. */
   held: DraftKey | null = null;
+  /** Null: the request has not asked for `searchSpace`. */
+  search: DraftSearch | null = null;
   #state: StoreState | null = null;
   #collections: DraftCollections | null = null;
   /** By row of the index. Those beyond its count are spare. */
@@ -181,6 +186,11 @@ export class Draft {
 
   get ordered(): DraftOrder {
     return new DraftOrder(this.#state!, this);
+  }
+
+  get searchSpace(): DraftSearch {
+    this.search ??= new DraftSearch(this.#state!, this);
+    return this.search;
   }
 
   /** The time that a time to live counts from. */
@@ -270,6 +280,7 @@ export class Draft {
     this.changeBuckets = null;
     this.packed = null;
     this.settings = null;
+    this.search = null;
     this.held = null;
     this.#state = null;
     this.#record.bytes = NONE;
@@ -351,8 +362,10 @@ export class Draft {
 
   /** The key must exist. */
   setDeadline(key: DraftKey, deadline: number): void {
+    const isSameValue = !key.isChanged || key.hasOnlyNewDeadline;
     key.deadline = deadline;
     this.#noteChange(key, true);
+    key.hasOnlyNewDeadline = isSameValue;
   }
 
   /** The source is a string. */
@@ -387,6 +400,7 @@ export class Draft {
   flush(database: number): void {
     const table = tableOf(this.#state!, database);
     if (this.isChanged || table.keys > 0) this.#flush(1 << database);
+    if (database === 0) this.searchSpace.dropAll();
   }
 
   flushAll(): void {
@@ -395,6 +409,7 @@ export class Draft {
     for (const { database, keys } of this.#state!.tables) if (keys > 0) databases |= 1 << database;
     databases &= (1 << DATABASES) - 1;
     if (databases !== 0) this.#flush(databases);
+    this.searchSpace.dropAll();
   }
 
   /** False: `count` needs `noteTableKeys` first. */
@@ -451,6 +466,7 @@ export class Draft {
     this.#changedDatabases |= 1 << key.database;
     this.isChanged = true;
     key.isChanged = true;
+    key.hasOnlyNewDeadline = false;
     key.wasTouched = true;
     key.exists = exists;
     key.logicalBytes = logicalBytes;

@@ -194,11 +194,14 @@ test.each([
 });
 
 test('the reference knows every command on keys, and the workload sends it', () => {
-  const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.ADMIN));
+  // The commands of search indexes have a workload of their own (search-indexes.ts).
+  const onKeys = STORE_COMMANDS.filter(
+    (row) => !hasFlag(row, COMMAND.ADMIN) && row.group !== 'search',
+  );
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
     (name) =>
-      !/^(ACL|AUDIT|CERTIFICATE|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(
+      !/^(ACL|AUDIT|CERTIFICATE|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX) |^FUNCTION (OFFER|ADOPT)|^FT\./.test(
         name,
       ),
   );

@@ -1,7 +1,7 @@
 /**
  * Runs a transaction. docs/internals/protocol/transactions.md has the rules for each command.
  *
- *   validate → conditions → commands on a draft → limits and quota → commit → one result row
+ *   validate → conditions → commands on a draft → search indexes → limits and quota → commit → one result row
  *
  * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
  */
@@ -24,6 +24,7 @@ import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
 import { noteRefusal } from '../quota-refusals.ts';
+import { concernsIndexes } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { noteFlush } from '../trail.ts';
 import type { StoreCall } from './call.ts';
@@ -88,7 +89,8 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (!holds(command, key)) return pushFailedCondition(context, key, lane);
   }
   if (progress.phase !== PHASE.COMMIT) {
-    const run = runSteps(context);
+    let run = progress.phase === PHASE.INDEX ? RUN.DONE : runSteps(context);
+    if (run === RUN.DONE && state.search.isUsed) run = indexChanges(state);
     if (run === RUN.PAUSED) return false;
     if (!mayCommit(state, run, lane)) return true;
   }
@@ -106,6 +108,14 @@ export function pushFailedCondition(
   putU32BE(rows.bytes, 0, progress.conditions);
   lane.push(STATUS.CONDITION_FAILED, key.revision, rows.bytes, 0, 4);
   return true;
+}
+
+/** Updates the search indexes after the last command, and returns a RUN. After PAUSED, call it again. */
+export function indexChanges(state: StoreState): number {
+  const { draft, progress } = state.scratch.transaction;
+  if (progress.phase !== PHASE.INDEX && !concernsIndexes(state, draft)) return RUN.DONE;
+  progress.phase = PHASE.INDEX;
+  return draft.searchSpace.index();
 }
 
 /** Moves on to the commit, or pushes why the transaction does not fit. */

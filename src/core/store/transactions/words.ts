@@ -1,7 +1,7 @@
 /**
  * The general way to run commands, which are logged as their words. See docs/internals/protocol/commands.md.
  *
- *   validate → conditions → each command on a draft → limits and quota → commit → one result row
+ *   validate → conditions → each command on a draft → search indexes → limits and quota → commit → one result row
  */
 
 import { putU32BE } from '../../../base/bytes.ts';
@@ -30,6 +30,7 @@ import { PHASE, RUN } from './progress.ts';
 import {
   beginSteps,
   continueTransaction,
+  indexChanges,
   mayCommit,
   pushFailedCondition,
   runSteps,
@@ -127,15 +128,19 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     }
   }
   if (progress.phase !== PHASE.COMMIT) {
-    const run = runCommands(context);
+    let run = progress.phase === PHASE.INDEX ? RUN.DONE : runCommands(context);
     if (run === RUN.PAUSED) return false;
     if (progress.isStrict && context.call.skipsRest && run === RUN.DONE) {
       draft.isChanged = false;
       pushReplies(context, lane);
       return true;
     }
-    if (progress.ticketAt > 0 && run === RUN.DONE) {
+    if (progress.ticketAt > 0 && run === RUN.DONE && progress.phase === PHASE.DRAFT) {
       progress.isHeld = context.call.wholeGroup!.held.hold(progress.ticketAt);
+    }
+    if (run === RUN.DONE && (state.search.isUsed || draft.search !== null)) {
+      run = indexChanges(state);
+      if (run === RUN.PAUSED) return false;
     }
     draft.hasMargin ||= progress.onlyFrees;
     if (!mayCommit(state, run, lane)) return true;

@@ -1,0 +1,106 @@
+/**
+ * The commands that define search indexes, and FT.TAGVALS, which reads one. No workload reaches their
+ * limits, lacks rights or sends them to a wrong group.
+ */
+import { SINCE } from '../../../../src/core/capabilities.ts';
+import {
+  type SearchCatalog,
+  writeSearchCatalog,
+} from '../../../../src/core/commands/search/definitions/catalog.ts';
+import type { Definition } from '../../../../src/core/commands/search/definitions/definition.ts';
+import { readDefinition } from '../../../../src/core/commands/search/definitions/schema.ts';
+import type { Analysis } from '../../../../src/core/store/search/analysis.ts';
+import { tagsStart, unescaped } from '../../../../src/core/store/search/cells.ts';
+import { textIn } from '../commands.ts';
+import type { Draft } from '../draft.ts';
+import { CATALOG, NEVER, SEARCH_RECORD } from '../key-space.ts';
+import { catalogIn, isCovered, outcomeOf } from '../search.ts';
+import { ErrorReply, OK, type Reply, type Rows, type Run } from './row.ts';
+
+function refuse(text: string): never {
+  throw new ErrorReply(text);
+}
+
+const catalogOf = (draft: Draft): SearchCatalog => catalogIn(draft.text(SEARCH_RECORD, CATALOG));
+
+function change(draft: Draft, changed: Partial<SearchCatalog>): Reply {
+  const record = writeSearchCatalog({ ...catalogOf(draft), ...changed });
+  if (record.length === 0) draft.remove(SEARCH_RECORD, CATALOG);
+  else draft.put(SEARCH_RECORD, textIn(record, 0, record.length), NEVER, CATALOG);
+  return OK;
+}
+
+function find(draft: Draft, name: string): Definition | undefined {
+  const { indexes, aliases } = catalogOf(draft);
+  return indexes.find((index) => index.name === (aliases.get(name) ?? name));
+}
+
+export const indexAt = (draft: Draft, name: string): Definition =>
+  find(draft, name) ?? refuse(`${name}: no such index`);
+
+/** The documents of an index as a search sees them, in the order of their keys. */
+export function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
+  const documents = new Map<string, Analysis>();
+  for (const key of draft.keysWith('', 0)) {
+    const { value } = draft.find(key, 0)!;
+    const outcome = isCovered(index, key, value) ? outcomeOf(index, value, draft.time) : null;
+    if (outcome !== null && typeof outcome !== 'string') documents.set(key, outcome);
+  }
+  return documents;
+}
+
+/** It gets the lowest id that no index has, or has had when the request began. */
+function define(draft: Draft, words: readonly string[]): Definition {
+  const catalogs = [catalogOf(draft), catalogIn(draft.textBefore(SEARCH_RECORD, CATALOG))];
+  const ids = catalogs.flatMap(({ indexes }) => indexes.map(({ id }) => id));
+  const id = [...ids.keys(), ids.length].find((free) => !ids.includes(free))!;
+  const definition = readDefinition(id, words);
+  return typeof definition === 'string' ? refuse(definition) : definition;
+}
+
+const create: Run = (draft, name, ...rest) => {
+  if (find(draft, name) !== undefined) refuse('Index already exists');
+  return change(draft, { indexes: [...catalogOf(draft).indexes, define(draft, [name, ...rest])] });
+};
+
+const alter: Run = (draft, name, _schema, _add, ...added) => {
+  const old = indexAt(draft, name);
+  const altered = define(draft, [...old.words, ...added]);
+  const indexes = catalogOf(draft).indexes.map((it) => (it.id === old.id ? altered : it));
+  return change(draft, { indexes });
+};
+
+const dropIndex: Run = (draft, name, ...options) => {
+  const index = indexAt(draft, name);
+  if (options.length > 0) for (const key of documentsOf(draft, index).keys()) draft.remove(key);
+  const { indexes, aliases } = catalogOf(draft);
+  return change(draft, {
+    indexes: indexes.filter(({ id }) => id !== index.id),
+    aliases: new Map([...aliases].filter(([, target]) => target !== index.name)),
+  });
+};
+
+const updateAlias: Run = (draft, alias, name) => {
+  if (find(draft, name) === undefined) {
+    const hint = draft.isSplit ? '. An alias needs the same hash tag as its index.' : '';
+    refuse(`Unknown index name (or name is an alias itself)${hint}`);
+  }
+  return change(draft, { aliases: new Map(catalogOf(draft).aliases).set(alias, name) });
+};
+
+const tagValues: Run = (draft, name, attributeName) => {
+  const index = indexAt(draft, name);
+  const attribute = index.attributes.find((it) => it.name === attributeName);
+  const start = tagsStart(attribute ?? refuse('No such field'));
+  const terms = [...documentsOf(draft, index).values()].flatMap((it) => [...it.terms.keys()]);
+  const tags = terms.filter((term) => term.startsWith(start)).map((term) => term.slice(2, -1));
+  return { members: [...new Set(tags)].map(unescaped).sort() };
+};
+
+export const SEARCH_ROWS: Rows = {
+  'FT.CREATE': [-3, 'write', create, SINCE.search],
+  'FT.ALTER': [-6, 'write', alter, SINCE.search],
+  'FT.DROPINDEX': [-2, 'free', dropIndex, SINCE.search],
+  'FT.ALIASUPDATE': [3, 'write', updateAlias, SINCE.search],
+  'FT.TAGVALS': [3, 'read', tagValues, SINCE.search],
+};

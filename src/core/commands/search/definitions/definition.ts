@@ -1,0 +1,75 @@
+/**
+ * What FT.CREATE declares. All strings have one character for each byte.
+ *
+ * A definition never changes. FT.ALTER replaces it by one with another id and more attributes.
+ */
+import type { VectorOptions } from '../vectors/attribute.ts';
+
+export const SEARCH_INDEXES_MAX = 1024;
+export const ALIASES_MAX = 1024;
+export const ATTRIBUTES_MAX = 256;
+export const PREFIXES_MAX = 64;
+/** So many indexes may cover one key. */
+export const INDEXES_PER_KEY_MAX = 32;
+/** The limit on the name of an index, an alias or an attribute, on a prefix and on a path. */
+export const NAME_BYTES_MAX = 1024;
+/** The limit on all words of one definition together. */
+export const DEFINITION_BYTES_MAX = 64 * 1024;
+
+export type AttributeType = 'TAG' | 'NUMERIC' | 'TEXT' | 'GEO' | 'VECTOR';
+
+/** In the order in which FT.INFO lists them. */
+export const ATTRIBUTE_FLAGS = [
+  'CASESENSITIVE',
+  'SORTABLE',
+  'UNF',
+  'NOSTEM',
+  'WITHSUFFIXTRIE',
+  'INDEXEMPTY',
+  'INDEXMISSING',
+  'NOINDEX',
+] as const;
+
+export type AttributeFlag = (typeof ATTRIBUTE_FLAGS)[number];
+
+export interface Attribute {
+  /** Its place in `Definition.attributes`. */
+  readonly position: number;
+  /** The field of a hash, or the JSONPath, that holds its value. */
+  readonly identifier: string;
+  /** What queries call it: the word after AS, or else the identifier. */
+  readonly name: string;
+  readonly type: AttributeType;
+  readonly flags: ReadonlySet<AttributeFlag>;
+  /** For TEXT: how much each of its words counts in a score. */
+  readonly weight: number;
+  /** For TAG: the character between two tags. It is empty if a value is one tag. */
+  readonly separator: string;
+  /** Only a VECTOR has these options. */
+  readonly vector: VectorOptions | null;
+}
+
+export interface Definition {
+  /** It tells the index's cells from others. An index that is created later may get it again. */
+  readonly id: number;
+  readonly name: string;
+  readonly keyType: 'HASH' | 'JSON';
+  /** At least one. The empty prefix covers all keys. */
+  readonly prefixes: readonly string[];
+  /** The score of every document, from 0 to 1. */
+  readonly score: number;
+  /** In folded case. */
+  readonly stopWords: ReadonlySet<string>;
+  readonly hasOwnStopWords: boolean;
+  /** The words of the options that change nothing here, which FT.INFO repeats. */
+  readonly options: readonly string[];
+  readonly attributes: readonly Attribute[];
+  /** The words that follow FT.CREATE, from the name on. They include those of FT.ALTER. */
+  readonly words: readonly string[];
+}
+
+export const attributeNamed = ({ attributes }: Definition, name: string): Attribute | null =>
+  attributes.find((attribute) => attribute.name === name) ?? null;
+
+export const coversKey = ({ prefixes }: Definition, key: string): boolean =>
+  prefixes.some((prefix) => key.startsWith(prefix));

@@ -26,6 +26,10 @@ export const COMMAND_FLAG = {
   AUTHOR: 4,
   /** From feature level 7 on: a queue's worker has sent these COMMANDS. They may use half of the margin. */
   AFTER_POP: 8,
+  /** Only on READ_COMMANDS: the result may be POSTPONED, and the key is a label (ADR 0121). */
+  MAY_POSTPONE: 16,
+  /** With MAY_POSTPONE: an earlier attempt was postponed. */
+  REPEATED: 32,
 } as const;
 
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */

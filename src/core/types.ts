@@ -167,6 +167,8 @@ export const STATUS = {
   SKIPPED: 4,
   /** Only from the store to its node: a read met a key whose time is up, but not yet in log time. */
   EXPIRY_PENDING: 5,
+  /** Only between nodes: send the read again. The revision is 1 if its command has run, and otherwise 0. */
+  POSTPONED: 6,
   NOT_AN_INTEGER: 16,
   OUT_OF_RANGE: 17,
   QUOTA_EXCEEDED: 18,

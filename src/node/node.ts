@@ -51,6 +51,7 @@ import { RequestTimeout } from './requests/request-timeout.ts';
 import { newRunningEntry } from './requests/running-entry.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
+import { PostponedReads } from './routing/postponed-reads.ts';
 import { newUserWatch } from './routing/users.ts';
 import { ScriptEffects } from './script-effects/state.ts';
 import { beginEffects } from './script-effects/step.ts';
@@ -156,6 +157,7 @@ export class Node implements NodeDriver {
       direct: new DirectReads(port),
       cache: new Cache(),
       userWatch: newUserWatch(),
+      postponedReads: new PostponedReads(),
       roster,
       memberWatch: newMemberWatch(),
       pubsub,

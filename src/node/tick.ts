@@ -76,6 +76,7 @@ function servingDeadline(node: NodeState): number {
     node.redelivery.dueAt,
     forwardDeadline(node),
     node.usesWaiters ? waitersDeadline(node) : NEVER,
+    node.postponedReads.queue.length > 0 && node.postponedReads.isDue ? node.now : NEVER,
     feedsDeadline(node),
   );
   for (const { batch, proposals, effects, store, applyThrough } of node.awake) {

@@ -10,6 +10,7 @@
  *    for batches that it has already answered.
  * 5. A Redis client is blocked only while it waits for a reply.
  * 6. A blocking command may wait for ever (waiters.ts). The requests that are made for it may not.
+ * 7. So may a postponed search, which waits for its turn. Rule 3 bounds each of its attempts.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
@@ -39,6 +40,7 @@ export function checkRequestsTracked({
   heldPublishes,
   phase,
   pausedJob,
+  postponedReads,
   pubsub,
   redelivery,
   waiters,
@@ -68,6 +70,8 @@ export function checkRequestsTracked({
   const held =
     countHeld(routes) +
     polled.length +
+    postponedReads.queue.filter((it) => !it.isSent && it.connection.requester.isOpen(it.slot))
+      .length +
     publishes.filter((it) => it.requester.isOpen(it.slot)).length;
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
@@ -123,7 +127,7 @@ const SWEEP_MS = 100;
 
 /** `pausedMs` returns how long the process was paused during the last `spanMs`. */
 export function checkAnswered(
-  { connections, config, now, phase, requestTimeout }: NodeState,
+  { connections, config, now, phase, postponedReads, requestTimeout }: NodeState,
   pausedMs: (spanMs: number) => number,
 ): void {
   if (phase !== 'serving') return;
@@ -131,6 +135,8 @@ export function checkAnswered(
   for (const { slots, protocol } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (!slots.isOpen(slot) || isWaiting(protocol, slot)) continue;
+      if (postponedReads.queue.some((it) => it.connection.slots === slots && it.slot === slot))
+        break;
       const waitedMs = now - Math.floor(slots.since[slots.at(slot)]! / 1_000);
       const isInDoubt = connections.outage.saysLoading && slots.possibleWrites > 0;
       const mostMs = limitMs + (isInDoubt ? DOUBT_TIMEOUTS * config.requestTimeoutMs : 0);

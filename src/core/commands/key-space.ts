@@ -11,6 +11,7 @@ import type { KeyEvent } from './events.ts';
 import type { OrderedKeys } from './ranges/ordered-keys.ts';
 import type { Scripts } from './scripts.ts';
 import type { SearchSpace } from './search/definitions/search-space.ts';
+import type { StoredVectors } from './search/vectors/nearest.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {
@@ -54,6 +55,8 @@ export interface KeySpace {
   /** Counts work for the turn's budget, but not for the request's limit. */
   spend(work: number): void;
   readonly isInScript: boolean;
+  /** It is the only command of a request that is not in the log. Its work may differ between replicas. */
+  readonly isLoneRead: boolean;
   /** This group has all keys. */
   readonly isOnlyGroup: boolean;
   /** This group is the only one, or the home group. So it has all keys that are not spread. */
@@ -83,6 +86,7 @@ export interface KeySpace {
   readonly group: WholeGroup;
   readonly ordered: OrderedKeys;
   readonly search: SearchSpace;
+  readonly vectors: StoredVectors;
   readonly database: number;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;

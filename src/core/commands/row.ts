@@ -266,6 +266,11 @@ export interface Traits {
   readonly reach: Reach | null;
   /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
   readonly readsRange: boolean;
+  /**
+   * With READS, and SPANS_KEYS or SLOW: it may search vectors. Sent alone, it may be postponed, and then
+   * runs again (ADR 0121).
+   */
+  readonly isPostponable: boolean;
   /** With PUBLISHES: the channel is a shard channel, which belongs to a group as a key does. */
   readonly isSharded: boolean;
   /** With CONNECTION: it changes the database or protocol of the commands after it in a MULTI. */
@@ -356,6 +361,7 @@ const DEFAULT_TRAITS: Traits = {
   visitsPendingWith: null,
   reach: null,
   readsRange: false,
+  isPostponable: false,
   isSharded: false,
   switches: false,
   scope: null,

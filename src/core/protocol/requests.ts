@@ -47,14 +47,17 @@ const COMMAND_BYTES_FIRST = 64 * 1024;
 /** A command buffer up to this size is always reused. */
 const COMMAND_BYTES_KEPT = 4 * 1024 * 1024;
 
+/** A bit of a row's flags: it is a lone read with the trait `isPostponable`. The node sets it. */
+export const POSTPONABLE = 256;
+
 export class RequestLane {
   count = 0;
   readonly connection: number[] = [];
   seq = new Uint32Array(ROWS_FIRST);
   /** The request's command byte, which selects the reply format. */
   command = new Uint8Array(ROWS_FIRST);
-  /** FLAG bits, including those negotiated by HELLO. */
-  flags = new Uint8Array(ROWS_FIRST);
+  /** FLAG bits, including those negotiated by HELLO, and POSTPONABLE. */
+  flags = new Uint16Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];
   /** Only for a RESP request, or a CALL that the node answers or amends: how to write its reply. */
@@ -249,7 +252,7 @@ export class RequestLane {
     const size = this.seq.length * 2;
     this.seq = grown(this.seq, new Uint32Array(size));
     this.command = grown(this.command, new Uint8Array(size));
-    this.flags = grown(this.flags, new Uint8Array(size));
+    this.flags = grown(this.flags, new Uint16Array(size));
     this.operation = grown(this.operation, new Uint8Array(size));
     this.tag = grown(this.tag, new Uint16Array(size));
     while (this.trace.length < size) this.trace.push(null);

@@ -82,7 +82,7 @@ describe('plain replies match the original protocol byte for byte', () => {
 describe('every status', () => {
   // These never reach a client of this protocol.
   const statuses = Object.entries(STATUS)
-    .filter(([name]) => !['SKIPPED', 'EXPIRY_PENDING', 'ETCD_ERROR'].includes(name))
+    .filter(([name]) => !['SKIPPED', 'EXPIRY_PENDING', 'POSTPONED', 'ETCD_ERROR'].includes(name))
     .map(([name, status]) => [name === 'RESULTS_FULL' ? 'OVERLOADED' : name, status] as const);
 
   test.each(statuses)('%s has a plain reply', (name, status) => {

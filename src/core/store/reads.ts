@@ -6,12 +6,13 @@
  * 2. GET returns VALUE with the record's revision, NOT_FOUND or WRONG_TYPE.
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
+ * 4. A long search may be POSTPONED (search/vectors/postponed-reads.ts).
  *
  * An invalid read is MALFORMED.
  */
 import { WORK } from '../budget.ts';
 import { SINCE } from '../capabilities.ts';
-import { type CommandView, readCommand } from '../command.ts';
+import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { hasCapability, hasLeaseClock, select } from './databases.ts';
@@ -136,10 +137,12 @@ export class ReadCursor {
     return this.#hasEnded(state, lane);
   }
 
-  #hasEnded({ scratch, budget }: StoreState, lane: ResultLane): boolean {
+  #hasEnded({ scratch, budget, search }: StoreState, lane: ResultLane): boolean {
     this.#isInRead = scratch.transaction.progress.phase !== PHASE.IDLE;
-    if (!this.#isInRead) budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
-    return !this.#isInRead;
+    if (this.#isInRead) return false;
+    budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+    if (search.vectors.postponed.running !== null) search.vectors.postponed.end(lane);
+    return true;
   }
 }
 
@@ -191,10 +194,19 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
     hasCapability(state, SINCE.commandWords)
   ) {
     runRequest(state, bytes, read, lane);
+  } else if (mayPostpone(read) && hasCapability(state, SINCE.search)) {
+    releaseKey(state);
+    const mustRun = state.search.vectors.postponed.begin(bytes, read, state.budget, lane);
+    if (mustRun) runRequest(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }
 }
+
+const mayPostpone = ({ operation, flags, keyBytes }: CommandView): boolean =>
+  operation === OPERATION.READ_COMMANDS &&
+  (flags & ~COMMAND_FLAG.REPEATED) === COMMAND_FLAG.MAY_POSTPONE &&
+  keyBytes === LABEL_BYTES;
 
 const isValidGet = ({ operation, flags, keyBytes, valueBytes }: CommandView): boolean =>
   operation === OPERATION.GET && flags === 0 && keyBytes <= KEY_BYTES_MAX && valueBytes === 0;

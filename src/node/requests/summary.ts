@@ -31,7 +31,7 @@ import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row
 import { indexNameIn } from '../../core/commands/search/definitions/rows.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingWrite } from '../../core/etcd/command.ts';
-import type { RequestLane } from '../../core/protocol/requests.ts';
+import { POSTPONABLE, type RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/transaction.ts';
@@ -156,6 +156,9 @@ export class Summary {
       this.cost = this.#estimator.wordsWork(node, call.lone, call.args, call.database);
     }
     if (ring !== null && this.#isOrdinary(node)) requests.group[row] = this.owner;
+    const isOneOfList = operation === OPERATION.READ_COMMANDS && this.commands === 1;
+    const lone = call.lone ?? (isOneOfList ? this.command : null);
+    if (lone?.isPostponable === true) requests.flags[row]! |= POSTPONABLE;
     const cost = base + SLOW_PATH_WORK + this.cost;
     const { guessWork } = node.cache;
     if (guessWork === 0 || isRead(operation)) return cost;
@@ -254,6 +257,7 @@ export class Summary {
     this.isFreeing = false;
     this.hasScripts = false;
     this.commands = 0;
+    this.command = null;
     this.#ring = ring;
     if (ring === null) return;
     this.keys.begin(NO_BYTES);

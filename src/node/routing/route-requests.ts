@@ -7,6 +7,7 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
+import { POSTPONABLE } from '../../core/protocol/requests.ts';
 import type { AskingReply } from '../../core/protocol/resp/directory.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
@@ -44,6 +45,7 @@ export function routeRequests(node: RoutingView): void {
   node.planner.hasParkedParts = false;
   for (const route of node.routes) unpark(node, route);
   if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
+  if (node.postponedReads.queue.length > 0) node.postponedReads.resend(node, routeTo);
   const { out } = node.connections;
   const { requests } = out;
   let request: RoutedRequest | null = null;
@@ -129,7 +131,11 @@ function routeCommand(
     addWaiter(node, connection, wait, request);
     return;
   }
-  if (isPlanned) routePlanned(node, connection, request, plan);
+  if ((flags & POSTPONABLE) !== 0 && typeof plan === 'number') {
+    const route = node.routes[plan]!;
+    connection.slots.group[connection.slots.at(slot)] = plan;
+    routeTo(node, route, connection, node.postponedReads.begin(node, route, connection, request));
+  } else if (isPlanned) routePlanned(node, connection, request, plan);
   else {
     const whole = operation === OPERATION.OPEN_SESSION ? withDrawnId(node, request) : request;
     routeTo(node, node.routes[CATALOG_GROUP]!, connection, whole);

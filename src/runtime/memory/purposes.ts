@@ -22,7 +22,7 @@ export const storesOf = ({ groups, loading }: NodeState): StoreState[] => [
 
 function dataBytes(store: StoreState): number {
   const { heldBytes, tableBytes, bookkeepingBytes } = storeFootprint(store);
-  return heldBytes + tableBytes + bookkeepingBytes;
+  return heldBytes + tableBytes + bookkeepingBytes + store.search.vectors.heldBytes;
 }
 
 function buffersOf(node: NodeState) {

@@ -185,6 +185,14 @@ export class DraftCollections implements Workspace {
     this.#used = 0;
   }
 
+  /** Like `end`, after one collection was only read. It leaves the state of a running request alone. */
+  release(): void {
+    const collection = this.#open.pop();
+    collection?.release();
+    if (collection !== undefined) this.#spare[collection.type.code]!.push(collection);
+    this.#used = 0;
+  }
+
   #take(type: CollectionType, database: number): OpenCollection {
     const collection = this.#spare[type.code]!.pop() ?? new OpenCollection(this, type);
     collection.database = database;

@@ -11,6 +11,7 @@ import { DocumentCell, documentIn, documentValue, headOf, KIND, u32 } from './ce
 import { IndexTree } from './index-tree.ts';
 import { complete } from './search-indexes.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
+import { checkVectors } from './vectors/check.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -33,6 +34,7 @@ export function checkSearchIndexes(state: StoreState): void {
   }
   assert(cells === tree.count, 'internal', 'a search index has cells that belong to no key');
   assert(bytes === search.bytes, 'internal', 'the bytes of search indexes are miscounted');
+  checkVectors(state);
 }
 
 /** Returns the cells that the keys account for. An index that is not live lacks the keys written since its drop. */

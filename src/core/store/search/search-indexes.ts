@@ -5,7 +5,7 @@
  *    build has passed, also if a key or some of its fields have expired.
  * 2. A request updates the tree before its commit (draft-search.ts), so the quota can refuse both.
  * 3. Without a draft, a hash or JSON key can only be removed or replaced by a string. `remove` follows that.
- * 4. Except for `meanWork`, the fields of this class repeat replicated state. `load` reads them again.
+ * 4. Except for `meanWork` and `vectors`, the fields of this class repeat replicated state. `load` reads them again.
  */
 import { WORK } from '../../budget.ts';
 import { COMPLETE } from '../../commands/ranges/declared.ts';
@@ -24,6 +24,7 @@ import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { IndexTree } from './index-tree.ts';
 import { IndexUpdate } from './update.ts';
+import { VectorStore } from './vectors/vector-store.ts';
 
 /** `meanWork` follows about so many of the last keys. */
 const MEAN_KEYS = 8;
@@ -48,10 +49,13 @@ export class SearchIndexes implements Meter {
   bytes = 0;
   /** A moving average of the work of indexing one written key. Only the node's estimates use it. */
   meanWork = 32 * WORK.KEY;
+  /** This node's packed copy of the documents' vectors. */
+  readonly vectors: VectorStore;
   readonly #state: StoreState;
 
   constructor(state: StoreState) {
     this.#state = state;
+    this.vectors = new VectorStore(state);
   }
 
   /** As a meter, it counts only for the turn's budget. */
@@ -67,6 +71,7 @@ export class SearchIndexes implements Meter {
   load(): void {
     const state = this.#state;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
+    this.vectors.reset(this.catalog.indexes);
     this.bytes = 0;
     if (!this.isUsed) return;
     const tree = new IndexTree(state);
@@ -109,6 +114,7 @@ export class SearchIndexes implements Meter {
   settle(update: IndexUpdate): void {
     this.#state.pages.commit();
     this.#addBytes(update.addedBytes);
+    this.vectors.follow(update);
     if (update.hasProgress || update.catalog !== this.catalog) this.#use(update.catalog);
   }
 

@@ -19,6 +19,7 @@ import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run } from '../../commands/row.ts';
 import type { SearchSpace } from '../../commands/search/definitions/search-space.ts';
+import type { StoredVectors } from '../../commands/search/vectors/nearest.ts';
 import { Payload } from '../../commands/steps.ts';
 import { digestOf } from '../../commands/strings/digests.ts';
 import { RespWriter } from '../../commands/writer.ts';
@@ -120,6 +121,20 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get search(): SearchSpace {
     return this.#draft.searchSpace;
+  }
+
+  get vectors(): StoredVectors {
+    return this.state.search.vectors;
+  }
+
+  get isLoneRead(): boolean {
+    const { progress, list } = this.state.scratch.transaction;
+    return progress.isRead && !this.isInScript && list.commands === 1;
+  }
+
+  /** The command has begun a long scan of vectors, and must not be resumed. */
+  get isPostponed(): boolean {
+    return (this.state.search.vectors.postponed.running?.unfinished ?? null) !== null;
   }
 
   get isOnlyGroup(): boolean {
@@ -366,10 +381,9 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone' {
-    const { eviction, scratch } = this.state;
-    const { progress, list } = scratch.transaction;
+    const { eviction } = this.state;
     if (eviction === null) return 'untracked';
-    if (!progress.isRead || this.isInScript || list.commands > 1) return 'not-alone';
+    if (!this.isLoneRead) return 'not-alone';
     const id = idOf(this.database, (key as DraftKey).hashHigh | 0);
     const { counts } = eviction;
     return { idleSeconds: counts.idleSecondsOf(id), frequency: counts.frequencyOf(id) };

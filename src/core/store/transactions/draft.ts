@@ -286,6 +286,17 @@ export class Draft {
     this.#record.bytes = NONE;
   }
 
+  /** In place of `end`, for a second draft that has only read one key. A request may be running. */
+  endLookup(): void {
+    const key = this.#keys[0]!;
+    key.value = NONE;
+    key.origin = null;
+    key.collection = null;
+    this.#collections?.release();
+    this.#index.clear();
+    this.#record.bytes = NONE;
+  }
+
   isFlushed(database: number): boolean {
     return (this.flushed & (1 << database)) !== 0;
   }

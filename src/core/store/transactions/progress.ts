@@ -7,7 +7,14 @@ import type { DraftKey } from './draft.ts';
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
 
 /** How a run of steps or commands has ended. */
-export const RUN = { DONE: 0, PAUSED: 1, TOO_LARGE: 2, OUT_OF_FUEL: 3, OUT_OF_MEMORY: 4 } as const;
+export const RUN = {
+  DONE: 0,
+  PAUSED: 1,
+  TOO_LARGE: 2,
+  OUT_OF_FUEL: 3,
+  OUT_OF_MEMORY: 4,
+  POSTPONED: 5,
+} as const;
 
 export class Progress {
   phase: number = PHASE.IDLE;

@@ -179,6 +179,7 @@ function runCommands(context: TxContext): number {
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
     if (progress.job !== null && progress.job.next().done !== true) {
+      if (call.isPostponed) return RUN.POSTPONED;
       return call.isTooLarge ? RUN.TOO_LARGE : RUN.PAUSED;
     }
     progress.job = null;

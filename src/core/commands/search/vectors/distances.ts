@@ -11,13 +11,15 @@
  * not lie in a memory of WebAssembly, which is limited to 4 GiB and cannot shrink.
  */
 import { formatGeneral } from '../../../../base/general-format.ts';
-import { squareRoot } from '../../../../base/trigonometry.ts';
+import { WORK } from '../../../budget.ts';
 import { rowBytes, type VectorSpace, vectorBytes } from './elements.ts';
 import {
+  BATCH_BYTES_MAX,
   BATCH_ROWS_MAX,
   type Kernel,
   kernelCode,
   MEMORY_PAGES,
+  QUERY_SQUARES_AT,
   ROWS_AT,
   SUMS_AT,
 } from './kernel-code.ts';
@@ -29,8 +31,6 @@ declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object;
   readonly Instance: new (module: object, imports: object) => { readonly exports: Kernel };
 };
-
-const BATCH_BYTES = 24 * 1024;
 
 /** A memory, and the kernels that work in it. It holds nothing that a result depends on. */
 export class Kernels {
@@ -81,14 +81,13 @@ export class Distances {
   readonly #kernels: Kernels;
   readonly #kernel: Kernel;
   readonly #number: number;
-  #querySquares = 0;
 
   /** `query` is a packed vector, and must not change. */
   constructor(space: VectorSpace, query: Uint8Array, kernels = sharedKernels()) {
     this.#space = space;
     this.#query = query;
     this.#rowBytes = rowBytes(space);
-    this.batchRows = Math.min(BATCH_ROWS_MAX, Math.ceil(BATCH_BYTES / this.#rowBytes));
+    this.batchRows = Math.min(BATCH_ROWS_MAX, Math.floor(BATCH_BYTES_MAX / this.#rowBytes));
     this.#kernels = kernels;
     this.#kernel = kernels.of(space);
     this.#number = ++kernels.users;
@@ -116,7 +115,8 @@ export class Distances {
     this.#kernel.setQuery(this.#rowBytes);
     if (this.#space.metric !== 'COSINE') return;
     this.#kernel.sum(this.#rowBytes, 1);
-    this.#querySquares = this.#kernels.view.getFloat64(SUMS_AT + 8, true);
+    const { view } = this.#kernels;
+    view.setFloat64(QUERY_SQUARES_AT, view.getFloat64(SUMS_AT, true), true);
   }
 
   #pad(vector: Uint8Array): void {
@@ -133,8 +133,8 @@ export class Distances {
     for (let row = 0; row < count; row++) {
       let value = view.getFloat64(SUMS_AT + 16 * row, true);
       if (metric === 'COSINE') {
-        const squares = view.getFloat64(SUMS_AT + 16 * row + 8, true);
-        value = Math.max(-1, Math.min(1, value / squareRoot(squares * this.#querySquares)));
+        const lengths = view.getFloat64(SUMS_AT + 16 * row + 8, true);
+        value = Math.max(-1, Math.min(1, value / lengths));
       }
       // Rounding the cosine first gives most parallel vectors the distance 0.
       if (metric !== 'L2') value = 1 - (isSingle ? toSingle(value) : value);
@@ -152,3 +152,7 @@ export function queryVectorFault(space: VectorSpace, vector: Uint8Array): string
 
 export const formatDistance = (distance: number): string =>
   Number.isNaN(distance) ? 'nan' : formatGeneral(distance, 12);
+
+/** The work of measuring one row. Vector instructions take eight bytes, or two narrow elements, for a unit. */
+export const vectorWork = (space: VectorSpace): number =>
+  4 * WORK.STEP + Math.max(rowBytes(space) / 8, Math.ceil(space.dimensions / 2));

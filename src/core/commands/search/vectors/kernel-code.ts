@@ -33,21 +33,24 @@ const REGISTER_BYTES = 16;
 
 /** The most rows that one call takes. */
 export const BATCH_ROWS_MAX = 256;
-const VECTOR_BYTES_MAX = 8 * DIMENSIONS_MAX;
+/** The most bytes of those rows. The largest vector fills them. */
+export const BATCH_BYTES_MAX = 8 * DIMENSIONS_MAX;
 
-/** The memory has two FLOAT64 sums for each row, the widened query, and the rows. */
-export const SUMS_AT = 0;
+/** The memory has the sum of the query's squares, two results for each row, the widened query, and the rows. */
+export const QUERY_SQUARES_AT = 0;
+export const SUMS_AT = 64;
 const QUERY_AT = SUMS_AT + 16 * BATCH_ROWS_MAX;
-export const ROWS_AT = QUERY_AT + VECTOR_BYTES_MAX;
-export const MEMORY_PAGES = Math.ceil((ROWS_AT + VECTOR_BYTES_MAX) / 65_536);
+export const ROWS_AT = QUERY_AT + BATCH_BYTES_MAX;
+export const MEMORY_PAGES = Math.ceil((ROWS_AT + BATCH_BYTES_MAX) / 65_536);
 
 /** The functions of a kernel. Both read rows from ROWS_AT, and take the bytes of one. */
 export interface Kernel {
   /** Makes the first row the query. */
   setQuery(rowBytes: number): void;
   /**
-   * Writes two sums for each of `count` rows, at least one. The first is that of the squared differences
-   * from the query for L2, and otherwise that of the products. Only COSINE has the second: the row's squares.
+   * Writes two FLOAT64s for each of `count` rows, at least one. The first is the sum of the squared
+   * differences from the query for L2, and otherwise that of the products. Only COSINE has the second: the
+   * square root of the row's sum of squares times the query's.
    */
   sum(rowBytes: number, count: number): void;
 }
@@ -161,6 +164,12 @@ const atQuery = (opcode: number, accumulator: number): Code =>
 const setQueryCode = (type: ElementType): Code =>
   overRow(type, (elements, n) => [get(LOCAL.QUERY), elements, atQuery(MEMORY.STORE, n)].flat());
 
+const store = (offset: number, value: Code): Code =>
+  [get(LOCAL.SUMS), value, OP.F64_STORE, 0, unsigned(SUMS_AT + offset)].flat();
+
+/** Turns a row's sum of squares into the product of its length and the query's. */
+const TO_LENGTHS: Code = [...i32(0), OP.F64_LOAD, 0, QUERY_SQUARES_AT, OP.F64_MUL, OP.F64_SQRT];
+
 function sumCode(type: ElementType, metric: Metric): Code {
   const { add, subtract, multiply } = arithmeticOf(type);
   const addTo = (local: number): Code => [get(local), add, set(local)].flat();
@@ -176,8 +185,8 @@ function sumCode(type: ElementType, metric: Metric): Code {
     [OP.LOOP, TYPE.NONE],
     repeat(2 * ACCUMULATORS, (n) => [...splat(0), ...set(LOCAL.SUM + n)]),
     overRow(type, step),
-    storeTotal(type, LOCAL.SUM, 0),
-    metric === 'COSINE' ? storeTotal(type, LOCAL.SQUARES, 8) : [],
+    store(0, total(type, LOCAL.SUM)),
+    metric === 'COSINE' ? store(8, [...total(type, LOCAL.SQUARES), ...TO_LENGTHS]) : [],
     advance(LOCAL.SUMS, 16),
     advance(LOCAL.COUNT, -1),
     [get(LOCAL.COUNT), OP.BR_IF, 0, OP.END],
@@ -185,14 +194,12 @@ function sumCode(type: ElementType, metric: Metric): Code {
 }
 
 /** Rule 3, for the accumulators from `first` on. */
-function storeTotal(type: ElementType, first: number, offset: number): Code {
+function total(type: ElementType, first: number): Code {
   const { add, lanes, lane } = arithmeticOf(type);
   return [
-    get(LOCAL.SUMS),
     [get(first), get(first + 1), add, get(first + 2), get(first + 3), add, add],
     [tee(LOCAL.VALUE), lane(0)],
     repeat(lanes - 1, (n) => [get(LOCAL.VALUE), lane(n + 1), OP.F64_ADD].flat()),
-    [OP.F64_STORE, 0, unsigned(SUMS_AT + offset)],
   ].flat(2);
 }
 

@@ -2,15 +2,23 @@
  * The sums of kernel-code.ts, one element at a time and in the same order. A node uses this where its
  * CPU or its engine lacks vector instructions, and the tests compare the two bit for bit.
  */
+import { squareRoot } from '../../../../base/trigonometry.ts';
 import { ELEMENTS, type Elements, type ElementType, type Metric } from './elements.ts';
-import { ACCUMULATORS, type Kernel, ROWS_AT, SUMS_AT } from './kernel-code.ts';
+import { ACCUMULATORS, type Kernel, QUERY_SQUARES_AT, ROWS_AT, SUMS_AT } from './kernel-code.ts';
 
 const SINGLE = new Float32Array(1);
+const ROOT_SCALE = Number(1n << 128n);
 
 /** A sum or product of two FLOAT32s that is computed as a FLOAT64 and then rounded is rounded correctly. */
 export function toSingle(value: number): number {
   SINGLE[0] = value;
   return SINGLE[0];
+}
+
+/** `squareRoot` is exact only away from the ends of the range. Scaling by a power of two loses nothing. */
+function rootOf(value: number): number {
+  const scale = value < 1 ? ROOT_SCALE : 1 / ROOT_SCALE;
+  return squareRoot(value * scale * scale) / scale;
 }
 
 export function plainKernel(type: ElementType, metric: Metric, memory: DataView): Kernel {
@@ -48,7 +56,8 @@ export function plainKernel(type: ElementType, metric: Metric, memory: DataView)
         memory.setFloat64(SUMS_AT + 16 * row, sum, true);
         if (metric !== 'COSINE') continue;
         const squares = total((n) => square(at(n)));
-        memory.setFloat64(SUMS_AT + 16 * row + 8, squares, true);
+        const lengths = rootOf(squares * memory.getFloat64(QUERY_SQUARES_AT, true));
+        memory.setFloat64(SUMS_AT + 16 * row + 8, lengths, true);
       }
     },
   };

@@ -1,0 +1,183 @@
+/**
+ * Sends a long search again and again, until its store has a result (ADR 0121). Each attempt is an
+ * ordinary read that does one slice of the work, so other requests run between two of them.
+ *
+ * 1. The first attempt goes at once. A short search needs no other.
+ * 2. Postponed reads wait in one queue, and only the first few are sent again. So the work that they
+ *    add to a turn is bounded, and so are the scans that stores keep for them.
+ * 3. The read's connection sends nothing meanwhile, because the estimate of such a command fills its
+ *    limit. So a later attempt cannot see a later write of that connection.
+ * 4. A store may lose a scan, and another node may take an attempt. The command then runs again. If that
+ *    happens too often, the last attempt runs in one piece.
+ */
+import { putU32 } from '../../base/bytes.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import type { GroupId, LogIndex } from '../../base/units.ts';
+import {
+  COMMAND_FLAG,
+  encodeCommand,
+  LABEL_BYTES,
+  newCommandView,
+  readCommand,
+} from '../../core/command.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { OPERATION, STATUS } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import { type CommonView, isClosing } from '../common.ts';
+import type { Requester } from '../requester.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { refuseOne } from '../requests/replies.ts';
+import type { RequestsView } from '../requests/view.ts';
+import type { Route } from '../route.ts';
+
+/** So many reads of the queue take turns. */
+export const REPEATED_READS_MAX = 2;
+/** Rule 4 applies once the command has run so often. */
+export const RUNS_MAX = 8;
+
+interface Read {
+  readonly connection: Connection;
+  readonly slot: number;
+  readonly route: Route;
+  readonly label: Uint8Array;
+  readonly payload: Uint8Array;
+  /** How often its command has run and was postponed. */
+  runs: number;
+  isQueued: boolean;
+  isSent: boolean;
+}
+
+const isOpen = ({ connection, slot }: Read): boolean => connection.requester.isOpen(slot);
+
+export class PostponedReads {
+  /** In the order in which they were first postponed. */
+  readonly queue: Read[] = [];
+  #bytes = 0;
+  #labels = 0;
+
+  /** The first attempt of a client's lone READ_COMMANDS. */
+  begin(
+    node: RequestsView,
+    route: Route,
+    connection: Connection,
+    request: RoutedRequest,
+  ): RoutedRequest {
+    const view = newCommandView();
+    readCommand(request.source, request.at, request.at + request.bytes, view);
+    const payload = request.source.slice(view.valueAt, view.valueAt + view.valueBytes);
+    const label = this.#newLabel(node);
+    const { slot } = request;
+    const read = {
+      connection,
+      slot,
+      route,
+      label,
+      payload,
+      runs: 0,
+      isQueued: false,
+      isSent: false,
+    };
+    return this.#attempt(node, read);
+  }
+
+  /** Two reads with one label would only waste each other's work. */
+  #newLabel({ config }: CommonView): Uint8Array {
+    const label = new Uint8Array(LABEL_BYTES);
+    this.#labels = (this.#labels + 1) >>> 0;
+    putU32(label, 0, config.id);
+    putU32(label, 4, this.#labels);
+    return label;
+  }
+
+  #attempt(node: RequestsView, read: Read): RoutedRequest {
+    const operation = OPERATION.READ_COMMANDS;
+    const flags = COMMAND_FLAG.MAY_POSTPONE | (read.isQueued ? COMMAND_FLAG.REPEATED : 0);
+    const marks = read.runs < RUNS_MAX ? { flags, key: read.label } : {};
+    const source = encodeCommand({ operation, value: read.payload, ...marks });
+    const requester = new Attempt(read, (hasRun) => this.#postpone(node, read, hasRun));
+    read.isSent = true;
+    return { requester, slot: read.slot, operation, source, at: 0, bytes: source.length };
+  }
+
+  #postpone(node: RequestsView, read: Read, hasRun: boolean): void {
+    read.isSent = false;
+    if (hasRun) read.runs++;
+    if (read.isQueued) return;
+    if (this.#bytes + read.payload.length > node.config.waitingBytesMax) {
+      refuseOne(node, read.connection.requester, read.slot, 'OVERLOADED');
+      return;
+    }
+    read.isQueued = true;
+    this.#bytes += read.payload.length;
+    this.queue.push(read);
+  }
+
+  /** Whether `resend` has something to do. */
+  get isDue(): boolean {
+    return this.queue.slice(0, REPEATED_READS_MAX).some((read) => !read.isSent || !isOpen(read));
+  }
+
+  resend<Node extends RequestsView>(
+    node: Node,
+    send: (node: Node, route: Route, connection: Connection, request: RoutedRequest) => void,
+  ): void {
+    const { queue } = this;
+    const isServing = node.phase === 'serving' && !isClosing(node.stopping);
+    for (let at = 0; at < Math.min(queue.length, REPEATED_READS_MAX); ) {
+      const read = queue[at]!;
+      if (!read.isSent && isOpen(read)) {
+        if (isServing) send(node, read.route, read.connection, this.#attempt(node, read));
+        else refuseOne(node, read.connection.requester, read.slot, 'UNAVAILABLE');
+      }
+      if (isOpen(read)) at++;
+      else this.#bytes -= queue.splice(at, 1)[0]!.payload.length;
+    }
+  }
+}
+
+/** It stands for the client during one attempt. A result may come twice: from the leader and from a log. */
+class Attempt implements Requester {
+  readonly kind = 'client';
+  readonly origin = null;
+  readonly id: number;
+  readonly whole: Requester;
+  readonly #postpone: (hasRun: boolean) => void;
+  #isPostponed = false;
+
+  constructor({ connection }: Read, postpone: (hasRun: boolean) => void) {
+    this.id = connection.requester.id;
+    this.whole = connection.requester;
+    this.#postpone = postpone;
+  }
+
+  isOpen(slot: number): boolean {
+    return !this.#isPostponed && this.whole.isOpen(slot);
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    if (!this.isOpen(slot)) return;
+    this.#isPostponed = lane.status[row] === STATUS.POSTPONED;
+    if (this.#isPostponed) this.#postpone(lane.revision[row] !== 0);
+    else this.whole.complete(slot, lane, row);
+  }
+
+  refuse(slot: number, code: ErrorCode, detail: string | null = null): void {
+    if (this.isOpen(slot)) this.whole.refuse(slot, code, detail);
+  }
+
+  endUnknown(slot: number): void {
+    if (this.isOpen(slot)) this.whole.endUnknown(slot);
+  }
+
+  noteEntry(group: GroupId, index: LogIndex): void {
+    this.whole.noteEntry(group, index);
+  }
+
+  noteWrite(group: GroupId, index: LogIndex): void {
+    this.whole.noteWrite(group, index);
+  }
+
+  lastEntry(group: GroupId): LogIndex {
+    return this.whole.lastEntry(group);
+  }
+}

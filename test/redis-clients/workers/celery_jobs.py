@@ -6,6 +6,10 @@ import sys
 import celery
 
 app = celery.Celery("celery_jobs", broker=os.environ["REDIS_URL"])
+if "VISIBILITY_SECONDS" in os.environ:
+    app.conf.broker_transport_options = {
+        "visibility_timeout": int(os.environ["VISIBILITY_SECONDS"])
+    }
 
 
 @app.task(name="note")

@@ -43,7 +43,7 @@ export async function installWorkers(): Promise<void> {
   ]);
 }
 
-async function installPython(): Promise<void> {
+export async function installPython(): Promise<void> {
   const [pins, copy] = [join(SOURCES, 'requirements.txt'), join(PYTHON, 'requirements.txt')];
   if (existsSync(copy) && readFileSync(copy).equals(readFileSync(pins))) return;
   rmSync(PYTHON, { recursive: true, force: true });
@@ -61,10 +61,14 @@ export class JobQueue {
   readonly #added: string[] = [];
   #lastAdding: Promise<unknown> = Promise.resolve();
 
-  constructor(fixture: Fixture, name: ProgramName, { host, port }: Address) {
+  /** `more` has further variables for the environment of both. */
+  constructor(fixture: Fixture, name: ProgramName, { host, port }: Address, more = {}) {
     const url = `redis://${host}:${port}/0`;
     const python = { PYTHONPATH: PYTHON, PYTHONDONTWRITEBYTECODE: '1' };
-    const options = { cwd: SOURCES, env: { ...python, REDIS_URL: url, RQ_REDIS_URL: url } };
+    const options = {
+      cwd: SOURCES,
+      env: { ...python, ...more, REDIS_URL: url, RQ_REDIS_URL: url },
+    };
     this.name = name;
     this.worker = fixture.start(PROGRAMS[name][0], options);
     this.#producer = fixture.start(PROGRAMS[name][1], { ...options, input: null });

@@ -1,0 +1,21 @@
+/** Real workers of Sidekiq and Celery lose no job through kills of their node. */
+
+import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
+import { sized } from '../harness/size.ts';
+import { redelivery } from './redelivery.ts';
+import { installPython } from './workers.ts';
+
+const PLAN = sized({ jobs: 600, kills: 2 }, { jobs: 20_000, kills: 20 });
+const OPTIONS = { needs: ['sidekiq'] };
+
+const installed = shared(installPython);
+
+const testAt = (isQuotaFull: boolean) => async (fixture: Fixture) => {
+  await installed();
+  return await redelivery(fixture, { ...PLAN, isQuotaFull });
+};
+
+sideBySide(
+  () => systemTest('kills: each job runs, and few run twice', testAt(false), OPTIONS),
+  () => systemTest('quota: the same holds at a full quota', testAt(true), OPTIONS),
+);

@@ -143,5 +143,16 @@ const ITEM = text('text', 'a text', (it) => encodeUtf8(it).length <= VALUE_BYTES
 export const texts = (countMax: number): Kind<readonly string[]> =>
   listOf(ITEM, countMax, `at most ${countMax} texts of 2KiB in all`);
 
+/** Commas separate these too. Read as one prefix, `a:,b:` would silently match no key. */
+export function prefixes(countMax: number): Kind<readonly string[]> {
+  const { accepts, read } = texts(countMax);
+  return {
+    help: `at most ${countMax} texts of 2KiB in all, with commas or spaces between them or as a JSON array`,
+    noun: 'list',
+    accepts: (it): it is string[] => accepts(it) && !it.some((one) => one.includes(',')),
+    read: (words) => read(words.trimStart().startsWith('["') ? words : words.replaceAll(',', ' ')),
+  };
+}
+
 export const integers = (low: number, high: number): Kind<readonly number[]> =>
   listOf(integer(low, high), high - low + 1, `numbers from ${low} to ${high}`);

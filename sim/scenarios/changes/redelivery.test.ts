@@ -247,6 +247,15 @@ test('pops and returns run far beyond the quota, and after the setting was empti
   expect(ask('LLEN q')).toBe('2');
 });
 
+test('commas and spaces both separate the prefixes', () => {
+  const { ask } = start();
+  const after = (value: string): string =>
+    ask(['CONFIG', 'SET', 'redeliver-prefixes', value], 'CONFIG GET redeliver-prefixes');
+  expect(['a:,b: c', '["d", "e"]', '["f,g"]'].map(after)).toEqual(
+    ['a: b: c', 'd e', 'd e'].map((it) => `redeliver-prefixes ${it}`),
+  );
+});
+
 test('with several groups, a worker has only one element under way', () => {
   const { scenario, one, connect, ask, say, held, settle } = start({ settings: { groupCount: 3 } });
   const far = ['qb', 'qc', 'qd', 'qe'].find(

@@ -8,7 +8,10 @@ import celery
 app = celery.Celery("celery_jobs", broker=os.environ["REDIS_URL"])
 if "VISIBILITY_SECONDS" in os.environ:
     app.conf.broker_transport_options = {
-        "visibility_timeout": int(os.environ["VISIBILITY_SECONDS"])
+        "visibility_timeout": int(os.environ["VISIBILITY_SECONDS"]),
+        # By default it looks for such tasks every 100 s, and a kill can leave its lock for 300 s.
+        "unacked_restore_throttle": 1,
+        "unacked_mutex_expire": 10,
     }
 
 

@@ -20,7 +20,7 @@ const [VICTIM, WITNESS] = [1, 3];
 const LISTS = { Celery: 'celery', Sidekiq: 'queue:default' } as const;
 /** Celery itself puts back the tasks that it had fetched ahead. By default it waits an hour. */
 const CELERY = { VISIBILITY_SECONDS: '5' };
-const RECOVERY_MS = 180_000;
+const RECOVERY_MS = 90_000;
 const MOVE = "for _ = 1, ARGV[1] do redis.call('RPOPLPUSH', KEYS[1], KEYS[2]) end";
 const BALLAST = 'b'.repeat(4096);
 
@@ -30,13 +30,31 @@ export interface Plan {
   readonly isQuotaFull: boolean;
 }
 
-/** Counts the jobs that a worker reports. */
+/** Counts the jobs that a worker reports, and supervises it. */
 class Runs {
   total = 0;
+  restarts = 0;
+  readonly #queue: JobQueue;
   readonly jobs = new Set<string>();
   #goal: { readonly jobs: number; readonly reach: () => void } | null = null;
 
-  constructor({ worker }: JobQueue) {
+  constructor(queue: JobQueue) {
+    this.#queue = queue;
+    this.#watch();
+  }
+
+  /** Celery can crash in its own clean-up, if it holds tasks when it finds the server unreachable. */
+  supervise(): void {
+    const { name, worker } = this.#queue;
+    if (worker.isRunning) return;
+    demand(name === 'Celery', `the worker of ${name} has exited:\n${worker.output.slice(-2000)}`);
+    this.restarts++;
+    this.#queue.replaceWorker();
+    this.#watch();
+  }
+
+  #watch(): void {
+    const { worker } = this.#queue;
     let read = 0;
     const take = (): void => {
       const end = worker.output.lastIndexOf('\n') + 1;
@@ -51,12 +69,12 @@ class Runs {
   }
 
   /** Returns at once when the goal is reached, because a poll would let Sidekiq finish its portion. */
-  async untilRun(jobs: number, { name, worker }: JobQueue): Promise<void> {
+  async untilRun(jobs: number): Promise<void> {
     const reached = new Promise<void>((reach) => {
       this.#goal = { jobs, reach };
     });
-    const polled = until(`${name} runs ${jobs} jobs`, RECOVERY_MS, async () => {
-      demand(worker.isRunning, `the worker of ${name} has exited:\n${worker.output.slice(-2000)}`);
+    const polled = until(`${this.#queue.name} runs ${jobs} jobs`, RECOVERY_MS, async () => {
+      this.supervise();
       return this.jobs.size >= jobs;
     });
     await Promise.race([reached, polled]);
@@ -87,7 +105,7 @@ async function prepare(fixture: Fixture, cluster: Cluster, name: keyof typeof LI
     const reply = await ask(cluster, WITNESS, 'EVAL', MOVE, '2', `later:${list}`, list, `${count}`);
     demand(reply === '', `the jobs were not released: ${reply}`);
   };
-  return { queue, runs, release };
+  return { runs, release };
 }
 
 /** Takes whatever room the finished jobs have freed. */
@@ -112,21 +130,22 @@ export async function redelivery(fixture: Fixture, plan: Plan): Promise<string> 
   for (let kill = 0; kill < kills; kill++) {
     if (kill % 2 === 1) await leadAt(cluster, VICTIM);
     if (isQuotaFull) await fillQuota(cluster);
-    for (const { queue, runs, release } of [celery, sidekiq]) {
+    for (const { runs, release } of [celery, sidekiq]) {
       await release(portion);
-      await runs.untilRun(Math.floor((kill + 0.4) * portion), queue);
+      await runs.untilRun(Math.floor((kill + 0.4) * portion));
     }
     await cluster.end(VICTIM, 'SIGKILL');
     await cluster.bringBack(VICTIM);
     // Both have connected again, and have emptied their queues.
     await until('the workers wait', RECOVERY_MS, async () => {
+      for (const { runs } of [celery, sidekiq]) runs.supervise();
       const clients = (await ask(cluster, VICTIM, 'CLIENT', 'LIST')).match(/cmd=brpop/g) ?? [];
       waiting = Math.max(waiting, clients.length);
       const lengths = Object.values(LISTS).map((list) => ask(cluster, WITNESS, 'LLEN', list));
       return clients.length > 1 && (await Promise.all(lengths)).every((it) => it === '0');
     });
   }
-  for (const { queue, runs } of [celery, sidekiq]) await runs.untilRun(jobs, queue);
+  for (const { runs } of [celery, sidekiq]) await runs.untilRun(jobs);
   await until(
     'nothing is held',
     RECOVERY_MS,
@@ -134,7 +153,7 @@ export async function redelivery(fixture: Fixture, plan: Plan): Promise<string> 
   );
   const returned = await figure(cluster, WITNESS, 'redeliver_returned');
   const [ofCelery, ofSidekiq] = [celery.runs.total - jobs, sidekiq.runs.total - jobs];
-  const figures = `${kills} kills with ${waiting} waiting connections: ${returned} jobs were put back. Sidekiq ran ${ofSidekiq} twice, and Celery ${ofCelery}`;
+  const figures = `${kills} kills with ${waiting} waiting connections: ${returned} jobs were put back. Sidekiq ran ${ofSidekiq} twice, and Celery ${ofCelery}. Celery was restarted ${celery.runs.restarts} times`;
   demand(returned <= kills * waiting, figures);
   // Celery has one of those connections. It also repeats tasks by itself, if it could not acknowledge them.
   demand(ofSidekiq <= kills * (waiting - 1), figures);

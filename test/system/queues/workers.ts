@@ -55,7 +55,8 @@ export async function installPython(): Promise<void> {
 /** One program's worker and producer. */
 export class JobQueue {
   readonly name: ProgramName;
-  readonly worker: Started;
+  worker: Started;
+  readonly #startWorker: () => Started;
   readonly #producer: Started;
   readonly #answers: AsyncIterator<string>;
   readonly #added: string[] = [];
@@ -70,9 +71,14 @@ export class JobQueue {
       env: { ...python, ...more, REDIS_URL: url, RQ_REDIS_URL: url },
     };
     this.name = name;
-    this.worker = fixture.start(PROGRAMS[name][0], options);
+    this.#startWorker = () => fixture.start(PROGRAMS[name][0], options);
+    this.worker = this.#startWorker();
     this.#producer = fixture.start(PROGRAMS[name][1], { ...options, input: null });
     this.#answers = createInterface(this.#producer.child.stdout)[Symbol.asyncIterator]();
+  }
+
+  replaceWorker(): void {
+    this.worker = this.#startWorker();
   }
 
   /** Returns the producer's error, or null if the job was added. */

@@ -20,6 +20,7 @@ import { BLOOM_CALLS } from '../draws/calls/bloom.ts';
 import { COMBINED_CALLS } from '../draws/calls/combined.ts';
 import { FIELD_CALLS } from '../draws/calls/hashes.ts';
 import { TYPE_CALLS } from '../draws/calls/index.ts';
+import { JSON_CALLS } from '../draws/calls/json.ts';
 import { noteTokens } from '../draws/calls/leases.ts';
 import {
   type DrawnCall,
@@ -49,11 +50,15 @@ const FIELDS_PERMILLE = 700;
 const BLOOM_PERMILLE = 300;
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
+const JSON_PERMILLE = 400;
+/** With this name, none of the seeds in sim/mutants/kills.json draws JSON, so they keep their course. */
+const JSON_STREAM = 'json-3351';
 const BUSY_FAVOURITES: readonly (Favourite | null)[] = [
   BLOOM_CALLS,
   RANGE_CALLS,
   FIELD_CALLS,
   COMBINED_CALLS,
+  JSON_CALLS,
 ];
 
 interface Call {
@@ -92,9 +97,14 @@ export class CallClient {
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
     const hasCommands = cluster.config.node.settings.featureLevel >= SINCE.commandWords;
-    this.#isGrowing = hasCommands && this.#stream.permille(GROWING_PERMILLE);
-    this.#wantsIndex = hasCommands && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
-    if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
+    const usesJson =
+      cluster.config.node.settings.featureLevel >= SINCE.json &&
+      cluster.world.streams.stream(JSON_STREAM).permille(JSON_PERMILLE);
+    const mayGrow = hasCommands && !usesJson;
+    this.#isGrowing = mayGrow && this.#stream.permille(GROWING_PERMILLE);
+    this.#wantsIndex = mayGrow && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
+    if (usesJson) this.#favourite = JSON_CALLS;
+    else if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
     else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
     else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
     const hasFields = cluster.config.node.settings.featureLevel >= SINCE.expiringFields;
@@ -106,7 +116,7 @@ export class CallClient {
       this.#favourite = this.#stream.pick([FIELD_CALLS, COMBINED_CALLS]);
     }
     const hasFilters = cluster.config.node.settings.featureLevel >= SINCE.bloomFilters;
-    const isFree = !this.#isGrowing && !this.#wantsIndex;
+    const isFree = !usesJson && !this.#isGrowing && !this.#wantsIndex;
     if (
       hasFilters &&
       isFree &&

@@ -24,7 +24,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   'error-rate': ['0.01', '1e-18'],
   'key-digest': ['0'.repeat(64)],
   numkeys: ['0'],
-  path: ['$', '$..a'],
+  path: ['$..a'],
   'password-rule': ['resetpass'],
   protover: ['3'],
   setting: ['hash-max-listpack-entries'],
@@ -108,6 +108,10 @@ const inOwnUnit = (command: string, slot: Slot): Slot =>
     ? fixed(command.endsWith('pause') ? '0' : '1')
     : slot;
 
+/** Only the root can be set in a new key. */
+const atRoot = (command: string, slot: Slot): Slot =>
+  /^json\.m?set$/.test(command) && slot.word === '$..a' ? { ...slot, name: '$', word: '$' } : slot;
+
 export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>): Form[] {
   const isKeyCount = (at: number): boolean => at === keys[3] && group !== 'scripting';
   const [first, last, step] = keys;
@@ -125,7 +129,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
             ? { ...fixed('1'), name: 'numkeys' }
-            : widened(name, withoutMember(name, inOwnUnit(name, slot))),
+            : widened(name, withoutMember(name, inOwnUnit(name, atRoot(name, slot)))),
       ),
     );
 }

@@ -195,6 +195,8 @@ function piecesOf(form: Form, { key, numbered, sizeOf }: Stretch): Piece[] {
     const { kind, name, word } = slot;
     if (kind === 'fixed' || COUNTS.includes(name)) return literal(word);
     const bytes = sizeOf(slot);
+    if (name === 'json')
+      return { text: '[{"a":"', bytes: bytes ?? 12, isNumbered: false, ending: '"}]' };
     if (kind === 'open') {
       // Only the command that creates a group can name a new one.
       const mayDiffer = name === 'group' ? form[1]!.word === 'CREATE' : BYTES.test(name);

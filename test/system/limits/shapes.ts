@@ -10,6 +10,8 @@ export interface Piece {
   readonly bytes: number | null;
   /** The word ends with a number that differs in each repetition and each round. */
   readonly isNumbered: boolean;
+  /** It follows the padding of a word that is not numbered. */
+  readonly ending?: string;
 }
 
 export interface Shape {
@@ -43,17 +45,23 @@ export const single = (head: readonly Piece[]): Shape => ({
 
 export const shapeOf = (...words: readonly string[]): Shape => single(words.map(literal));
 
-/** The length of a word without its number. */
-const stemBytes = ({ text, bytes, isNumbered }: Piece): number =>
-  bytes === null ? text.length : Math.max(0, bytes - (isNumbered ? NUMBER_BYTES : 0));
+const tailBytes = ({ isNumbered, ending = '' }: Piece): number =>
+  isNumbered ? NUMBER_BYTES : ending.length;
+
+/** The length of a word without its number or its ending. */
+const stemBytes = (piece: Piece): number =>
+  piece.bytes === null ? piece.text.length : Math.max(0, piece.bytes - tailBytes(piece));
 
 export const bytesOf = (pieces: readonly Piece[]): number =>
-  pieces.reduce((sum, it) => sum + stemBytes(it) + (it.isNumbered ? NUMBER_BYTES : 0), 0);
+  pieces.reduce((sum, it) => sum + stemBytes(it) + tailBytes(it), 0);
 
 export function wordOf(piece: Piece, number: number): Buffer {
   const word = Buffer.alloc(bytesOf([piece]), PADDING);
   word.write(piece.text, 'latin1');
-  if (piece.isNumbered) word.write(`${FIRST_NUMBER + number}`, stemBytes(piece));
+  word.write(
+    piece.isNumbered ? `${FIRST_NUMBER + number}` : (piece.ending ?? ''),
+    stemBytes(piece),
+  );
   return word;
 }
 
@@ -82,6 +90,7 @@ export function luaOf({ head, repeated, times, tail, rounds }: Shape, call: stri
     const padding = stemBytes(piece) - text.length;
     const stem =
       padding === 0 ? quoted(text) : `stems[${stems.push(`${quoted(text)}..pad(${padding})`)}]`;
+    if (piece.ending !== undefined) return `${stem}..${quoted(piece.ending)}`;
     return piece.isNumbered ? `${stem}..(${FIRST_NUMBER}+${number})` : stem;
   };
   const adding = (pieces: readonly Piece[], number: string): string =>

@@ -44,8 +44,9 @@ const OUTAGES: Record<string, (cluster: Cluster) => Promise<void>> = {
 export async function outages(fixture: Fixture): Promise<void> {
   const cluster = await fixture.cluster();
   const queues = await startQueues(fixture, cluster);
-  // RQ's worker exits if it loses its connection during a job, also with Redis. So it is idle.
-  const busy = queues.filter(({ name }) => name !== 'RQ');
+  // RQ and Celery may exit if they lose their connection while they hold a job, also with Valkey.
+  // So they are idle.
+  const busy = queues.filter(({ name }) => name !== 'RQ' && name !== 'Celery');
   for (const [round, [outage, cause]] of Object.entries(OUTAGES).entries()) {
     await fixture.step(outage, async () => {
       const stops = busy.map((queue) =>

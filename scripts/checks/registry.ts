@@ -92,7 +92,7 @@ const SEARCHES = rows({ list: 'full' }, [
   { name: 'simulated-reads', seconds: [30, 50], searchSeconds: 40, run: `${SEEDS} --world reads --seconds ${SECONDS_WORD}`, tally: simulatorTally },
   { name: 'fuzz-etcd', seconds: [30, 55], searchSeconds: 40, run: 'vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs' },
   { name: 'fuzz-etcd-file', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 src/transfer/etcd-file' },
-  { name: 'fuzz-rdb', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 restored-keys json-fuzz' },
+  { name: 'fuzz-rdb', seconds: [20, 45], searchSeconds: 30, run: 'vitest run --testTimeout 3600000 restored-keys json-fuzz query-fuzz' },
   { name: 'fuzz-native', seconds: [120, 160], searchSeconds: 60, run: 'scripts/native-fuzz.sh', short: '2' },
   // It judges the growth of memory only in a run of a quarter of an hour or more.
   { name: 'soak', seconds: [80, 110], searchSeconds: 90, endlessSeconds: 1800 },

@@ -14,6 +14,7 @@ import {
 import { alter, create, deleteAlias, dropIndex, setAlias } from './definitions/changes.ts';
 import { info, listDefinitions, listIndexes, tagValues } from './definitions/reports.ts';
 import { BY_INDEX, READS_INDEX } from './definitions/rows.ts';
+import { QUERY_COMMANDS } from './query/search.ts';
 
 const DEFINES = COMMAND.USES_RIGHTS | SLOW;
 const OF_ALL_GROUPS = { split: 'to-all', merge: 'join' } as const;
@@ -42,4 +43,4 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
     'Returns the commands that would create all search indexes and aliases again', OF_ALL_GROUPS],
 ]);
 
-export const SEARCH_COMMANDS: readonly Command[] = [...DEFINITION_COMMANDS];
+export const SEARCH_COMMANDS: readonly Command[] = [...DEFINITION_COMMANDS, ...QUERY_COMMANDS];

@@ -37,7 +37,7 @@ export const DOCUMENT_MAX = {
   VECTOR_BYTES: 64 * 1024 * 1024,
 } as const;
 
-/** The positions between two texts, so that no phrase matches across them. */
+/** The positions between two texts of one attribute, so that no phrase matches across them. */
 const TEXT_GAP = 100;
 const U32_MAX = 0xffff_ffff;
 /** The work of one word or tag, beside that of its bytes. */
@@ -107,7 +107,10 @@ class Collector {
       this.#addTerm(missingTerm(attribute));
     if (values === null) return;
     if (attribute.vector !== null) return this.#addVectors(attribute, values as Uint8Array[]);
+    let gap = 0;
     for (const value of values) {
+      this.#position += gap;
+      if (attribute.type === 'TEXT') gap = TEXT_GAP;
       if (typeof value === 'number') this.#addTerm(numberTerm(attribute, value));
       else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
       else yield* this.#addText(attribute, value as string);
@@ -164,7 +167,6 @@ class Collector {
       meter.spend(TERM_WORK + TEXT_BYTE_WORK * word.length);
       if (meter.isDue) yield;
     }
-    this.#position += TEXT_GAP;
   }
 
   #addWord(attribute: Attribute, text: string): void {

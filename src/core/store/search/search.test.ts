@@ -174,7 +174,7 @@ test('postings have the positions of words and stems, and can be sought in any o
     const dogs = index.word('dogs');
     expect([dogs.size, dogs.seek(1), dogs.seek(3), dogs.seek(0)]).toEqual([2, 2, NO_DOCUMENT, 0]);
     const inFirst = { attribute: 0, positions: [0, 1] };
-    expect(dogs.occurrences()).toEqual([inFirst, { attribute: 1, positions: [103] }]);
+    expect(dogs.occurrences()).toEqual([inFirst, { attribute: 1, positions: [3] }]);
     const stems = index.stem('dog');
     expect([stems.next(), stems.occurrences(), stems.next()]).toEqual([0, [inFirst], NO_DOCUMENT]);
     expect(index.document(0)).toMatchObject({ length: 5, frequencyMax: 4 });

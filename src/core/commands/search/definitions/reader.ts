@@ -34,7 +34,7 @@ export interface Postings extends Entries {
 export interface Occurrences {
   /** The attribute's position in the definition. */
   readonly attribute: number;
-  /** Ascending. Stop words take no position, and each further text of the document starts after a gap. */
+  /** Ascending. Stop words take no position, and each further text of an attribute starts after a gap. */
   readonly positions: readonly number[];
 }
 

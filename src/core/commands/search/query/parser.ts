@@ -1,0 +1,255 @@
+/**
+ * Parses the text of a query, by recursive descent.
+ *
+ *     query    = group [ "=>" "[" KNN … "]" [ "=>" "{" attributes "}" ] ]
+ *     group    = all { "|" all }       all = unary { unary }       in dialect 2
+ *     group    = any { any }           any = unary { "|" unary }   in dialect 1
+ *     unary    = ( "-" | "~" ) unary | primary { "=>" "{" attributes "}" }
+ *     primary  = "(" group ")" | "*" | word | phrase | ismissing(@field) | "@" field condition
+ *
+ * In dialect 1, plain words that follow each other are one primary. So `-`, `|` and a field's name
+ * apply to all of them. Punctuation without a meaning separates words, as it does in documents.
+ */
+import { foldCase } from '../text/folding.ts';
+import { isWordByte, wordsOf } from '../text/words.ts';
+import {
+  attributesOf,
+  bracketClause,
+  comparison,
+  nearestClause,
+  OPERATORS,
+  tagsClause,
+} from './conditions.ts';
+import { QUERY_DEPTH_MAX, refuse } from './limits.ts';
+import { ANY_RUN } from './patterns.ts';
+import { boundedPattern, type Parameters, patternTerm, Scanner } from './scanner.ts';
+import type { Clause, Nearest, Query, Term } from './syntax.ts';
+
+export type Dialect = 1 | 2;
+
+const FUZZY_DISTANCE_MAX = 3;
+const MEANINGLESS = ',.!?/&#+^`<>=';
+/** A number is one word, with its sign and its point. */
+const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
+
+/** Throws a QueryError. */
+export function parseQuery(text: string, dialect: Dialect, parameters: Parameters): Query {
+  return new Parser(new Scanner(text, parameters), dialect).query();
+}
+
+const joined = (kind: 'and' | 'or', parts: Clause[]): Clause =>
+  parts.length === 1 ? parts[0]! : { kind, parts };
+
+class Parser {
+  readonly #scanner: Scanner;
+  readonly #dialect: Dialect;
+  #depth = 0;
+  #nearest: Nearest | null = null;
+
+  constructor(scanner: Scanner, dialect: Dialect) {
+    this.#scanner = scanner;
+    this.#dialect = dialect;
+  }
+
+  query(): Query {
+    const filter = this.#peek() === '' ? joined('or', []) : this.#group(true);
+    if (this.#peek() !== '') this.#scanner.fail();
+    return { filter, nearest: this.#nearest };
+  }
+
+  /** Moves to the next byte that has a meaning, and returns it. */
+  #peek(): string {
+    const scanner = this.#scanner;
+    for (; ; scanner.at++) {
+      const next = scanner.peek();
+      if (next === '' || scanner.text.startsWith('=>', scanner.at)) return next;
+      const isApostrophe = next === "'" && !this.#opensQuote();
+      if (!isApostrophe && !MEANINGLESS.includes(next)) return next;
+    }
+  }
+
+  #opensQuote(): boolean {
+    const { text, at } = this.#scanner;
+    return !isWordByte(text.charCodeAt(at - 1)) && this.#scanner.closingQuote() >= 0;
+  }
+
+  /** `isWhole`: nothing but parentheses stands before it, so KNN may follow it. */
+  #group(isWhole: boolean): Clause {
+    const scanner = this.#scanner;
+    const outer: Clause[] = [];
+    let inner = [this.#unary(isWhole)];
+    const [outerKind, innerKind] =
+      this.#dialect === 2 ? (['or', 'and'] as const) : (['and', 'or'] as const);
+    for (let next = this.#peek(); !')='.includes(next); next = this.#peek()) {
+      if (this.#nearest !== null) scanner.fail();
+      if ((scanner.take('|') ? 'or' : 'and') === outerKind) {
+        outer.push(joined(innerKind, inner));
+        inner = [];
+      }
+      inner.push(this.#unary(false));
+    }
+    if (isWhole && this.#nearest === null && this.#takeArrow('[')) {
+      this.#nearest = nearestClause(scanner);
+      while (this.#takeArrow('{')) attributesOf(scanner, this.#nearest);
+    }
+    return joined(outerKind, [...outer, joined(innerKind, inner)]);
+  }
+
+  #takeArrow(bracket: '[' | '{'): boolean {
+    const scanner = this.#scanner;
+    const { at } = scanner;
+    if (scanner.take('=>') && scanner.take(bracket)) return true;
+    scanner.at = at;
+    return false;
+  }
+
+  #unary(isWhole: boolean): Clause {
+    const scanner = this.#scanner;
+    const depth = this.#depth;
+    this.#descend();
+    const next = this.#peek();
+    let clause: Clause;
+    if (next === '~' || (next === '-' && this.#numberEnd() < 0)) {
+      scanner.at++;
+      clause = { kind: next === '~' ? 'optional' : 'not', part: this.#unary(false) };
+    } else {
+      clause = this.#primary(isWhole);
+      const vectorClause = this.#nearest ?? (clause.kind === 'within' ? clause : null);
+      while (this.#takeArrow('{')) {
+        this.#descend();
+        clause = { kind: 'attributes', part: clause, ...attributesOf(scanner, vectorClause) };
+      }
+    }
+    this.#depth = depth;
+    return clause;
+  }
+
+  #descend(): void {
+    if (++this.#depth > QUERY_DEPTH_MAX) {
+      refuse(`ERR A query is nested at most ${QUERY_DEPTH_MAX} deep`);
+    }
+  }
+
+  #primary(isWhole: boolean): Clause {
+    const scanner = this.#scanner;
+    const next = scanner.peek();
+    if (scanner.take('(')) {
+      const clause = this.#group(isWhole);
+      scanner.expect(')');
+      return clause;
+    }
+    scanner.countTerms(1);
+    if (next === '@') return this.#fieldClause();
+    if (next === '"' || next === "'") return this.#phrase();
+    if (next === '%') return { kind: 'word', term: this.#fuzzy() };
+    const { at } = scanner;
+    if (scanner.takeKeyword('ismissing') && scanner.take('(') && scanner.peek() === '@') {
+      const field = scanner.field();
+      scanner.expect(')');
+      return { kind: 'missing', field };
+    }
+    scanner.at = at;
+    if (scanner.take('*') && !scanner.isAtWord && scanner.text[scanner.at] !== '$') {
+      return { kind: 'all' };
+    }
+    scanner.at = at;
+    return this.#words();
+  }
+
+  #fieldClause(): Clause {
+    const scanner = this.#scanner;
+    const field = scanner.field();
+    const operator = OPERATORS.find((it) => scanner.take(it));
+    if (operator !== undefined) return comparison(field, operator, scanner.number());
+    const fields = [field];
+    while (scanner.take('|')) {
+      scanner.countTerms(1);
+      scanner.take('@');
+      fields.push({ offset: scanner.at, name: scanner.word() });
+    }
+    scanner.expect(':');
+    if (fields.length === 1 && scanner.take('{')) return tagsClause(scanner, field);
+    if (fields.length === 1 && scanner.take('[')) return bracketClause(scanner, field);
+    const parts = [this.#unary(false)];
+    while (this.#dialect === 1 && this.#takeAlternativeWord()) parts.push(this.#unary(false));
+    return { kind: 'fields', fields, part: joined('or', parts) };
+  }
+
+  /** In dialect 1, `@f:a|b` looks for both words in the field. */
+  #takeAlternativeWord(): boolean {
+    const scanner = this.#scanner;
+    const { at } = scanner;
+    if (scanner.take('|') && (scanner.peek() === '"' || scanner.isAtWord)) return true;
+    scanner.at = at;
+    return false;
+  }
+
+  #phrase(): Clause {
+    const scanner = this.#scanner;
+    const text = scanner.quoted();
+    if (scanner.takeAdjacent('*')) return { kind: 'word', term: patternTerm(text + ANY_RUN) };
+    const words: string[] = [];
+    for (const word of wordsOf(text)) {
+      scanner.countTerms(1);
+      words.push(word);
+    }
+    return words.length === 0 && text !== '' ? joined('or', []) : { kind: 'phrase', words };
+  }
+
+  #fuzzy(): Term {
+    const scanner = this.#scanner;
+    let distanceMax = 0;
+    while (distanceMax < FUZZY_DISTANCE_MAX && scanner.take('%')) distanceMax++;
+    const text = boundedPattern(this.#wordOrParameter());
+    scanner.expect('%'.repeat(distanceMax));
+    return { kind: 'fuzzy', text, distanceMax };
+  }
+
+  #wordOrParameter(): string {
+    return this.#scanner.peek() === '$' ? this.#scanner.parameterText() : this.#scanner.word();
+  }
+
+  /** The end of the number that starts here, or -1. */
+  #numberEnd(): number {
+    NUMBER.lastIndex = this.#scanner.at;
+    return NUMBER.test(this.#scanner.text) ? NUMBER.lastIndex : -1;
+  }
+
+  #term(): Term {
+    const scanner = this.#scanner;
+    const wildcard = scanner.wildcard();
+    if (wildcard !== null) return wildcard;
+    const { at } = scanner;
+    const numberEnd = this.#numberEnd();
+    if (numberEnd >= 0) {
+      scanner.at = numberEnd;
+      return { kind: 'exact', text: scanner.text.slice(at, numberEnd) };
+    }
+    const start = scanner.takeAdjacent('*') ? ANY_RUN : '';
+    const text = this.#wordOrParameter();
+    const end = scanner.takeAdjacent('*') ? ANY_RUN : '';
+    return start + end === '' ? { kind: 'exact', text } : patternTerm(start + text + end);
+  }
+
+  #words(): Clause {
+    const scanner = this.#scanner;
+    let term = this.#term();
+    const parts: Clause[] = [{ kind: 'word', term }];
+    while (
+      this.#dialect === 1 &&
+      term.kind === 'exact' &&
+      this.#peek() !== '' &&
+      scanner.isAtWord
+    ) {
+      const { at } = scanner;
+      term = this.#term();
+      if (term.kind !== 'exact' || foldCase(term.text) === 'ismissing') {
+        scanner.at = at;
+        break;
+      }
+      scanner.countTerms(1);
+      parts.push({ kind: 'word', term });
+    }
+    return joined('and', parts);
+  }
+}

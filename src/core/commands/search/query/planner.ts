@@ -1,0 +1,346 @@
+/**
+ * Turns a query's clauses into a plan for one index: it resolves fields, drops stop words, and expands
+ * stems, patterns and fuzzy words into the index's own terms.
+ */
+import { Circle } from '../../geo/areas.ts';
+import { Position } from '../../geo/grid.ts';
+import { tilesOf } from '../../geo/tiles.ts';
+import { type Attribute, type AttributeType, attributeNamed } from '../definitions/definition.ts';
+import type { IndexReader, NumberRange, Postings, Terms } from '../definitions/reader.ts';
+import { foldCase } from '../text/folding.ts';
+import { stemOf } from '../text/stemmer.ts';
+import { normalTag } from '../text/tags.ts';
+import { queryVectorFault } from '../vectors/distances.ts';
+import { EXPANSIONS_MAX, refuse, shown } from './limits.ts';
+import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+import type { QueryOptions } from './options.ts';
+import { ANY_RUN, charactersOf, isNear, literalStart, matchesPattern } from './patterns.ts';
+import {
+  intersection,
+  type List,
+  NOTHING,
+  type Plan,
+  totalSize,
+  type WordList,
+  withProximity,
+} from './plan.ts';
+import { WEIGHT_MAX } from './scores.ts';
+import type { Clause, FieldName, Term, VectorClause } from './syntax.ts';
+
+/** What a clause inherits from those around it. */
+interface Scope {
+  /** The text attributes in which its words count. Null: all. */
+  readonly fields: ReadonlySet<number> | null;
+  readonly weight: number;
+}
+
+/** As in Redis, a shorter prefix, suffix or infix of a word matches nothing. */
+const AFFIX_BYTES_MIN = 2;
+/** An open list takes about 2 KiB. So a plan keeps only this many, and opens the others again. */
+const OPEN_LISTS_MAX = 1024;
+const NEEDS_INDEXEMPTY =
+  'Use `INDEXEMPTY` in field creation in order to index and query for empty strings';
+
+/** A closure of its own, because closures of one function share what any of them keeps. */
+const constant = (postings: Postings) => (): Postings => postings;
+
+const isShortAffix = (pattern: string): boolean =>
+  pattern.replaceAll(ANY_RUN, '').length < AFFIX_BYTES_MIN;
+
+export class Planner {
+  /** The names under which the query's vector clauses show their distances. */
+  readonly distanceNames: string[] = [];
+  readonly #index: IndexReader;
+  readonly #options: QueryOptions;
+  readonly #meter: Meter;
+  readonly #texts: readonly Attribute[];
+  #expansions = 0;
+  #lists = 0;
+
+  constructor(index: IndexReader, options: QueryOptions, meter: Meter) {
+    this.#index = index;
+    this.#options = options;
+    this.#meter = meter;
+    this.#texts = index.definition.attributes.filter(({ type }) => type === 'TEXT');
+  }
+
+  *plan(filter: Clause): Task<Plan> {
+    const { fields, keys, filters } = this.#options;
+    const names = fields?.map((name) => ({ name, offset: 0 }));
+    const scope = { fields: names ? this.#textFields(names, null) : null, weight: 1 };
+    const main = yield* this.#plan(filter, scope);
+    const parts = [main ?? NOTHING, ...(yield* this.#plans(filters, scope))];
+    if (keys !== null) parts.push({ kind: 'keys', keys, size: keys.length });
+    return intersection(parts, null)!;
+  }
+
+  vectorAttribute({ field }: VectorClause): Attribute {
+    return this.#attribute(field, 'VECTOR', true)!;
+  }
+
+  /** Checks the clause's field and its vector, and reserves the name of its distance. */
+  noteVectorClause(clause: VectorClause): void {
+    const { vector, distanceName } = clause;
+    const fault = queryVectorFault(this.vectorAttribute(clause).vector!, vector);
+    if (fault !== null) refuse(fault);
+    if (distanceName === null) return;
+    if (attributeNamed(this.#index.definition, distanceName) !== null) {
+      refuse(`Property \`${shown(distanceName)}\` already exists in schema`);
+    }
+    if (this.distanceNames.includes(distanceName)) {
+      refuse(`Property \`${shown(distanceName)}\` specified more than once`);
+    }
+    this.#meter.count(this.distanceNames.push(distanceName));
+  }
+
+  /** Null: it is unknown or of another type, and so matches nothing in dialect 1. */
+  #attribute(
+    { name, offset }: FieldName,
+    type: AttributeType | null,
+    isStrict = this.#options.dialect === 2,
+  ): Attribute | null {
+    const { definition } = this.#index;
+    this.#meter.count(1 + (definition.attributes.length >>> 3));
+    const attribute = attributeNamed(definition, name);
+    if (attribute !== null && (type === null || attribute.type === type)) return attribute;
+    if (!isStrict) return null;
+    const fault = attribute === null ? 'Unknown field' : `Expected a ${type} field`;
+    refuse(`${fault} at offset ${offset} near ${shown(name)}`);
+  }
+
+  #textFields(names: readonly FieldName[], outer: Scope['fields']): Scope['fields'] {
+    const fields = new Set<number>();
+    for (const name of names) {
+      const attribute = this.#attribute(name, 'TEXT');
+      if (attribute && (outer?.has(attribute.position) ?? true)) fields.add(attribute.position);
+    }
+    return fields.size === this.#texts.length ? null : fields;
+  }
+
+  *#plans(clauses: readonly Clause[], scope: Scope): Task<Plan[]> {
+    const plans: Plan[] = [];
+    for (const clause of clauses) {
+      const plan = yield* this.#plan(clause, scope);
+      if (plan !== null) plans.push(plan);
+    }
+    return plans;
+  }
+
+  /** Null: the clause has only stop words, so it is left out. */
+  *#plan(clause: Clause, scope: Scope): Task<Plan | null> {
+    if (this.#meter.isDueAfter(1)) yield;
+    const index = this.#index;
+    const { documentCount } = index;
+    switch (clause.kind) {
+      case 'all':
+        return { kind: 'all', weight: scope.weight, size: documentCount };
+      case 'and': {
+        const { slop, isInOrder } = this.#options;
+        const isAnywhere = slop === null && !isInOrder;
+        const proximity = isAnywhere ? null : { slop: slop ?? Number.POSITIVE_INFINITY, isInOrder };
+        return intersection(yield* this.#plans(clause.parts, scope), proximity);
+      }
+      case 'or': {
+        const parts = yield* this.#plans(clause.parts, scope);
+        return parts.length <= 1
+          ? (parts[0] ?? null)
+          : { kind: 'or', parts, size: totalSize(parts) };
+      }
+      case 'not':
+      case 'optional': {
+        const weight = clause.kind === 'not' ? 0 : scope.weight;
+        const part = yield* this.#plan(clause.part, { ...scope, weight });
+        // An optional part removes no document, so it comes after all others.
+        const size = clause.kind === 'not' ? documentCount + 1 : Number.MAX_SAFE_INTEGER;
+        return part && { kind: clause.kind, part, size };
+      }
+      case 'fields': {
+        const fields = this.#textFields(clause.fields, scope.fields);
+        return yield* this.#plan(clause.part, { ...scope, fields });
+      }
+      case 'attributes': {
+        const weight = Math.min(scope.weight * clause.weight, WEIGHT_MAX);
+        const part = yield* this.#plan(clause.part, { ...scope, weight });
+        return withProximity(part, clause.slop, clause.isInOrder);
+      }
+      case 'word':
+        return yield* this.#word(clause.term, scope);
+      case 'phrase':
+        return yield* this.#phrase(clause.words, scope);
+      case 'tags':
+        return yield* this.#tags(clause.field, clause.terms, scope);
+      case 'numbers':
+        return this.#numbers(clause.field, clause.range);
+      case 'places':
+        return this.#places(clause);
+      case 'missing':
+        return this.#missing(clause.field);
+      case 'within': {
+        this.noteVectorClause(clause);
+        const attribute = this.vectorAttribute(clause);
+        // Distances cost most, so every filter comes first.
+        return {
+          kind: 'within',
+          attribute,
+          clause,
+          radius: clause.radius,
+          size: documentCount + 2,
+        };
+      }
+    }
+  }
+
+  #list(open: () => Postings, fields: Scope['fields'] = null): WordList {
+    const meter = this.#meter;
+    const counted = (): Postings => {
+      meter.count(2 * LOOKUP_STEPS);
+      return open();
+    };
+    const postings = counted();
+    const isKept = ++this.#lists <= OPEN_LISTS_MAX;
+    return { size: postings.size, open: isKept ? constant(postings) : counted, fields };
+  }
+
+  #isDropped(word: string): boolean {
+    return !this.#options.keepsStopWords && this.#index.definition.stopWords.has(word);
+  }
+
+  #wordsPlan(all: readonly WordList[], { weight }: Scope): Plan {
+    const lists = all.filter(({ size, fields }) => size > 0 && fields?.size !== 0);
+    return { kind: 'words', lists, weight, size: totalSize(lists) };
+  }
+
+  #exactWord(word: string, scope: Scope, isStemmed: boolean): Plan | null {
+    if (this.#isDropped(word)) return null;
+    const index = this.#index;
+    const { fields } = scope;
+    const texts = this.#texts.filter(({ position }) => fields?.has(position) ?? true);
+    this.#meter.count(LOOKUP_STEPS + (this.#texts.length >>> 2) + (word.length >>> 3));
+    if (word === '' && !texts.some(({ flags }) => flags.has('INDEXEMPTY')))
+      refuse(NEEDS_INDEXEMPTY);
+    const lists = [this.#list(() => index.word(word), fields)];
+    if (!isStemmed || word === '') return this.#wordsPlan(lists, scope);
+    const stem = stemOf(word);
+    lists.push(this.#list(() => index.stem(stem), fields));
+    if (stem !== word) {
+      const stemmed = texts.filter(({ flags }) => !flags.has('NOSTEM')).map((it) => it.position);
+      const isSame = stemmed.length === texts.length;
+      lists.push(this.#list(() => index.word(stem), isSame ? fields : new Set(stemmed)));
+    }
+    return this.#wordsPlan(lists, scope);
+  }
+
+  *#word(term: Term, scope: Scope): Task<Plan | null> {
+    const index = this.#index;
+    const text = foldCase(term.text);
+    if (term.kind === 'exact') return this.#exactWord(text, scope, !this.#options.isVerbatim);
+    if (term.kind === 'pattern' && isShortAffix(text)) return NOTHING;
+    const lists: WordList[] = [];
+    const add = (word: string) => lists.push(this.#list(() => index.word(word), scope.fields));
+    yield* this.#expand({ ...term, text }, (prefix) => index.words(prefix), add);
+    return this.#wordsPlan(lists, scope);
+  }
+
+  *#phrase(words: readonly string[], scope: Scope): Task<Plan | null> {
+    const parts: Plan[] = [];
+    for (const word of words.length === 0 ? [''] : words) {
+      const part = this.#exactWord(word, scope, false);
+      if (part !== null) parts.push(part);
+      if (this.#meter.isDueAfter(1)) yield;
+    }
+    return intersection(parts, { slop: 0, isInOrder: true });
+  }
+
+  /** Calls `add` with each of the index's terms that a pattern or a fuzzy word stands for. */
+  *#expand(term: Term, termsFrom: (prefix: string) => Terms, add: (found: string) => void) {
+    const meter = this.#meter;
+    const { text } = term;
+    const prefix = term.kind === 'pattern' ? literalStart(text) : '';
+    const isPrefix = text === prefix + ANY_RUN;
+    const characters = term.kind === 'fuzzy' ? charactersOf(text) : [];
+    const terms = termsFrom(prefix);
+    for (let found = terms.next(); found !== null; found = terms.next()) {
+      // A fuzzy comparison ends a few characters after the end of the wanted word.
+      const length = term.kind === 'fuzzy' ? Math.min(found.length, text.length) : found.length;
+      if (
+        meter.isDueAfter(LOOKUP_STEPS + (isPrefix ? 0 : Math.floor((length * text.length) / 16)))
+      ) {
+        yield;
+      }
+      const isMatch =
+        term.kind === 'fuzzy'
+          ? found !== '' && isNear(characters, found, term.distanceMax)
+          : isPrefix || matchesPattern(text, found);
+      if (!isMatch) continue;
+      if (++this.#expansions > EXPANSIONS_MAX) {
+        refuse(
+          `ERR The query's prefixes, patterns and fuzzy words match more than ${EXPANSIONS_MAX} ` +
+            'different words or tags. Make them longer.',
+        );
+      }
+      meter.keys.charge(found.length);
+      add(found);
+    }
+  }
+
+  *#tags(field: FieldName, terms: readonly Term[], { weight }: Scope): Task<Plan> {
+    const index = this.#index;
+    const attribute = this.#attribute(field, 'TAG');
+    if (attribute === null) return NOTHING;
+    const lists: List[] = [];
+    const add = (tag: string) => lists.push(this.#list(() => index.tag(attribute, tag)));
+    const isCaseSensitive = attribute.flags.has('CASESENSITIVE');
+    for (const term of terms) {
+      const text = normalTag(term.text, isCaseSensitive);
+      if (text === '' && !attribute.flags.has('INDEXEMPTY')) refuse(NEEDS_INDEXEMPTY);
+      if (term.kind === 'exact') add(text);
+      else yield* this.#expand({ ...term, text }, (prefix) => index.tags(attribute, prefix), add);
+      if (this.#meter.isDueAfter(1 + (text.length >>> 3))) yield;
+    }
+    return { kind: 'lists', lists, weight, size: totalSize(lists) };
+  }
+
+  #numbersPlan(attribute: Attribute, ranges: NumberRange[], accepts: (number: number) => boolean) {
+    this.#meter.count(2 * LOOKUP_STEPS * ranges.length);
+    const size = totalSize(ranges.map((range) => this.#index.numbers(attribute, range)));
+    return { kind: 'numbers', attribute, ranges, accepts, size } satisfies Plan;
+  }
+
+  #numbers(field: FieldName, range: NumberRange): Plan {
+    const attribute = this.#attribute(field, 'NUMERIC');
+    const { min, max, excludesMin, excludesMax } = range;
+    if (attribute === null || min > max) return NOTHING;
+    const accepts = (number: number): boolean =>
+      (excludesMin ? number > min : number >= min) && (excludesMax ? number < max : number <= max);
+    return this.#numbersPlan(attribute, [range], accepts);
+  }
+
+  #places({ field, circle }: Clause & { kind: 'places' }): Plan {
+    const attribute = this.#attribute(field, 'GEO');
+    if (attribute === null) return NOTHING;
+    const center = new Position();
+    center.longitude = circle.longitude;
+    center.latitude = circle.latitude;
+    const area = new Circle(center, circle.radiusMeters);
+    const ranges = tilesOf(area).map(({ from, to }) => ({
+      min: from,
+      max: to,
+      excludesMin: false,
+      excludesMax: true,
+    }));
+    const place = new Position();
+    return this.#numbersPlan(attribute, ranges, (score) => {
+      this.#meter.count(LOOKUP_STEPS / 4);
+      return area.distanceIfInside(place.decode(score)) >= 0;
+    });
+  }
+
+  #missing(field: FieldName): Plan {
+    const attribute = this.#attribute(field, null, true)!;
+    if (!attribute.flags.has('INDEXMISSING')) {
+      refuse(`'ismissing' requires field '${shown(field.name)}' to be defined with 'INDEXMISSING'`);
+    }
+    const list = this.#list(() => this.#index.missing(attribute));
+    return { kind: 'lists', lists: [list], weight: 0, size: list.size };
+  }
+}

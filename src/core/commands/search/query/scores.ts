@@ -1,0 +1,102 @@
+/**
+ * How much a word of a query adds to the score of a document. The arithmetic gives the same bits on
+ * every machine.
+ */
+import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base/logarithm.ts';
+import type { IndexReader } from '../definitions/reader.ts';
+import { type Combine, type Hits, rescored, sum } from './hits.ts';
+import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+
+// biome-ignore format: a list
+export const SCORERS = [
+  'BM25STD', 'BM25', 'BM25STD.NORM', 'BM25STD.TANH', 'TFIDF', 'TFIDF.DOCNORM', 'DISMAX', 'DOCSCORE',
+] as const;
+
+export type ScorerName = (typeof SCORERS)[number];
+
+/** Okapi BM25's usual parameters: how soon repetitions stop counting, and how much length matters. */
+const K1 = 1.2;
+const B = 0.75;
+/** Weights and frequencies are cut to this, so that no score is infinite. */
+export const WEIGHT_MAX = 1e30;
+/** From this many lookups on, the lengths of documents are kept for the query's other words. */
+const UNCACHED_LOOKUPS = 256;
+
+export class Scorer {
+  /** The score of a document that matches several alternatives. */
+  readonly combine: Combine;
+  readonly #name: ScorerName;
+  readonly #index: IndexReader;
+  readonly #meter: Meter;
+  /**
+   * The caller may read all documents. Otherwise no score depends on other documents, since the
+   * rarity of a word would tell how many of them have it.
+   */
+  readonly #seesAll: boolean;
+  /** By document: its divisor, or 0 if that is not known yet. */
+  #divisors: Float64Array | null = null;
+  #lookups = 0;
+
+  constructor(name: ScorerName, index: IndexReader, meter: Meter, seesAll: boolean) {
+    this.combine = name === 'DISMAX' ? Math.max : sum;
+    this.#name = name;
+    this.#index = index;
+    this.#meter = meter;
+    this.#seesAll = seesAll;
+  }
+
+  /** The inverse document frequency of a word that `count` documents have. */
+  rarity(count: number): number {
+    if (this.#name === 'DISMAX' || !this.#seesAll) return 1;
+    const all = Math.max(this.#index.documentCount, count);
+    if (this.#name.startsWith('TFIDF')) return binaryLogarithm(1 + all / Math.max(count, 1));
+    return naturalLogarithm(1 + (all - count + 0.5) / (count + 0.5));
+  }
+
+  /** What the word's `frequency` in a document counts. Each occurrence has its field's weight. */
+  presence(document: number, frequency: number): number {
+    const name = this.#name;
+    if (name === 'DISMAX' || frequency === 0) return frequency;
+    const divisor = this.#divisorOf(document);
+    if (name === 'TFIDF' || name === 'TFIDF.DOCNORM') return frequency / divisor;
+    const { totalLength, documentCount } = this.#index;
+    const relativeLength = this.#seesAll ? (divisor * documentCount) / Math.max(totalLength, 1) : 1;
+    return (frequency * (K1 + 1)) / (frequency + K1 * (1 - B + B * relativeLength));
+  }
+
+  /** Turns the sums over a query's words into final scores. */
+  *finished(hits: Hits, tanhFactor: number): Task<Hits> {
+    const meter = this.#meter;
+    const name = this.#name;
+    const factor = name === 'DISMAX' ? 1 : this.#index.definition.score;
+    if (name === 'DOCSCORE') return yield* rescored(meter, hits, 1, () => factor);
+    if (name === 'BM25STD.TANH') {
+      const tanh = (x: number): number => 1 - 2 / (exponential(2 * Math.min(x, 32)) + 1);
+      return yield* rescored(meter, hits, 2, (_, score) => tanh((factor * score) / tanhFactor));
+    }
+    if (name === 'BM25STD.NORM') {
+      let best = 0;
+      for (let row = 0; row < hits.count; row++) {
+        best = Math.max(best, hits.scoreAt(row));
+        if (meter.isDueAfter(1)) yield;
+      }
+      return best === 0 ? hits : yield* rescored(meter, hits, 1, (_, score) => score / best);
+    }
+    return factor === 1 ? hits : yield* rescored(meter, hits, 1, (_, score) => factor * score);
+  }
+
+  /** The document's length, or for TFIDF the frequency of its most frequent word. */
+  #divisorOf(document: number): number {
+    const divisors = this.#divisors;
+    const isCached = divisors !== null && document < divisors.length;
+    if (isCached && divisors[document] !== 0) return divisors[document]!;
+    this.#meter.count(LOOKUP_STEPS);
+    const indexed = this.#index.document(document);
+    const divisor = (this.#name === 'TFIDF' ? indexed.frequencyMax : indexed.length) || 1;
+    if (isCached) divisors[document] = divisor;
+    if (++this.#lookups === UNCACHED_LOOKUPS) {
+      this.#divisors = new Float64Array(this.#index.documentCount);
+    }
+    return divisor;
+  }
+}

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { HOME_GROUP } from '../../../src/core/types.ts';
@@ -152,4 +153,22 @@ test('after a change of leader, a read does not run behind a write of another ho
   const client = cluster.connect();
   cluster.loseReplies(() => client.send(['GET a', 'INCR b']));
   expect(client.texts(2)).toEqual([expect.stringMatching(/^-/), ':1\r\n']);
+});
+
+test('a node that cannot read the prefixes joins only once it is upgraded', () => {
+  const cluster = new SpreadCluster({}, { named }, 1);
+  const { scenario } = cluster;
+  let level = SINCE.homeGroup - 1;
+  for (const id of [1, 2, 3, 4]) {
+    const { levels } = scenario.state(id);
+    const note = levels.note.bind(levels);
+    levels.note = (member, named) => note(member, member.id === 5 ? level : named);
+  }
+  const hasLog = (): boolean => (scenario.replica(5)?.store.appliedIndex ?? 0) > 0;
+  scenario.start(5);
+  expect(cluster.operator().ask('MEMBER ADD 5 node:5')[0]).not.toMatch(/^-/);
+  scenario.pass(3000);
+  expect(hasLog()).toBe(false);
+  level = SINCE.homeGroup;
+  scenario.until(hasLog);
 });

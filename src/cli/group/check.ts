@@ -142,11 +142,11 @@ class OlderNode extends TransferFailure {}
 function accepted(reply: RespReply): RespReply {
   if (reply.kind !== '-') return reply;
   const text = textOf(reply)!;
-  if (codeOf(reply) === 'UNKNOWN_COMMAND') {
-    throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
-  }
   if (text.includes('wrong number of arguments')) {
     throw new OlderNode(EXIT.ERROR, '--spread-prefixes needs a later version on every node.');
+  }
+  if (codeOf(reply) === 'UNKNOWN_COMMAND') {
+    throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
   }
   const exit = isDenial(codeOf(reply)) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
   throw new TransferFailure(exit, `a node refused the check: ${text}`);

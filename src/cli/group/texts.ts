@@ -50,7 +50,7 @@ export function groupsText(view: GroupsView, form: OutputForm): string {
     return [...place, `${keys}`, size(bytes), share(bytes, view.quota)];
   });
   const listing = { columns: GROUP_COLUMNS, rows, items: view.groups, whole: view };
-  const home = view.homeGroup === undefined ? '' : `group ${view.homeGroup} is the home group\n`;
+  const home = view.homeGroup === undefined ? '' : `Group ${view.homeGroup} is the home group.\n`;
   return textIn(form, listing) + (form === 'table' ? footOf(view) + home : '');
 }
 

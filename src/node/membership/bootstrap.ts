@@ -13,13 +13,19 @@ import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.t
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
-import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-settings.ts';
+import {
+  levelOfNamed,
+  NAMED_SETTINGS,
+  namedChanges,
+  USUAL_NAMED,
+} from '../../core/named-settings.ts';
 import { CHANNEL, UNNAMED_LEVEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeFormation, type Formation, SCRIPT_BUDGET_DEFAULT } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
+import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { ensureGroup } from '../replicas/create-group.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
@@ -67,8 +73,18 @@ function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
   noteSeekers(node, seekers);
   const isWanted = (seeker: Member): boolean =>
     !['leaving', 'removed'].includes(node.roster.wishFor(seeker) ?? '');
-  addReplacements(node, seekers.filter(isWanted));
-  addJoiners(node, seekers);
+  const able = seekers.filter((seeker) => (levelKnownBy(node, seeker) ?? 0) >= levelToJoin(node));
+  addReplacements(node, able.filter(isWanted));
+  addJoiners(node, able);
+}
+
+/**
+ * The feature level that an empty node must know before it gets the log. A released version cannot
+ * read a formation entry with a later setting. It would fail an assertion before it sees the level.
+ */
+export function levelToJoin(node: MembershipView): number {
+  const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
+  return settings === null ? 0 : Math.min(settings.featureLevel, levelOfNamed(settings.named));
 }
 
 /**

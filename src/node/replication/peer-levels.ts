@@ -10,6 +10,11 @@ export class PeerLevels {
     if (this.of(member) !== level) this.#byId.set(member.id, { store: member.store, level });
   }
 
+  /** The level of whichever store has last sent a frame with this id, or null. */
+  ofId(id: NodeId): number | null {
+    return this.#byId.get(id)?.level ?? null;
+  }
+
   /** Null: this process has had no frame from that member. */
   of({ id, store }: Member): number | null {
     const known = this.#byId.get(id);

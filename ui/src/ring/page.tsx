@@ -46,7 +46,7 @@ export function RingPage({ view, query, timeline }: PageProps) {
             Each tick is a point of a group. A key belongs to the next point clockwise from its
             hash.
             {ring.homeGroup !== null &&
-              ` The ring places only the keys that start with ${ring.spreadPrefixes}. All others are in group ${ring.homeGroup}, the home group.`}
+              ` Only the keys that start with ${ring.spreadPrefixes} are on the ring. All others are in group ${ring.homeGroup}, the home group.`}
             {preview !== null && ' This preview changes nothing in the cluster.'}
           </p>
         </Card>

@@ -1,5 +1,6 @@
 /** Merges the wanted members with the leaders' reports. */
 
+import type { NodeId } from '../../../base/units.ts';
 import { SINCE } from '../../../core/capabilities.ts';
 import { allMembers } from '../../../core/members.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
@@ -7,6 +8,7 @@ import type { MemberLine } from '../../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../../core/types.ts';
 import { findGroup } from '../../../node/common.ts';
 import { isLeading } from '../../../node/group.ts';
+import { levelToJoin } from '../../../node/membership/bootstrap.ts';
 import { nodesText } from '../../../node/membership/plan.ts';
 import { type GroupReport, type MemberReport, reportOf } from '../../../node/membership/report.ts';
 import { checkLevel } from '../../../node/replication/feature-level.ts';
@@ -170,6 +172,13 @@ function whyWaiting({ id, address, state, isReachable }: MemberView, foreign: Fo
   return `start node ${id} at ${address} with --join and an empty directory`;
 }
 
+/** Null: the member's version can read the cluster's settings, or has not named its level. */
+function whyTooOld(node: NodeState, { id }: MemberView): string | null {
+  const [known, needed] = [node.levels.ofId(id as NodeId), levelToJoin(node)];
+  if (known === null || known >= needed) return null;
+  return `node ${id} knows feature levels up to ${known}, and the cluster's settings need ${needed}; upgrade that node`;
+}
+
 /** The node must have group 0. */
 export function membersView(
   node: NodeState,
@@ -204,7 +213,7 @@ export function membersView(
   estimates.keepOnly(members.filter(({ progress }) => progress !== null).map(({ id }) => id));
   const reasons = [
     ...groups.map(({ blocked }) => blocked),
-    ...members.map((member) => whyWaiting(member, foreign)),
+    ...members.map((member) => whyTooOld(node, member) ?? whyWaiting(member, foreign)),
     placement?.blocked ?? null,
     unled.length === 0 ? null : `no leader of ${listText('group', unled)} answers`,
   ].filter((reason) => reason !== null);

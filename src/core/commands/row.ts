@@ -193,6 +193,12 @@ export interface Portion {
 
 export const portion = (cells: Portion['cells'], cellWork = 0): Portion => ({ cells, cellWork });
 
+/** What WITHCURSOR asks for: the rows of each page, and how long the cursor may go unread. */
+export interface CursorOptions {
+  readonly count: number;
+  readonly idleMs: number;
+}
+
 /** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
 export interface Traits {
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
@@ -271,6 +277,8 @@ export interface Traits {
    * runs again (ADR 0121).
    */
   readonly isPostponable: boolean;
+  /** Finds the cursor that its words ask for. A Redis client's node then hands out the reply in pages. */
+  readonly cursorOf: ((args: Arguments) => CursorOptions | null) | null;
   /** With PUBLISHES: the channel is a shard channel, which belongs to a group as a key does. */
   readonly isSharded: boolean;
   /** With CONNECTION: it changes the database or protocol of the commands after it in a MULTI. */
@@ -362,6 +370,7 @@ const DEFAULT_TRAITS: Traits = {
   reach: null,
   readsRange: false,
   isPostponable: false,
+  cursorOf: null,
   isSharded: false,
   switches: false,
   scope: null,

@@ -37,6 +37,7 @@ import type { HttpState } from './http/state.ts';
 import { AccessControl } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
+import { Cursors } from './resp/cursors.ts';
 import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
 import { Call } from './resp/state.ts';
 import { isCommandName } from './resp/table.ts';
@@ -317,7 +318,13 @@ export class ProtocolOut {
       level: () => server.offeredLevel(),
       has: isCommandName,
     });
-    this.call = new Call({ server, activity, accessControl, ignoredSettings: new Map() });
+    this.call = new Call({
+      server,
+      activity,
+      accessControl,
+      ignoredSettings: new Map(),
+      cursors: new Cursors(),
+    });
   }
 
   /** Call it after each request, and after other input that was consumed. */

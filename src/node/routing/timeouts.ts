@@ -36,6 +36,7 @@ export function expireRequests(node: RoutingView): void {
   sampleStatus(node);
   watchRoomForWorkers(node);
   node.connections.out.call.activity.pause.expire(node.now);
+  node.connections.out.call.cursors.expire(node.now);
   closeIdleClients(node);
   node.connections.admission.closeSilent(node.now);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);

@@ -11,6 +11,7 @@ import {
   SLOW,
   SPANS_KEYS,
 } from '../row.ts';
+import { AGGREGATE_COMMANDS } from './aggregate/table.ts';
 import { alter, create, deleteAlias, dropIndex, setAlias } from './definitions/changes.ts';
 import { info, listDefinitions, listIndexes, tagValues } from './definitions/reports.ts';
 import { BY_INDEX, READS_INDEX } from './definitions/rows.ts';
@@ -43,4 +44,8 @@ const DEFINITION_COMMANDS = commands('search', SINCE.search, [
     'Returns the commands that would create all search indexes and aliases again', OF_ALL_GROUPS],
 ]);
 
-export const SEARCH_COMMANDS: readonly Command[] = [...DEFINITION_COMMANDS, ...QUERY_COMMANDS];
+export const SEARCH_COMMANDS: readonly Command[] = [
+  ...DEFINITION_COMMANDS,
+  ...QUERY_COMMANDS,
+  ...AGGREGATE_COMMANDS,
+];

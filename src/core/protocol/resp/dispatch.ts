@@ -28,6 +28,7 @@ import type { ProtocolOut, RequestLane } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
+import { firstPage } from './commands/cursor.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue, isExec } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
@@ -195,7 +196,8 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   call.list.add(args, command.flags, state.database, state.isResp3);
   if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args);
   call.blocks ||= call.wait !== null;
-  return reply;
+  const cursor = command.cursorOf?.(args) ?? null;
+  return cursor === null ? reply : firstPage(call, state, cursor);
 }
 
 /** Its steps could not fit, so it need not go through the log to be refused. */
@@ -233,7 +235,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { call, frame, requests } = out;
   const { args } = call;
   const command = storeCommand(args);
-  if (command === null || hasFlag(command, NOT_PLAIN)) return false;
+  if (command === null || hasFlag(command, NOT_PLAIN) || command.cursorOf !== null) return false;
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.accessControl.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;

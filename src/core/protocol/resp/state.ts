@@ -16,6 +16,7 @@ import { type Gather, largeBytes } from '../gather.ts';
 import type { AccessControl, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
+import type { Cursors } from './cursors.ts';
 import type { LongExec } from './long-exec.ts';
 import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
@@ -175,6 +176,7 @@ export class Call implements Translation {
   readonly accessControl: AccessControl;
   /** The values of Redis' settings that have no effect here. All calls of a node share them. */
   readonly ignoredSettings: Map<string, bigint>;
+  readonly cursors: Cursors;
   readonly args: Arguments;
   /** A request has steps or words, never both. */
   readonly payload = new Payload();
@@ -201,13 +203,14 @@ export class Call implements Translation {
   #random: Prng | null = null;
 
   constructor(
-    node: Pick<Call, 'server' | 'activity' | 'accessControl' | 'ignoredSettings'>,
+    node: Pick<Call, 'server' | 'activity' | 'accessControl' | 'ignoredSettings' | 'cursors'>,
     args = new Arguments(),
   ) {
     this.accessControl = node.accessControl;
     this.server = node.server;
     this.activity = node.activity;
     this.ignoredSettings = node.ignoredSettings;
+    this.cursors = node.cursors;
     this.args = args;
   }
 

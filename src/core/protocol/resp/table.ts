@@ -17,6 +17,7 @@ import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { CROSSSLOT_COMMANDS } from './commands/crossslot.ts';
+import { CURSOR_COMMANDS } from './commands/cursor.ts';
 import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
@@ -49,6 +50,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...SLOWLOG_COMMANDS,
   ...LATENCY_COMMANDS,
   ...CROSSSLOT_COMMANDS,
+  ...CURSOR_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
   ...aclQueryCommands(() => indexAt(FEATURE_LEVEL_MAX)),

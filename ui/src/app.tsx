@@ -25,6 +25,7 @@ import { ClusterName } from './parts/cluster-name.tsx';
 import { Icon, type IconName } from './parts/icon.tsx';
 import { RingPage } from './ring/page.tsx';
 import { linkTo, route } from './route.ts';
+import { SearchPage } from './search/page.tsx';
 import { useShared } from './shared-value.ts';
 import { SimulatorPage } from './simulator/page.tsx';
 import { theme, toggleTheme } from './theme.ts';
@@ -46,6 +47,12 @@ const PAGES: readonly Page[] = [
     Body: OverviewPage,
   },
   { name: 'keys', title: 'Keys', about: 'Find, read and edit what is stored', Body: KeysPage },
+  {
+    name: 'search',
+    title: 'Search',
+    about: 'The search indexes, and queries on them',
+    Body: SearchPage,
+  },
   { name: 'memory', title: 'Memory', about: 'What fills the store', Body: MemoryPage },
   {
     name: 'activity',

@@ -5,6 +5,7 @@ import './styles/parts.css';
 import './styles/pages.css';
 import './styles/keys.css';
 import './styles/collections.css';
+import './styles/search.css';
 import './styles/memory.css';
 import './styles/console.css';
 import './styles/users.css';

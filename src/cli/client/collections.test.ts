@@ -125,3 +125,11 @@ test('APEX_NODES names the cluster, an argument overrides it, and -inf is no opt
   await kv(stage.hostPort, 'HGET', 'h', 'f');
   expect(write.mock.calls.map(([bytes]) => `${bytes}`)).toEqual(['m\n', 'v\n']);
 });
+
+test('a JSON document is indented for a person, and unchanged in a pipe', async () => {
+  const text = '{"id":9007199254740993,"tags":["a\u009b"]}';
+  await connector.client.call(['JSON.SET', 'j', '$', text]);
+  expect(await piped('JSON.GET j')).toEqual([text]);
+  const { text: shown } = await new Console(connector).run('JSON.GET j');
+  expect(shown).toBe('{\n  "id": 9007199254740993,\n  "tags": [\n    "a\\u{9b}"\n  ]\n}');
+});

@@ -10,6 +10,7 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
 import { jsonField } from '../../client/json-field.ts';
+import { indentedTokens, jsonWords } from '../../terminal/json-outline.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { hanging, leavesOf, nestedJson, nestedLines } from './nested.ts';
 import {
@@ -46,9 +47,16 @@ export function shownLines(reply: Reply): string[] {
   if (reply.kind === 'nested') return nestedLines(reply.raw);
   if (reply.kind === 'text') return nestedLines(reply.text);
   if (reply.kind === 'message') return [`${printable(reply.channel)}\t${printable(reply.value)}`];
+  if (reply.kind === 'result' && reply.isJson && reply.value !== null)
+    return jsonLines(reply.value);
   if (reply.kind !== 'list') return [lineOf(reply)];
   if (reply.items.length === 0) return [EMPTY_TEXT];
   return reply.items.flatMap((item, at) => hanging(`${at + 1}) `, shownLines(item.reply)));
+}
+
+function jsonLines(value: Uint8Array): string[] {
+  const tokens = indentedTokens(jsonWords(Buffer.from(value).toString()));
+  return linesOfText(tokens.map(({ text }) => text).join('')).map(escapeControls);
 }
 
 /** The text or raw form for a pipe or a file. */

@@ -17,6 +17,8 @@ export interface Result {
   readonly line: string | null;
   /** Null: the command was sent as words, whose replies have none. */
   readonly revision: number | null;
+  /** The value is JSON text, which a terminal shows with one value on each line. */
+  readonly isJson?: boolean;
 }
 
 export interface Refused {
@@ -128,6 +130,11 @@ export function replyOfCall(raw: RawReply): Reply {
   if (typeof raw === 'string') return { kind: 'text', text: raw };
   const value = raw instanceof Uint8Array ? raw : encodeUtf8(textOfLeaf(raw));
   return { ...result, status: 'VALUE', value };
+}
+
+export function replyOfJson(raw: RawReply): Reply {
+  const reply = replyOfCall(raw);
+  return reply.kind === 'result' ? { ...reply, isJson: true } : reply;
 }
 
 export function textOfLeaf(leaf: Exclude<Leaf, Uint8Array | null>): string {

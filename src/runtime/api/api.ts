@@ -20,6 +20,7 @@ import { type Answer, type Headers, json, refusal, text, withHeaders } from './a
 import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
 import { copying } from './collections/copies.ts';
+import { document } from './collections/document.ts';
 import { describeKeys, elements } from './collections/routes.ts';
 import { LocalConnectors, type OpenLocal } from './connectors.ts';
 import { Consoles, type Grammar } from './consoles.ts';
@@ -35,6 +36,7 @@ import { MemberRoutes, type MemberSources } from './membership/routes.ts';
 import { type AnonymousFrom, isMemberOrigin } from './origins.ts';
 import { Page } from './page.ts';
 import { branches, indexes, range } from './ranges.ts';
+import { search } from './search/routes.ts';
 import { type StatusSources, statusOf } from './status.ts';
 import type { Transfer } from './transfer.ts';
 import {
@@ -274,6 +276,8 @@ function keyRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
     { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by(describeKeys) },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by(elements) },
+    { ...DATA, path: '/api/v1/document', methods: [...READING, 'PUT'], answer: by(document) },
+    { ...DATA, path: '/api/v1/search', answer: by(search) },
     { ...DATA, path: '/api/v1/rename', methods: ['POST'], answer: by(copying('rename')) },
     { ...DATA, path: '/api/v1/copy', methods: ['POST'], answer: by(copying('copy')) },
     { ...DATA, path: '/api/v1/range', answer: by(range) },

@@ -31,7 +31,7 @@ import type { DatabaseCounts, KeyPage } from './types.ts';
 /** Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;
 const VISITS_DEFAULT = 1000;
-const VALUE_LIMIT: BodyLimit = {
+export const VALUE_LIMIT: BodyLimit = {
   bytesMax: VALUE_BYTES_MAX,
   code: 'VALUE_TOO_LARGE',
   detail: 'a value has at most 8 MiB',
@@ -137,13 +137,17 @@ async function read(
   const [entry, ttl] = results;
   if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
   if (!entry?.value) return MISSING;
-  const ttlMs = Number(ttl?.value);
+  return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
+}
+
+/** A `ttlMs` that is not positive means no expiry. */
+export function valueAnswer(value: Uint8Array, revision: number, ttlMs: number): Answer {
   const headers = {
-    etag: `"${entry.revision}"`,
+    etag: `"${revision}"`,
     'content-disposition': 'attachment',
     ...(ttlMs > 0 ? { 'x-apex-ttl-ms': `${ttlMs}` } : {}),
   };
-  return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
+  return { status: 200, type: 'application/octet-stream', body: value, headers };
 }
 
 async function change(
@@ -183,7 +187,7 @@ export function databaseIn(query: URLSearchParams): number | Answer {
 }
 
 /** A string says what is wrong. A condition that we cannot check must not be ignored. */
-function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
+export function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   if (noneMatch !== undefined) {
     const isValid = noneMatch === '*' && match === undefined;
@@ -196,7 +200,7 @@ function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
   return { is: 'revision', revision: BigInt(revision) };
 }
 
-function expiryOf(text: string | null): PutExpiry | null {
+export function expiryOf(text: string | null): PutExpiry | null {
   if (text === null) return {};
   if (text === 'keep') return { keepTtl: true };
   return /^[1-9]\d{0,14}$/.test(text) ? { ttlMs: Number(text) } : null;
@@ -208,7 +212,8 @@ function refusalOf({ code, detail }: ApexError | AccessError): Answer {
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
   if (code === 'COMMAND_FAILED') {
-    const [, word, text = detail] = /^(\S+) (.*)/s.exec(detail) ?? [];
+    // Many errors of the search commands start with no code.
+    const [, word, text = detail] = /^([A-Z]+) (.*)/s.exec(detail) ?? [];
     if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');
     return word === 'NOPERM' ? refusal(403, 'FORBIDDEN', text) : refusal(400, 'MALFORMED', text);
   }

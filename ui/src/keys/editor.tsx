@@ -1,7 +1,8 @@
-/** Edits one string. A change applies only to the revision that the user saw. */
+/** Edits one string or JSON document. A change applies only to the revision that the user saw. */
 import { useEffect, useState } from 'preact/hooks';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { errorBody } from '../../../src/runtime/api/answer.ts';
+import type { KeyFacts } from '../../../src/runtime/api/collections/types.ts';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { count, size } from '../format.ts';
@@ -47,13 +48,13 @@ interface EditorProps {
   readonly isNew: boolean;
   readonly canSave: boolean;
   readonly onChange: (key: string, exists: boolean) => void;
-  /** The key turns out to hold a collection or a lease. */
-  readonly onOtherType: (kind: 'collection' | 'lease') => void;
+  /** The key turns out to hold another type. */
+  readonly onOtherType: (type: KeyFacts['type']) => void;
 }
 
 function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
   const { db, key } = place;
-  const slot = JSON.stringify([db, isNew ? null : key]);
+  const slot = JSON.stringify([db, isNew ? null : key, place.isDocument]);
   const [draft, setDraft] = useState(unsaved.get(slot) ?? (isNew ? draftOf(ABSENT) : null));
   /** The key as it is now, after a change was refused. */
   const [conflict, setConflict] = useState<Entry | null>(null);
@@ -79,17 +80,16 @@ function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
         const { code, detail } = errorBodyOf(failure);
         if (code !== 'WRONG_TYPE') throw failure;
         unsaved.delete(slot);
-        onOtherType(detail.endsWith(' lease') ? 'lease' : 'collection');
+        onOtherType(detail.split(' ').at(-1) as KeyFacts['type']);
       }
     });
   useEffect(() => void (draft === null && load()), []);
-  const save = ({ revision, expiresAt: kept }: Entry) =>
+  const save = (base: Entry) =>
     attempt(async () => {
       const { value, ttl } = draft!;
-      const saved = await write(place, revision, value, ttl);
+      const saved = await write(place, base, value, ttl);
       if (saved === null) return setConflict(await read(place));
-      const expiresAt = ttl === 'keep' ? kept : ttl && Date.now() + ttl;
-      edit(draftOf({ value, revision: saved, expiresAt }));
+      edit(draftOf(saved));
       onChange(key, true);
       if (isNew) replaceQuery({ key, new: null });
       return 'saved';
@@ -132,7 +132,11 @@ export function Editor(props: EditorProps) {
         <>
           <small role="status">{summaryOf(draft, state === 'saved')}</small>
           <fieldset class="draft" disabled={state === 'busy'}>
-            <Value value={draft.value} onEdit={(value) => edit({ ...draft, value })} />
+            <Value
+              value={draft.value}
+              isDocument={props.place.isDocument === true}
+              onEdit={(value) => edit({ ...draft, value })}
+            />
             <Expiry
               key={draft.base.revision}
               expiresAt={draft.base.expiresAt}

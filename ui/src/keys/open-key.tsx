@@ -2,7 +2,8 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import {
   COLLECTION_TYPES,
-  type CollectionType,
+  isCollection,
+  type KeyFacts,
 } from '../../../src/runtime/api/collections/types.ts';
 import { Select } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';
@@ -11,10 +12,11 @@ import { ElementForm } from './collections/form.tsx';
 import { KINDS } from './collections/kinds.ts';
 import { CopyButtons } from './copy-key.tsx';
 import { Editor } from './editor.tsx';
+import { Filter } from './filter.tsx';
 import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
 
-const TYPES = (['string', ...COLLECTION_TYPES] as const).map(
+const TYPES = (['string', ...COLLECTION_TYPES, 'ReJSON-RL'] as const).map(
   (type) => [type, KINDS[type].title] as const,
 );
 
@@ -30,8 +32,8 @@ interface OpenKeyProps {
 
 export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyProps) {
   const [typed, setTyped] = useState(plainKey(prefix));
-  const [type, setType] = useState<'string' | CollectionType>('string');
-  const [other, setOther] = useState<'collection' | 'lease' | null>(null);
+  // A stored key counts as a string until reading it shows another type.
+  const [type, setType] = useState<KeyFacts['type']>('string');
   const place = { db, key: name ?? typedKey(typed) };
   const canSave = name !== null || typed !== '';
   const nameField = useRef<HTMLInputElement>(null);
@@ -53,27 +55,29 @@ export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyP
           <h2 class="mono">{shownKey(name)}</h2>
         )}
         {name === null && hasCollections && (
-          <Select label="Type" value={type} options={TYPES} onChange={setType} />
+          <Select<KeyFacts['type']> label="Type" value={type} options={TYPES} onChange={setType} />
         )}
-        {name !== null && other !== 'lease' && <CopyButtons place={place} onChange={onChange} />}
+        {name !== null && type !== 'lease' && <CopyButtons place={place} onChange={onChange} />}
         <a class="button" href={linkWith({ key: null, new: null })}>
           Close
         </a>
       </div>
-      {other === 'lease' && <Lease place={place} />}
-      {other === 'collection' && (
-        <Collection place={place} onChange={onChange} onString={() => setOther(null)} />
+      {type === 'lease' && <Lease place={place} />}
+      {type === 'MBbloom--' && <Filter place={place} onChange={onChange} />}
+      {name !== null && isCollection(type) && (
+        <Collection place={place} onChange={onChange} onString={() => setType('string')} />
       )}
-      {other === null && type === 'string' && (
+      {(type === 'string' || type === 'ReJSON-RL') && (
         <Editor
-          place={place}
+          key={type}
+          place={{ ...place, isDocument: type !== 'string' }}
           isNew={name === null}
           canSave={canSave}
           onChange={onChange}
-          onOtherType={setOther}
+          onOtherType={setType}
         />
       )}
-      {type !== 'string' && (
+      {name === null && isCollection(type) && (
         <ElementForm
           key={type}
           place={place}

@@ -20,9 +20,12 @@ export const ABSENT: Entry = { value: new Uint8Array(0), revision: 0, expiresAt:
 export interface Place {
   readonly db: number;
   readonly key: string;
+  /** It holds a JSON document, which `read` and `write` then handle as its text. */
+  readonly isDocument?: boolean;
 }
 
-const pathOf = ({ db, key }: Place): string => `kv/?key=${key}&db=${db}`;
+const pathOf = ({ db, key, isDocument }: Place): string =>
+  `${isDocument ? 'document' : 'kv/'}?key=${key}&db=${db}`;
 
 /** Turns one expected error into a value. */
 function unless<Value>(code: string, value: Value) {
@@ -46,31 +49,38 @@ export async function read(place: Place): Promise<Entry> {
 /** A number of milliseconds, the key's present expiry, or none. */
 export type Ttl = number | 'keep' | null;
 
-/** Returns the new revision, or null if the key no longer has `revision`. */
+/** Returns the key as it is stored, or null if it no longer has the revision of `base`. */
 export async function write(
   place: Place,
-  revision: number,
+  base: Entry,
   value: Bytes,
   ttl: Ttl,
-): Promise<number | null> {
+): Promise<Entry | null> {
   const query = ttl === null ? {} : { ttlMs: `${ttl}` };
   const request = {
     method: 'PUT',
-    headers: { 'if-match': `"${revision}"` },
+    headers: { 'if-match': `"${base.revision}"` },
     query,
     body: value,
   } as const;
   const answer = await callJson<{ revision: number }>(pathOf(place), request).catch(
     unless('CONDITION_FAILED', null),
   );
-  return answer?.revision ?? null;
+  if (answer === null) return null;
+  // The store has made the text compact.
+  if (place.isDocument) return await read(place);
+  const expiresAt = ttl === 'keep' ? base.expiresAt : ttl && Date.now() + ttl;
+  return { value, revision: answer.revision, expiresAt };
 }
 
 /** False if the key no longer has `revision`. Null stands for any. */
 export function remove(place: Place, revision: number | null): Promise<boolean> {
   const match = revision === null ? '*' : `"${revision}"`;
   const request = { method: 'DELETE', headers: { 'if-match': match } } as const;
-  return call(pathOf(place), request).then(() => true, unless('CONDITION_FAILED', false));
+  return call(pathOf({ ...place, isDocument: false }), request).then(
+    () => true,
+    unless('CONDITION_FAILED', false),
+  );
 }
 
 export function copy(op: 'rename' | 'copy', { db, key }: Place, to: string): Promise<unknown> {

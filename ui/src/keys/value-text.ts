@@ -1,12 +1,12 @@
 /** A value as text, as JSON and as bytes. Each form shows a bounded part, whatever the size. */
 import { isUtf8 } from '../../../src/base/text.ts';
+import { indentedTokens, type JsonToken, jsonWords } from '../../../src/terminal/json-outline.ts';
 import { visible } from '../format.ts';
 
 /** A text area with more would make the page slow. */
 export const EDITED_BYTES_MAX = 256 * 1024;
 export const PREVIEW_BYTES = 8 * 1024;
 const TOKENS_MAX = 20_000;
-const INDENT_MAX = 30;
 
 const decode = (bytes: Uint8Array): string =>
   new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
@@ -21,37 +21,24 @@ export function editableText(bytes: Uint8Array): string | null {
   return visible(text) === text ? text : null;
 }
 
-export interface Token {
-  readonly kind: 'name' | 'string' | 'literal' | 'mark';
-  readonly text: string;
-}
-
-const TOKEN = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
-
-/** Indents the text itself, because parsing would round large numbers. Null: not JSON, or large. */
-export function jsonTokens(bytes: Uint8Array): Token[] | null {
-  if (bytes.length > EDITED_BYTES_MAX || !isUtf8(bytes)) return null;
+/** Null: the bytes are not JSON. */
+export function jsonTextOf(bytes: Uint8Array): string | null {
+  if (!isUtf8(bytes)) return null;
   const text = decode(bytes).replace(/^\ufeff/, '');
   try {
     JSON.parse(text);
+    return text;
   } catch {
     return null;
   }
-  const words = text.match(TOKEN)!;
-  if (words.length > TOKENS_MAX) return null;
-  let depth = 0;
-  const newLine = (change: number): string => {
-    depth += change;
-    return `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`;
-  };
-  return words.map((word, at): Token => {
-    if (word === '{' || word === '[') return { kind: 'mark', text: word + newLine(1) };
-    if (word === '}' || word === ']') return { kind: 'mark', text: newLine(-1) + word };
-    if (word === ',' || word === ':')
-      return { kind: 'mark', text: word + (word === ',' ? newLine(0) : ' ') };
-    if (!word.startsWith('"')) return { kind: 'literal', text: word.replace(/\s/g, '') };
-    return { kind: words[at + 1] === ':' ? 'name' : 'string', text: visible(word) };
-  });
+}
+
+/** Null: not JSON, or large. */
+export function jsonTokens(bytes: Uint8Array): JsonToken[] | null {
+  const text = bytes.length > EDITED_BYTES_MAX ? null : jsonTextOf(bytes);
+  if (text === null) return null;
+  const words = jsonWords(text);
+  return words.length > TOKENS_MAX ? null : indentedTokens(words);
 }
 
 /** Lines of `width` bytes: the offset, the bytes, and those that are ASCII. */

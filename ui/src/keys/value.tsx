@@ -1,8 +1,9 @@
-/** Shows a value as text, JSON or bytes. Plain text can be edited. */
+/** Shows a value as text, JSON or bytes, and a document as a tree. Plain text can be edited. */
 import { useMemo, useState } from 'preact/hooks';
 import { isUtf8 } from '../../../src/base/text.ts';
-import { size } from '../format.ts';
+import { size, visible } from '../format.ts';
 import { Empty, Pager, Scroll, Segments } from '../parts/basics.tsx';
+import { JsonTree } from './json-tree.tsx';
 import type { Bytes } from './store.ts';
 import {
   EDITED_BYTES_MAX,
@@ -13,12 +14,16 @@ import {
   previewOf,
 } from './value-text.ts';
 
-type Form = 'text' | 'json' | 'bytes';
+type Form = 'tree' | 'text' | 'json' | 'bytes';
 
 const FORMS = [
   ['text', 'Text'],
   ['json', 'JSON'],
   ['bytes', 'Bytes'],
+] as const;
+const DOCUMENT_FORMS = [
+  ['tree', 'Tree'],
+  ['text', 'Text'],
 ] as const;
 const DUMP_BYTES = 1024;
 
@@ -28,8 +33,9 @@ interface ValueProps {
   readonly onEdit: ((value: Bytes) => void) | null;
 }
 
-export function Value({ value, onEdit }: ValueProps) {
+export function Value({ value, onEdit, isDocument }: ValueProps & { isDocument?: boolean }) {
   const [form, setForm] = useState<Form>(() => {
+    if (isDocument && value.length > 0) return 'tree';
     if ((jsonTokens(value)?.length ?? 0) > 1) return 'json';
     return isUtf8(value) ? 'text' : 'bytes';
   });
@@ -38,13 +44,21 @@ export function Value({ value, onEdit }: ValueProps) {
   return (
     <>
       <div class="card-head">
-        <Segments<Form> label="Form of the value" value={form} options={FORMS} onChange={setForm} />
+        <Segments<Form>
+          label="Form of the value"
+          value={form}
+          options={isDocument ? DOCUMENT_FORMS : FORMS}
+          onChange={setForm}
+        />
         {form === 'bytes' && (
           <Pager first={first} size={DUMP_BYTES} total={value.length} onPage={setPage} />
         )}
-        {form === 'json' && onEdit !== null && <small>To edit it, choose Text</small>}
+        {(form === 'json' || form === 'tree') && onEdit !== null && (
+          <small>To edit it, choose Text</small>
+        )}
       </div>
       {form === 'text' && <Text value={value} onEdit={onEdit} />}
+      {form === 'tree' && <JsonTree value={value} />}
       {form === 'json' && <Json value={value} />}
       {form === 'bytes' && (
         <Scroll title="Value as bytes" class="value">
@@ -104,7 +118,7 @@ function Json({ value }: { value: Bytes }) {
           text
         ) : (
           <span key={at} class={kind}>
-            {text}
+            {visible(text)}
           </span>
         ),
       ),

@@ -6,6 +6,7 @@ const circle = (x: number, y: number, radius: number): string =>
 const PATHS = {
   overview: `${circle(12, 6, 3)}${circle(5.5, 18, 2.5)}${circle(18.5, 18, 2.5)}M10.5 8.8 7 15.7M13.5 8.8l3.5 6.9`,
   keys: `${circle(8, 16, 4.5)}M11.3 12.7 20 4M16.5 7.5l3 3`,
+  search: `${circle(10.5, 10.5, 6.5)}M15.3 15.3 20.5 20.5`,
   memory: 'M4 4h16v16H4zM13 4v16M13 13h7M4 15h9',
   activity:
     'M12 3c1 4 6 6 6 11.5a6 6 0 0 1-12 0c0-2 1-3.5 2.5-5 .3 1.5 1 2 1.5 2.5 1.5-2.5 1-6 2-9z',

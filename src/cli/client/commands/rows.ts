@@ -7,6 +7,7 @@ import type { AnyCommand } from '../../../core/protocol/resp/local.ts';
 import { waitOf } from '../../../core/protocol/resp/waits.ts';
 import { toBytes } from '../../../terminal/quoting.ts';
 import { type Arguments, BadArguments, I64_MAX, INTEGER } from '../arguments.ts';
+import { replyOfCall, replyOfJson } from '../reply.ts';
 import { ANSWERS } from './answers.ts';
 import { type Action, type Command, call, steps } from './command.ts';
 import { translateToSteps } from './translation.ts';
@@ -24,6 +25,9 @@ const takesScript = ({ syntax, flags, scriptCache }: AnyCommand): boolean =>
   scriptCache === 'pins' ||
   syntax === REPLACING_SCRIPT ||
   ((flags & COMMAND.SCRIPT) !== 0 && syntax.startsWith('script'));
+
+/** The commands whose reply is JSON text. */
+const REPLIES = new Map([['JSON.GET', replyOfJson]]);
 
 export function commandOfRow(row: AnyCommand): Command {
   return {
@@ -49,7 +53,8 @@ function parse(row: AnyCommand, args: Arguments): Action {
   if (!hasArity(row, parsed)) throw new BadArguments(arityFault(row, texts.length));
   if (row.keys[0] > 0) args.firstKey = words[row.keys[0]] ?? null;
   const waits = hasFlag(row, COMMAND.BLOCKS) && waitOf(row, parsed) !== null;
-  const asCall = { ...call(words), isLocal: hasFlag(row, LOCAL), waits, isStale };
+  const reply = REPLIES.get(nameOf(row)) ?? replyOfCall;
+  const asCall = { ...call(words, reply), isLocal: hasFlag(row, LOCAL), waits, isStale };
   if (answer === undefined) return asCall;
   const all = translateToSteps(storeCommand(parsed)!.translate!, parsed);
   return { ...steps(all, (rows) => answer(rows, all)), call: asCall, isStale };

@@ -120,3 +120,21 @@ test("the user's rights hold", async () => {
   expect(await status('elements?key=app:list', { op: 'expire', ttlMs: 1 })).toBe(403);
   expect(await client.call(['LLEN', 'app:list'])).toBe(1);
 });
+
+test('a document is replaced only at its revision, and bad text changes nothing', async () => {
+  const url = stage.url('/api/v1/document?key=j');
+  const put = async (revision: string, body: string, query = '') => {
+    const headers = { 'x-apex-kv': '1', 'if-match': revision };
+    return (await fetch(url + query, { method: 'PUT', headers, body })).status;
+  };
+  expect(await put('0', '{ "a": 2.0 }', '&ttlMs=600000')).toBe(200);
+  const response = await fetch(url);
+  const revision = response.headers.get('etag')!;
+  expect(await response.text()).toBe('{"a":2.0}');
+  expect([await put('0', '1'), await put('*', '1'), await put(revision, '{')]).toEqual([
+    412, 400, 400,
+  ]);
+  expect(await client.call(['TTL', 'j'])).toBeGreaterThan(0);
+  expect(await put(revision, '1')).toBe(200);
+  expect(await client.call(['TTL', 'j'])).toBe(-1);
+});

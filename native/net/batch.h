@@ -44,6 +44,8 @@ enum class RecordKind : uint8_t {
   reads_returned = 16,
   // a: the follower whose reads wait for a commit that it has not heard of
   commit_wanted = 20,
+  // id; a: at most this many of the last sent bytes are not acknowledged by the other end
+  unacknowledged = 21,
 };
 
 inline bool has_bytes(RecordKind kind) {
@@ -79,6 +81,7 @@ enum class OrderKind : uint8_t {
   quorum = 12,
   // id: a link or a peer's connection, which the reader may use; a: the node at its other end
   entrust = 13,
+  ask_unacknowledged = 14,  // id; the record `unacknowledged` answers it
 };
 
 inline bool has_bytes(OrderKind kind) {

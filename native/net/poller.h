@@ -117,6 +117,7 @@ class Poller final : public Net, private reader::Outlet {
   void send_datagram(uint64_t target, const uint8_t* bytes, size_t size);
   bool flush(Connection& connection);
   bool write_queued(Connection& connection);
+  void report_unacknowledged(Connection& connection);
   void start_closing(Connection& connection);
   void finish_connecting(Connection& connection);
   void report_link(Connection& connection);

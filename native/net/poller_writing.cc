@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 
 #include "net/poller.h"
 
@@ -77,6 +78,9 @@ void Poller::apply_order(const double* order, const Orders& orders) {
       connection->is_paused = kind == OrderKind::pause;
       update_interest(*connection);
       break;
+    case OrderKind::ask_unacknowledged:
+      report_unacknowledged(*connection);
+      break;
     case OrderKind::close:
       start_closing(*connection);
       break;
@@ -95,6 +99,14 @@ void Poller::enqueue(Connection& connection, const uint8_t* bytes, size_t size) 
   if (connection.is_closing || !is_ready || size == 0) return;
   if (connection.gather.empty()) touched_.push_back(connection.id);
   connection.gather.push_back({const_cast<uint8_t*>(bytes), size});
+}
+
+// Encrypted bytes are more than the plain ones, so the count is an upper bound with TLS too.
+void Poller::report_unacknowledged(Connection& connection) {
+  if (!connection.gather.empty() && !flush(connection)) return;
+  const int queued = queued_bytes(connection.fd.get());
+  const uint64_t in_kernel = queued < 0 ? INT_MAX : queued;
+  batch_.add(RecordKind::unacknowledged, connection.id, connection.unsent_bytes() + in_kernel);
 }
 
 // Sends the queued bytes, then a FIN. The other end has the linger time to read them.

@@ -1,6 +1,7 @@
 #include "net/sockets.h"
 
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -127,6 +128,12 @@ ssize_t send_gathered(int fd, iovec* pieces, size_t count) {
     if (sent >= 0) return sent;
     if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
   }
+}
+
+int queued_bytes(int fd) {
+  int bytes = 0;
+  // This is SIOCOUTQ, under the name that needs no header of the kernel.
+  return ioctl(fd, TIOCOUTQ, &bytes) == 0 ? bytes : -errno;
 }
 
 void reset_on_close(int fd) {

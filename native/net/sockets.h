@@ -39,6 +39,9 @@ ssize_t peek(int fd, uint8_t* bytes, size_t size);
 // Bytes taken, perhaps fewer than given, or a negative errno. Never raises SIGPIPE.
 ssize_t send_gathered(int fd, iovec* pieces, size_t count);
 
+// The bytes that the kernel has taken and the other end has not acknowledged, or a negative errno.
+int queued_bytes(int fd);
+
 // Makes the next close of `fd` a reset.
 void reset_on_close(int fd);
 

@@ -52,6 +52,8 @@ export const RECORD = {
   READS_RETURNED: 16,
   /** a: the follower whose reads wait for a commit that it has not heard of */
   COMMIT_WANTED: 20,
+  /** id; a: at most this many of the last sent bytes are not acknowledged by the other end */
+  UNACKNOWLEDGED: 21,
 } as const;
 
 export const ORDER = {
@@ -78,6 +80,8 @@ export const ORDER = {
   QUORUM: 12,
   /** id: a link or a peer's connection, which the reader may use; a: the node at its other end */
   ENTRUST: 13,
+  /** id. UNACKNOWLEDGED answers it. */
+  ASK_UNACKNOWLEDGED: 14,
 } as const;
 
 /** The caller numbers dialled connections from here. The poller numbers accepted ones. */

@@ -19,7 +19,6 @@ import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { ReaderEvent, Terms } from '../../ports/reader.ts';
 import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
-import { SendQueues } from '../net/send-queues.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
@@ -42,7 +41,6 @@ export interface NativeNetOptions extends DaemonNetOptions {
 }
 
 interface Client {
-  readonly ends: Ends;
   isClosing: boolean;
   terms: Terms | null;
 }
@@ -70,7 +68,6 @@ export class NativeNet implements DaemonNet {
   readonly #admission: TlsAdmission | null;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #streams = new Map<ConnectionId, PeerStream>();
-  readonly #sendQueues = new SendQueues();
   #reader: NativeReader | null = null;
   #failed: Failed = () => {};
   /** Resolves when the last client has gone after shutdown. */
@@ -128,12 +125,7 @@ export class NativeNet implements DaemonNet {
   }
 
   askUnacknowledged(connection: ConnectionId): void {
-    if (!this.#isOpen(connection)) return;
-    const unsent = this.unsentBytes(connection);
-    this.#sendQueues.ask(this.#clients.get(connection)!.ends, (queued) => {
-      const bytes = Math.min(unsent + queued, Number.MAX_SAFE_INTEGER);
-      if (this.#isOpen(connection)) this.#deliver({ kind: 'unacknowledged', connection, bytes });
-    });
+    if (this.#isOpen(connection)) this.#poller.order(ORDER.ASK_UNACKNOWLEDGED, connection);
   }
 
   pause(connection: ConnectionId): void {
@@ -254,6 +246,9 @@ export class NativeNet implements DaemonNet {
       case RECORD.UNSENT:
         if (a === 0 && this.#isOpen(id)) this.#deliver({ kind: 'drained', connection: id });
         break;
+      case RECORD.UNACKNOWLEDGED:
+        if (this.#isOpen(id)) this.#deliver({ kind: 'unacknowledged', connection: id, bytes: a });
+        break;
       case RECORD.PEER_OPENED:
         this.#adopt(id, a as NodeId, b === 1);
         break;
@@ -299,11 +294,7 @@ export class NativeNet implements DaemonNet {
   }
 
   #announce(connection: ConnectionId, { address, localAddress }: Ends): void {
-    this.#clients.set(connection, {
-      ends: { address, localAddress },
-      isClosing: false,
-      terms: null,
-    });
+    this.#clients.set(connection, { isClosing: false, terms: null });
     this.#deliver({ kind: 'connected', connection, address, localAddress });
   }
 

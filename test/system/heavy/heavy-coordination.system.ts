@@ -4,6 +4,7 @@ import type { Address } from '../../../src/client/address.ts';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
 import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/commands/leases.ts';
 import { INDEXES_MAX } from '../../../src/core/commands/ranges/declared.ts';
+import { QUERY_TERMS_MAX } from '../../../src/core/commands/search/query/limits.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { PREFIX_BYTES_MAX } from '../../../src/core/protocol/resp/watching.ts';
 import { until } from '../harness/cluster.ts';
@@ -162,6 +163,26 @@ async function index(scene: Scene): Promise<void> {
   await scene.step('the index is removed', () => scene.send([['INDEX', 'REMOVE', 'k/']]));
 }
 
+async function search(scene: Scene): Promise<void> {
+  const count = share(30_000);
+  await scene.ask(...'FT.CREATE s SCHEMA t TEXT n NUMERIC'.split(' '));
+  let number = 0;
+  await forShortKeys(scene.address, count, (names) =>
+    names.map((name) => ['HSET', name, 't', `red hat id${++number}`, 'n', `${-number}`]),
+  );
+  const queries = {
+    'a prefix of as many words': ['id*'],
+    'a phrase in each': ['"red hat" -@n:[-9 +inf] ~%%id1234%%'],
+    'the longest query': [numbered(QUERY_TERMS_MAX, (n) => `id${n}`).join('|')],
+    'all sorted and returned': ['*', 'SORTBY', 't', 'LIMIT', '0', `${count}`],
+  };
+  for (const [what, words] of Object.entries(queries)) {
+    await scene.step(`a search of ${count} documents: ${what}`, () =>
+      scene.send([['FT.SEARCH', 's', ...words, 'DIALECT', '2']]),
+    );
+  }
+}
+
 async function nestedIndexes(scene: Scene): Promise<void> {
   const prefixes = numbered(INDEXES_MAX, (n) => 'k'.repeat(n + 1));
   await scene.send(prefixes.map((prefix) => ['INDEX', 'ADD', prefix]));
@@ -266,6 +287,7 @@ async function notifications(scene: Scene): Promise<void> {
 const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   leases,
   index,
+  search,
   'nested-indexes': nestedIndexes,
   crowd,
   'nested-watches': nestedWatches,

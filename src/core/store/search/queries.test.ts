@@ -84,6 +84,13 @@ test('scores follow their formulas', () => {
   expect(best('TFIDF')).toBeCloseTo(1 / 2 + Math.log2(3), 12);
   expect(best('TFIDF.DOCNORM')).toBeCloseTo(1 / 3 + (2 / 3) * Math.log2(3), 12);
   expect(['DISMAX', 'DOCSCORE', 'BM25STD.NORM'].map(best)).toEqual([3, 1, 1]);
+  expect(session.search('*', 'NOCONTENT WITHSCORES SCORER TFIDF')).toEqual([
+    2,
+    'b',
+    '1',
+    'a',
+    '0.5',
+  ]);
 });
 
 test('a reply has the fields that RETURN names, in both protocols', () => {

@@ -96,14 +96,15 @@ function sizesOf(status: IndexStatus): Pairs {
     ['num_records', entries],
     ['inverted_sz_mb', mebibytes(entryBytes)],
     ['vector_index_sz_mb', mebibytes(vectorBytes)],
-    ['offset_vectors_sz_mb', null],
+    // Positions lie in the entries, and have no structure of their own. Clients need numbers here.
+    ['offset_vectors_sz_mb', double(0)],
     ['doc_table_size_mb', mebibytes(documentBytes)],
     ['key_table_size_mb', mebibytes(keyBytes)],
     ['total_index_memory_sz_mb', mebibytes(entryBytes + documentBytes + keyBytes + vectorBytes)],
     ['records_per_doc_avg', ratio(entries, documents)],
     ['bytes_per_record_avg', ratio(entryBytes, entries)],
-    ['offsets_per_term_avg', null],
-    ['offset_bits_per_record_avg', null],
+    ['offsets_per_term_avg', double(0)],
+    ['offset_bits_per_record_avg', double(0)],
   ];
 }
 

@@ -99,9 +99,10 @@ export class Evaluator {
   }
 
   *#all(candidates: Candidates, weight: number): Task<Hits> {
-    const score = this.#scorer === null ? 0 : weight;
-    if (candidates !== null) return yield* rescored(this.#meter, candidates, 1, () => score);
-    return yield* this.#read(this.#index.all(), null, () => score);
+    const scorer = weight === 0 ? null : this.#scorer;
+    const scoreOf = (document: number): number => weight * (scorer?.wildcard(document) ?? 0);
+    if (candidates !== null) return yield* rescored(this.#meter, candidates, 1, scoreOf);
+    return yield* this.#read(this.#index.all(), null, scoreOf);
   }
 
   *#union<Part>(

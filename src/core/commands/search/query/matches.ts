@@ -11,7 +11,7 @@ import type { QueryOptions } from './options.ts';
 import { parseQuery } from './parser.ts';
 import type { Plan } from './plan.ts';
 import { Planner } from './planner.ts';
-import { Scorer } from './scores.ts';
+import { isTfIdf, Scorer } from './scores.ts';
 import type { Query } from './syntax.ts';
 
 /** The work of parsing one byte of a query. */
@@ -47,7 +47,8 @@ export class Search {
 
   /** Every document of the index matches, with the same score. */
   get isEverything(): boolean {
-    return this.#seesAll && this.#plan!.kind === 'all' && this.#query.nearest === null;
+    const isAll = this.#plan!.kind === 'all' && this.#query.nearest === null;
+    return isAll && this.#seesAll && !isTfIdf(this.#options.scorer);
   }
 
   *prepare(): Task<void> {

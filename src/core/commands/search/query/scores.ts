@@ -14,6 +14,8 @@ export const SCORERS = [
 
 export type ScorerName = (typeof SCORERS)[number];
 
+export const isTfIdf = (name: ScorerName): boolean => name === 'TFIDF' || name === 'TFIDF.DOCNORM';
+
 /** Okapi BM25's usual parameters: how soon repetitions stop counting, and how much length matters. */
 const K1 = 1.2;
 const B = 0.75;
@@ -49,7 +51,7 @@ export class Scorer {
   rarity(count: number): number {
     if (this.#name === 'DISMAX' || !this.#seesAll) return 1;
     const all = Math.max(this.#index.documentCount, count);
-    if (this.#name.startsWith('TFIDF')) return binaryLogarithm(1 + all / Math.max(count, 1));
+    if (isTfIdf(this.#name)) return binaryLogarithm(1 + all / Math.max(count, 1));
     return naturalLogarithm(1 + (all - count + 0.5) / (count + 0.5));
   }
 
@@ -58,10 +60,15 @@ export class Scorer {
     const name = this.#name;
     if (name === 'DISMAX' || frequency === 0) return frequency;
     const divisor = this.#divisorOf(document);
-    if (name === 'TFIDF' || name === 'TFIDF.DOCNORM') return frequency / divisor;
+    if (isTfIdf(name)) return frequency / divisor;
     const { totalLength, documentCount } = this.#index;
     const relativeLength = this.#seesAll ? (divisor * documentCount) / Math.max(totalLength, 1) : 1;
     return (frequency * (K1 + 1)) / (frequency + K1 * (1 - B + B * relativeLength));
+  }
+
+  /** What `*` counts. For TFIDF it is a word that each document has once. */
+  wildcard(document: number): number {
+    return isTfIdf(this.#name) ? this.presence(document, 1) : 1;
   }
 
   /** Turns the sums over a query's words into final scores. */

@@ -157,11 +157,11 @@ function* search(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 const OPTIONS =
-  '[NOCONTENT] [RETURN count field ...] [SORTBY field [ASC | DESC]] [LIMIT offset count] ' +
+  '[NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] ' +
   '[WITHSCORES] [WITHSORTKEYS] [SCORER scorer] [VERBATIM] [NOSTOPWORDS] [SLOP slop] [INORDER] ' +
-  '[INFIELDS count field ...] [INKEYS count name ...] [FILTER field min max] ' +
+  '[INFIELDS count field [field ...]] [INKEYS count name [name ...]] [FILTER field min max] ' +
   '[GEOFILTER field longitude latitude radius unit] [TIMEOUT milliseconds] ' +
-  '[PARAMS count name value ...] [DIALECT dialect]';
+  '[PARAMS count name value [name value ...]] [DIALECT dialect]';
 
 // biome-ignore format: a table
 export const QUERY_COMMANDS = commands('search', SINCE.search, [

@@ -1,6 +1,6 @@
 /**
  * The commands that define search indexes, and FT.TAGVALS, which reads one. No workload reaches their
- * limits, lacks rights or sends them to a wrong group.
+ * limits or lacks rights.
  */
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import {
@@ -9,6 +9,8 @@ import {
 } from '../../../../src/core/commands/search/definitions/catalog.ts';
 import type { Definition } from '../../../../src/core/commands/search/definitions/definition.ts';
 import { readDefinition } from '../../../../src/core/commands/search/definitions/schema.ts';
+import { placementFault } from '../../../../src/core/commands/search/definitions/changes.ts';
+import { ringOf } from '../../../../src/core/router/ring.ts';
 import type { Analysis } from '../../../../src/core/store/search/analysis.ts';
 import { tagsStart, unescaped } from '../../../../src/core/store/search/cells.ts';
 import { textIn } from '../commands.ts';
@@ -58,9 +60,20 @@ function define(draft: Draft, words: readonly string[]): Definition {
   return typeof definition === 'string' ? refuse(definition) : definition;
 }
 
+/** It shares the rule with the real store. sim/scenarios/forwarding/search-groups.test.ts tests the rule. */
+function checkPlacement(draft: Draft, index: Definition): void {
+  const { settings, group } = draft;
+  const ring = ringOf(settings);
+  const holdsPrefix = (bytes: Uint8Array): boolean => ring.groupOfPrefix(bytes) === group;
+  const fault = placementFault({ holdsPrefix, isHome: !ring.isSplit || ring.homeGroup === group }, index);
+  if (fault !== null) refuse(fault);
+}
+
 const create: Run = (draft, name, ...rest) => {
   if (find(draft, name) !== undefined) refuse('Index already exists');
-  return change(draft, { indexes: [...catalogOf(draft).indexes, define(draft, [name, ...rest])] });
+  const index = define(draft, [name, ...rest]);
+  checkPlacement(draft, index);
+  return change(draft, { indexes: [...catalogOf(draft).indexes, index] });
 };
 
 const alter: Run = (draft, name, _schema, _add, ...added) => {

@@ -34,8 +34,14 @@ const isHeldNow = (state: StoreState): boolean =>
 const usualLimitBytes = ({ eviction, limitBytes }: StoreState): number =>
   eviction?.shareBytes ?? limitBytes;
 
-const evictableBytes = ({ eviction }: StoreState): number =>
-  eviction === null || eviction.isExhausted ? 0 : eviction.census.evictableBytes;
+/** The census counts only keys. Search indexes are assumed to shrink in the same proportion. */
+function evictableBytes(state: StoreState): number {
+  const { eviction, search } = state;
+  if (eviction === null || eviction.isExhausted) return 0;
+  const keyBytes = eviction.census.evictableBytes;
+  const share = Math.min(1, keyBytes / Math.max(1, logicalBytes(state) - search.bytes));
+  return keyBytes + Math.floor(share * search.bytes);
+}
 
 /** Below level 6, only the quota makes a store compact etcd's history. A lower `maxmemory` does not. */
 const compactableBytes = (state: StoreState, limitBytes: number): number =>

@@ -8,7 +8,9 @@ import { SpreadCluster } from '../spread-cluster.ts';
 const OK = '+OK\r\n';
 const tags = (...items: string[]): string => `*${items.length}\r\n${items.map(bulk).join('')}`;
 const inScript = (words: string) => ['EVAL', FAMILY.call.source, '0', ...words.split(' ')];
-const REFUSED = expect.stringMatching(/^-ERR An index and its keys must lie in one group.* hash tag/);
+const REFUSED = expect.stringMatching(
+  /^-ERR An index and its keys must lie in one group.* hash tag/,
+);
 
 test('the home group indexes every key that is not spread, also in transactions and scripts', () => {
   const named = { ...USUAL_NAMED, spreadPrefixes: 'cache:' };
@@ -25,7 +27,9 @@ test('the home group indexes every key that is not spread, also in transactions 
   ).toEqual([OK, OK, REFUSED, tags('one'), tags('one')]);
   const replies = client.ask('MULTI', 'HSET doc:2 g two', 'FT.TAGVALS all g', 'EXEC');
   expect(replies.at(-1)).toBe(`*2\r\n:1\r\n${tags('one', 'two')}`);
-  expect(client.ask('MULTI', 'GET cache:1', 'FT.TAGVALS all g', 'EXEC').at(-1)).toMatch(/^-CROSSSLOT/);
+  expect(client.ask('MULTI', 'GET cache:1', 'FT.TAGVALS all g', 'EXEC').at(-1)).toMatch(
+    /^-CROSSSLOT/,
+  );
 });
 
 test('without a home group, the name and the prefixes need one tag', () => {

@@ -7,9 +7,9 @@ import {
   type SearchCatalog,
   writeSearchCatalog,
 } from '../../../../src/core/commands/search/definitions/catalog.ts';
+import { placementFault } from '../../../../src/core/commands/search/definitions/changes.ts';
 import type { Definition } from '../../../../src/core/commands/search/definitions/definition.ts';
 import { readDefinition } from '../../../../src/core/commands/search/definitions/schema.ts';
-import { placementFault } from '../../../../src/core/commands/search/definitions/changes.ts';
 import { ringOf } from '../../../../src/core/router/ring.ts';
 import type { Analysis } from '../../../../src/core/store/search/analysis.ts';
 import { tagsStart, unescaped } from '../../../../src/core/store/search/cells.ts';
@@ -65,7 +65,10 @@ function checkPlacement(draft: Draft, index: Definition): void {
   const { settings, group } = draft;
   const ring = ringOf(settings);
   const holdsPrefix = (bytes: Uint8Array): boolean => ring.groupOfPrefix(bytes) === group;
-  const fault = placementFault({ holdsPrefix, isHome: !ring.isSplit || ring.homeGroup === group }, index);
+  const fault = placementFault(
+    { holdsPrefix, isHome: !ring.isSplit || ring.homeGroup === group },
+    index,
+  );
   if (fault !== null) refuse(fault);
 }
 

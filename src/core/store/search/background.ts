@@ -31,8 +31,6 @@ import { IndexUpdate } from './update.ts';
  * covered one costs 8 more, 1 for each term, and 1 for each 256 bytes of its value.
  */
 const POINTS = { STEP: 16, COVERED: 8, BYTES: 256 } as const;
-/** A step deletes so many keys for each that an entry may expire. */
-const DELETED_SHARE = 4;
 
 /** Whether the build must wait for room. */
 export const isQuotaFull = (state: StoreState): boolean =>
@@ -89,7 +87,7 @@ function* deleteSome(state: StoreState, definition: Definition): Job {
   const { budget, config } = state;
   const head = headOf(definition);
   const revision = nextRevision(state);
-  for (let left = DELETED_SHARE * config.expiredPerEntryMax; left > 0; left--) {
+  for (let left = config.expiredPerEntryMax; left > 0; left--) {
     const tree = new IndexTree(state);
     const { from, to } = tree.ranksOf(head + KIND.NAME, head + KIND.FAILURE);
     if (from === to) return endDropping(state, definition, revision);

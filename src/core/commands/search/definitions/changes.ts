@@ -55,7 +55,10 @@ function change(keys: KeySpace, out: RespWriter, changed: Partial<SearchCatalog>
 }
 
 /** Null: this group, to which the index's name has led, has all keys that the index covers. */
-export function placementFault(keys: Pick<KeySpace, 'holdsPrefix' | 'isHome'>, { name, prefixes }: Definition): string | null {
+export function placementFault(
+  keys: Pick<KeySpace, 'holdsPrefix' | 'isHome'>,
+  { name, prefixes }: Definition,
+): string | null {
   const isHeld = (prefix: string): boolean =>
     keys.holdsPrefix(latin1Bytes(prefix)) || (prefix === '' && keys.isHome);
   const outside = prefixes.find((prefix) => !isHeld(prefix));

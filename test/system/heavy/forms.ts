@@ -22,6 +22,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   cursor: ['0'],
   end: ['-1'],
   'error-rate': ['0.01', '1e-18'],
+  'field-type': ['TAG'],
   'key-digest': ['0'.repeat(64)],
   numkeys: ['0'],
   path: ['$..a'],

@@ -22,10 +22,10 @@ const OF_ALL_GROUPS = { split: 'to-all', merge: 'join' } as const;
 
 // biome-ignore format: a table
 const DEFINITION_COMMANDS = commands('search', SINCE.search, [
-  ['FT.CREATE index [ON HASH | JSON] [PREFIX count prefix [prefix ...]] [SCORE score] ' +
-    '[STOPWORDS count [word ...]] SCHEMA attribute [attribute ...]', -3, GROWS | DEFINES, NO_KEY, create,
+  ['FT.CREATE index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] ' +
+    '[STOPWORDS count word [word ...]] SCHEMA field field-type [field field-type ...]', -3, GROWS | DEFINES, NO_KEY, create,
     'Creates a search index over the hashes or JSON keys with some prefixes', BY_INDEX],
-  ['FT.ALTER index SCHEMA ADD attribute [attribute ...]', -6, GROWS | DEFINES, NO_KEY, alter,
+  ['FT.ALTER index SCHEMA ADD field field-type [field field-type ...]', -6, GROWS | DEFINES, NO_KEY, alter,
     'Adds attributes to a search index', BY_INDEX],
   ['FT.DROPINDEX index [DD]', -2, FREES | SPANS_KEYS | DEFINES, NO_KEY, dropIndex,
     'Drops a search index, and with DD deletes its keys', BY_INDEX],

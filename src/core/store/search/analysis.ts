@@ -14,7 +14,7 @@ import {
 } from '../../commands/search/definitions/values.ts';
 import { indexedStemOf } from '../../commands/search/text/stemmer.ts';
 import { tagsOf } from '../../commands/search/text/tags.ts';
-import { TEXT_BYTE_WORK, wordsOf } from '../../commands/search/text/words.ts';
+import { TEXT_BYTE_WORK, wordEnd, wordsOf } from '../../commands/search/text/words.ts';
 import { vectorQuotaBytes } from '../../commands/search/vectors/elements.ts';
 import type { Job, Meter } from '../../rdb/format.ts';
 import {
@@ -32,6 +32,8 @@ import {
 export const DOCUMENT_MAX = {
   TERMS: 65_536,
   TERM_BYTES: 4 * 1024 * 1024,
+  /** One word or tag as it is written. Folding its case cannot pause. */
+  WORD_BYTES: 256 * 1024,
   /** Words with their repetitions, and 100 for each text. */
   POSITIONS: 1_000_000,
   VECTOR_BYTES: 64 * 1024 * 1024,
@@ -74,6 +76,27 @@ export function* analyze(
   return collector.analysis();
 }
 
+function hasLongWord(text: string): boolean {
+  for (let at = 0; text.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
+    const end = wordEnd(text, at);
+    if (end - at > DOCUMENT_MAX.WORD_BYTES) return true;
+    at = end;
+  }
+  return false;
+}
+
+function hasLongTag(value: string, separator: string): boolean {
+  for (let at = 0; value.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
+    const end = separator === '' ? -1 : value.lastIndexOf(separator, at + DOCUMENT_MAX.WORD_BYTES);
+    if (end < at) return true;
+    at = end;
+  }
+  return false;
+}
+
+const hasLongTerm = ({ type, separator }: Attribute, value: string): boolean =>
+  type === 'TAG' ? hasLongTag(value, separator) : hasLongWord(value);
+
 interface Word {
   readonly positions: Positions;
   /** Undefined: no attribute has asked for it yet. */
@@ -112,7 +135,9 @@ class Collector {
       this.#position += gap;
       if (attribute.type === 'TEXT') gap = TEXT_GAP;
       if (typeof value === 'number') this.#addTerm(numberTerm(attribute, value));
-      else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
+      else if (hasLongTerm(attribute, value as string)) {
+        this.excess = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
+      } else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
       else yield* this.#addText(attribute, value as string);
       if (this.excess !== null) return;
       meter.spend(TERM_WORK);

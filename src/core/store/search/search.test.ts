@@ -199,6 +199,21 @@ test('a value of the wrong type, or too many terms, keeps its key out and is rep
   expect([tagsOf(replica), figureOf(replica, 'hash_indexing_failures')]).toEqual([['a', 'c'], 0]);
 });
 
+test('a word or a tag may be long, but not longer than its limit', () => {
+  const replica = withIndexes();
+  const longest = 'x'.repeat(DOCUMENT_MAX.WORD_BYTES);
+  for (const field of ['g', 't']) {
+    reply(
+      replica,
+      `HSET k:${field} ${field} a,${longest},b`,
+      `HSET k:long-${field} ${field} a,${longest}x,b`,
+    );
+  }
+  expect([figureOf(replica, 'num_docs'), figureOf(replica, 'hash_indexing_failures')]).toEqual([
+    2, 2,
+  ]);
+});
+
 test('JSON gives the elements of an array, booleans as tags, and skips null', () => {
   const replica = withIndexes();
   const documents = ['{"g":["a,b",null,true]}', '{"g":null}', '{"g":1}', '{"g":"x","v":[1]}'];

@@ -5,7 +5,7 @@ import { DEL, EVICTED, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
 import { newRecordView, readRecord } from './table/record.ts';
-import type { DraftKey } from './transactions/draft.ts';
+import type { DraftKey } from './transactions/draft-key.ts';
 import { PHASE } from './transactions/progress.ts';
 
 export const isReporting = ({ changes, history, notifier }: StoreState): boolean =>

@@ -8,7 +8,7 @@
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import type { Table } from '../table/table.ts';
-import type { DraftKey } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import type { Eviction } from './eviction.ts';
 import type { HotCounts } from './hot-counts.ts';
 import { idOf } from './use-counts.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../commands/collections/collection.ts';
 import { ExpiringFields, NO_DEADLINE } from '../../commands/collections/expiring-fields.ts';
 import { cellOverheadOf, discountOf } from '../../commands/collections/quota.ts';
-import type { DraftKey } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
 import { getU48, putU48 } from './page.ts';

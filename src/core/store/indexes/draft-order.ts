@@ -15,7 +15,8 @@ import { CATALOG, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
-import type { Draft, DraftKey } from '../transactions/draft.ts';
+import type { Draft } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import { lengthOf, readRange } from '../transactions/draft-values.ts';
 
 const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>

@@ -18,7 +18,8 @@ import { SCRIPTS } from '../../types.ts';
 import { isEvictionHeld } from '../cache/evict.ts';
 import type { StoreState } from '../state.ts';
 import { newRecordView, readRecord } from '../table/record.ts';
-import type { Draft, DraftKey } from '../transactions/draft.ts';
+import type { Draft } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 
 export const SCRIPTS_BYTES_MAX = 64 * 1024 * 1024;
 /** This much fits even on a full quota or disk. A client must load the script that frees a lock. */

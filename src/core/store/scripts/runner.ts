@@ -43,7 +43,7 @@ import { tableOf } from '../databases.ts';
 import { countedBytes } from '../etcd/share.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
-import type { DraftKey } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import { spareBytes } from '../transactions/margin.ts';
 import { RUN } from '../transactions/progress.ts';
 import { type EntryEffects, WAY } from './entry-effects.ts';

@@ -11,7 +11,8 @@ import type { ExpiringFields } from '../../commands/collections/expiring-fields.
 import { textOf } from '../../commands/json/document.ts';
 import type { Definition } from '../../commands/search/definitions/definition.ts';
 import type { Source } from '../../commands/search/definitions/reader.ts';
-import type { Draft, DraftKey } from '../transactions/draft.ts';
+import type { Draft } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 
 /** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */
 export type View = 'stored' | 'live';

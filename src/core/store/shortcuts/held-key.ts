@@ -18,7 +18,7 @@ import { tableOf } from '../databases.ts';
 import { reportCells } from '../reports.ts';
 import type { StoreState } from '../state.ts';
 import { CRC_AT, readRecord, setRevision } from '../table/record.ts';
-import type { DraftKey } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 
 /** Whether the lone command names the held key. If so, the key's name is now that word. */
 export function claimKey(key: DraftKey, { args, database }: ListReader): boolean {

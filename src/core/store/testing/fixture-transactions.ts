@@ -2,7 +2,8 @@
 import { assert } from '../../../base/assert.ts';
 import { checkWholeStore } from '../check.ts';
 import { commit } from '../transactions/commit.ts';
-import type { Draft, DraftKey } from '../transactions/draft.ts';
+import type { Draft } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import { bytesOf, type Replica } from './fixture.ts';
 
 export const find = (draft: Draft, name: string, database = 0): DraftKey =>

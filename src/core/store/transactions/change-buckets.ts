@@ -3,7 +3,8 @@
  * writes. With this, a page reads only the changes in its own range, and not all of them again.
  */
 import { WORK } from '../../budget.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 const BITS = 12;
 export const BUCKETS = 1 << BITS;

@@ -20,7 +20,8 @@ import { select } from '../databases.ts';
 import { loadFence } from '../fence.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { copyValue } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
 

@@ -9,7 +9,8 @@ import { LARGE_VALUE_BYTES } from '../table/record.ts';
 import { put, Replica, textOf } from '../testing/fixture.ts';
 import { commitInSlices, find } from '../testing/fixture-transactions.ts';
 import { commit } from './commit.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { beginEdit, hasValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 
 const NAMES = ['a', 'b'.repeat(21), 'c'.repeat(120), 'd'.repeat(700)];

@@ -3,7 +3,8 @@ import { equalRanges } from '../../../base/copy.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { isLarge } from '../table/record.ts';
 import { ValueEdits } from '../value-edits.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 const NONE = new Uint8Array(0);
 /** Copying a value is cheaper than editing more than this part of it. */

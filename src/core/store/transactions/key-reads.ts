@@ -6,7 +6,7 @@ import { TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import type { TxRows } from './rows.ts';
 
 const TYPE_NAMES = COLLECTION_TYPES.map((type) => asciiBytes(type?.name ?? ''));

@@ -7,7 +7,8 @@ import { TableIterator } from '../table/iterator.ts';
 import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { BUCKETED_CHANGES_MIN, BUCKETS, bucketOf, ChangeBuckets } from './change-buckets.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 export interface Hashed {
   readonly hashHigh: number;

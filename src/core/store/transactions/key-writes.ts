@@ -12,7 +12,7 @@ import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { beginEdit, lengthOf, writeAt } from './draft-values.ts';
 import { refusesCollection } from './key-reads.ts';
 

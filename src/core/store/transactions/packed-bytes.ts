@@ -5,7 +5,7 @@
  * million of them. Packing counts no work and changes no result, so it applies at every feature level.
  */
 import { copyBytes } from '../../../base/copy.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 /** A longer array is not packed: the limit on a request's work allows too few of them to matter. */
 const PACKED_BYTES_MAX = 2048;

@@ -2,7 +2,7 @@
 import type { Audit } from '../../commands/audit/actions.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
 

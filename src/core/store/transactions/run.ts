@@ -30,7 +30,7 @@ import { noteFlush } from '../trail.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { hasValue } from './draft-values.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';

@@ -8,7 +8,8 @@ import { WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { Sorter } from '../../commands/collections/sorter.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { KeyWalk } from './key-walk.ts';
 
 /** Returns false, and changes nothing, if one of the databases has a lease. */

@@ -24,7 +24,7 @@ import type { StoreState } from '../state.ts';
 import { noteCommand } from '../trail.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
-import type { DraftKey } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
 import { namesMissingLongKey } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
 import {

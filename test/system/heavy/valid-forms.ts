@@ -24,7 +24,6 @@ const CORRECTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(X.*) threshold LIMIT/, '$1 ~ threshold LIMIT'],
   [/^JSON.STRAPPEND .*json$/, '$&="1"'],
   [/^(FT.CREATE .*(prefix|word))…/, '$1'],
-  [/^FT.(CREATE|ALTER) .* attribute…$/, '$& TAG…'],
   [/(?<=^FT.AGGREGATE .*)…/g, ''],
   [/^(FT.AGGREGATE .*REDUCE) reducer count( argument)?/, '$1 SUM 1 argument'],
   [/^FT.AGGREGATE .*PARAMS count/, '$&=2'],

@@ -63,7 +63,11 @@ export function makeMissing(key: DraftKey): void {
   key.wasExpired = false;
 }
 
-export function isNamed({ key, keyAt, keyBytes }: DraftKey, bytes: Uint8Array, at: number): boolean {
+export function isNamed(
+  { key, keyAt, keyBytes }: DraftKey,
+  bytes: Uint8Array,
+  at: number,
+): boolean {
   for (let offset = 0; offset < keyBytes; offset++) {
     if (key[keyAt + offset] !== bytes[at + offset]) return false;
   }

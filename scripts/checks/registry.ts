@@ -104,7 +104,7 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'integration', seconds: [360, 400], large: '' },
   { name: 'redis', seconds: [260, 320], searchSeconds: 100 },
 
-  { name: 'clients', seconds: [250, 400], large: '', share: 1, after: 'clients-build' },
+  { name: 'clients', seconds: [250, 330], large: '', share: 1, after: 'clients-build' },
   { name: 'members', seconds: [50, 90], share: 1, after: 'clients-build' },
   { name: 'etcd', seconds: [15, 15], share: 1 },
 
@@ -112,18 +112,18 @@ const SYSTEM_TESTS = rows({}, [
   { name: 'npm-start', seconds: [10, 10], share: 2 },
   { name: 'integration-script', seconds: [15, 15], run: 'scripts/integration-test.sh --only stop', share: 2 },
   { name: 'doctor', seconds: [45, 45], share: 2 },
-  { name: 'production-guide', seconds: [290, 290], share: 2 },
+  { name: 'production-guide', seconds: [230, 230], share: 2 },
   { name: 'npm-package', seconds: [200, 250], large: '', share: 2 },
   { name: 'dashboard', seconds: [200, 200], run: `${NODE_TEST} ui/test/dashboard.test.ts`, short: 'APEX_UI_LOOKS=one', full: 'APEX_UI_KEYS=1000000', share: 2 },
 
   { name: 'groups', seconds: [40, 150], large: '', share: 3 },
   { name: 'tag-patterns', seconds: [30, 50], share: 3 },
-  { name: 'home-group', seconds: [10, 30], share: 3 },
+  { name: 'home-group', seconds: [20, 55], share: 3 },
   { name: 'poison', seconds: [35, 50], share: 3 },
   { name: 'backup', seconds: [30, 160], large: '', share: 3 },
   { name: 'backup-encrypted', seconds: [10, 40], share: 3 },
   { name: 'moving', seconds: [70, 330], large: '', share: 3 },
-  { name: 'queues', seconds: [50, 130], large: '', share: 3 },
+  { name: 'queues', seconds: [50, 190], large: '', share: 3 },
   { name: 'scripts', seconds: [35, 100], large: '', share: 3 },
   { name: 'long-scripts', seconds: [25, 100], large: '', share: 3 },
 
@@ -147,7 +147,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'redelivery', seconds: [40, 240] },
   { name: 'memory', seconds: [130, 130], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },
-  { name: 'large-file', seconds: [90, 90], large: '' },
+  { name: 'large-file', seconds: [40, 40], large: '' },
   { name: 'clients-released', seconds: [30, 30], after: 'clients-build' },
   { name: 'btrfs', seconds: [60, 60], run: 'scripts/btrfs-test.sh' },
   { name: 'etcd-operators', seconds: [15, 15], programs: KUBERNETES },
@@ -159,7 +159,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'kubernetes-manifests', seconds: [50, 50], programs: KUBERNETES },
   { name: 'helm-chart', seconds: [210, 210], programs: KUBERNETES },
   { name: 'git-package', seconds: [170, 170], large: '' },
-  { name: 'executable-build', seconds: [150, 150], run: 'scripts/release.sh --host' },
+  { name: 'executable-build', seconds: [40, 40], run: 'scripts/release.sh --host' },
   { name: 'executable', seconds: [60, 60], after: 'executable-build' },
   { name: 'image', seconds: [100, 100], after: 'executable-build' },
 ]);
@@ -167,14 +167,14 @@ const FULL_ONLY = rows({ list: 'full' }, [
 /** These judge waits or elections, or need the sanitized build, so nothing runs beside them. */
 // biome-ignore format: a table
 const LAST = rows({ turn: 'last' }, [
-  { name: 'heavy-commands', seconds: [170, 1000], large: '', share: 1 },
+  { name: 'heavy-commands', seconds: [170, 1100], large: '', share: 1 },
   { name: 'heavy-fan-out', seconds: [20, 20], list: 'full' },
-  { name: 'heavy-coordination', seconds: [100, 100], list: 'full' },
-  { name: 'heavy-huge', seconds: [150, 150], large: '', list: 'full' },
-  { name: 'heavy-neighbour', seconds: [170, 170], large: '', list: 'full' },
+  { name: 'heavy-coordination', seconds: [70, 70], list: 'full' },
+  { name: 'heavy-huge', seconds: [90, 90], large: '', list: 'full' },
+  { name: 'heavy-neighbour', seconds: [130, 130], large: '', list: 'full' },
   { name: 'heavy-appends', seconds: [35, 35], list: 'full' },
   { name: 'storms-sanitized', seconds: [40, 40], share: 4, needs: 'cmake' },
-  { name: 'direct-reads-sanitized', seconds: [50, 110], large: '', share: 4, needs: 'cmake' },
+  { name: 'direct-reads-sanitized', seconds: [50, 50], large: '', share: 4, needs: 'cmake' },
   { name: 'native', seconds: [80, 110], run: 'node scripts/checks/native.ts', short: '--short', share: 4, needs: 'cmake', tally: ctestTally },
 ]);
 

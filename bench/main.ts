@@ -16,6 +16,7 @@ const BENCHMARKS: readonly Entry[] = [
   [program.command('redelivery'), 'LPUSH with BRPOP, with redeliver-prefixes and without', () => import('./redis/redelivery.ts')],
   [program.command('collections'), 'commands on collections and BullMQ, against Valkey', () => import('./redis/collections.ts')],
   [program.command('scripts'), "CPU of Redlock's unlock script, against Valkey", () => import('./redis/scripts.ts')],
+  [program.command('search'), 'JSON, queries and vector search on one node; vectors against Redis 8', () => import('./search/command.ts')],
   [program.command('resp'), "the cost of Redis' protocol, against our own and against Redis", () => import('./redis/resp.ts')],
   [program.command('follow'), 'how fast kv import --follow is', () => import('./redis/follow.ts')],
   [program.command('cache'), "eviction: hit ratios beside Valkey's, and the SET rate of a full cache", () => import('./cache/run.ts')],

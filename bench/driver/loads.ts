@@ -130,5 +130,6 @@ export async function sendBurst(server: Pick<Server, 'ports'>, burst: Burst) {
   const flags = flagsOf('-', { h, p, c, P, n: requests, r });
   if (burst.inOrder) flags.push('--sequential');
   const line = await outputOf(program, [...flags, '--csv', ...words]);
-  return { requests, rate: Number(line.split('","')[1]) } satisfies Sent;
+  // The command comes first, and may contain the separator. Six latencies follow the rate.
+  return { requests, rate: Number(line.split('","').at(-7)) } satisfies Sent;
 }

@@ -205,6 +205,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-ranges', run: 'node bench/main.ts ranges', short: '--keys 100000' },
   { name: 'bench-resp', run: 'node bench/main.ts resp' },
   { name: 'bench-scripts', run: 'node bench/main.ts scripts', programs: VALKEY },
+  { name: 'bench-search', run: 'node bench/main.ts search', short: '--rounds 1 --documents 20000 --vectors 5000 --ops 5000', programs: 'build/redis-8.8/bin' },
   { name: 'bench-test-server', run: 'node bench/main.ts test-server', short: '' },
   { name: 'bench-usage', run: 'node bench/main.ts usage' },
   { name: 'bench-watch', run: 'node bench/main.ts watch', programs: KUBERNETES },

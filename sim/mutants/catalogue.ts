@@ -26,6 +26,7 @@ import { ROUTING_MUTANTS } from './routing.ts';
 import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
+import { VECTOR_MUTANTS } from './vectors.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
 import { WATCH_MUTANTS } from './watch.ts';
@@ -50,6 +51,7 @@ const BUGS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
   ...RANGE_MUTANTS,
   ...EVICTION_MUTANTS,
+  ...VECTOR_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

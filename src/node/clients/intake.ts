@@ -31,6 +31,8 @@ export class Intake {
   readonly budget: Budget;
   /** Estimated work of all unanswered requests. */
   openWork = 0;
+  /** The part of it that belongs to postponed searches, which the node runs only a few at a time. */
+  postponedWork = 0;
   /** The node refuses every further request, so none need wait for its client to read. */
   isStopping = false;
   /** When a request last followed that of another connection. */
@@ -113,7 +115,8 @@ export class Intake {
     const limits = this.#limits;
     const isUnread = !this.isStopping && connection.unsent >= unreadLimit(connection, limits);
     if (connection.isThrottled || isUnread) return 0;
-    const limit = this.openWork < CROWDED * limits.openWorkMax ? limits.openWorkMax : 1;
+    const isCrowded = this.openWork - this.postponedWork >= CROWDED * limits.openWorkMax;
+    const limit = isCrowded ? 1 : limits.openWorkMax;
     return Math.ceil(limit / connection.underestimate) - connection.openWork;
   }
 

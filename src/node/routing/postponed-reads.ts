@@ -3,8 +3,9 @@
  * ordinary read that does one slice of the work, so other requests run between two of them.
  *
  * 1. The first attempt goes at once. A short search needs no other.
- * 2. Postponed reads wait in one queue, and only the first few are sent again. So the work that they
- *    add to a turn is bounded, and so are the scans that stores keep for them.
+ * 2. Postponed reads wait in one queue, and only the first few are sent again, at most one in a turn.
+ *    So the work that they add to a turn is bounded, and so are the scans that stores keep for them.
+ *    While other input waits to be parsed, most turns have no attempt.
  * 3. The read's connection sends nothing meanwhile, because the estimate of such a command fills its
  *    limit. So a later attempt cannot see a later write of that connection.
  * 4. A store may lose a scan, and another node may take an attempt. The command then runs again. If that
@@ -32,6 +33,8 @@ import type { Route } from '../route.ts';
 
 /** So many reads of the queue take turns. */
 export const REPEATED_READS_MAX = 2;
+/** While input waits, so many turns pass between two attempts. */
+const YIELDED_TURNS = 7;
 /** Rule 4 applies once the command has run so often. */
 export const RUNS_MAX = 8;
 
@@ -45,6 +48,8 @@ interface Read {
   runs: number;
   isQueued: boolean;
   isSent: boolean;
+  /** The number of its last repeated attempt among all of this node. */
+  attempt: number;
 }
 
 const isOpen = ({ connection, slot }: Read): boolean => connection.requester.isOpen(slot);
@@ -54,6 +59,8 @@ export class PostponedReads {
   readonly queue: Read[] = [];
   #bytes = 0;
   #labels = 0;
+  #attempts = 0;
+  #yieldedTurns = 0;
 
   /** The first attempt of a client's lone READ_COMMANDS. */
   begin(
@@ -76,6 +83,7 @@ export class PostponedReads {
       runs: 0,
       isQueued: false,
       isSent: false,
+      attempt: 0,
     };
     return this.#attempt(node, read);
   }
@@ -121,15 +129,26 @@ export class PostponedReads {
     node: Node,
     send: (node: Node, route: Route, connection: Connection, request: RoutedRequest) => void,
   ): void {
+    this.#dropEnded();
     const { queue } = this;
-    const isServing = node.phase === 'serving' && !isClosing(node.stopping);
+    const { intake } = node.connections;
+    // Otherwise a long queue would limit every other connection to one request at a time.
+    intake.postponedWork = queue.length * node.config.limits.openWorkMax;
+    const unsent = queue.slice(0, REPEATED_READS_MAX).filter(({ isSent }) => !isSent);
+    const [read] = unsent.sort((left, right) => left.attempt - right.attempt);
+    if (read === undefined || (intake.hasQueue && this.#yieldedTurns++ < YIELDED_TURNS)) return;
+    this.#yieldedTurns = 0;
+    read.attempt = ++this.#attempts;
+    if (node.phase === 'serving' && !isClosing(node.stopping)) {
+      send(node, read.route, read.connection, this.#attempt(node, read));
+    } else refuseOne(node, read.connection.requester, read.slot, 'UNAVAILABLE');
+  }
+
+  /** Those further back go when they come to the front. */
+  #dropEnded(): void {
+    const { queue } = this;
     for (let at = 0; at < Math.min(queue.length, REPEATED_READS_MAX); ) {
-      const read = queue[at]!;
-      if (!read.isSent && isOpen(read)) {
-        if (isServing) send(node, read.route, read.connection, this.#attempt(node, read));
-        else refuseOne(node, read.connection.requester, read.slot, 'UNAVAILABLE');
-      }
-      if (isOpen(read)) at++;
+      if (isOpen(queue[at]!)) at++;
       else this.#bytes -= queue.splice(at, 1)[0]!.payload.length;
     }
   }

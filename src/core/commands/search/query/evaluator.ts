@@ -84,7 +84,6 @@ export class Evaluator {
   ): Task<Hits> {
     const meter = this.#meter;
     const index = this.#index;
-    meter.count(candidates?.count ?? index.documentCount);
     const documents = candidates?.documents.subarray(0, candidates.count) ?? null;
     const wanted = { vector, candidates: documents, ...bounds };
     const found = new Hits();

@@ -7,6 +7,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { integerWithin } from '../cli/options/arguments.ts';
+import { spreadPrefixesParser } from '../cli/serve/groups.ts';
 import { type Address, parseAddresses } from '../client/address.ts';
 import { printFailure } from '../terminal/output.ts';
 import type { TestServer } from './server.ts';
@@ -17,6 +18,7 @@ interface Flags {
   readonly advertise?: Address;
   readonly nodes: number;
   readonly groups: number;
+  readonly spreadPrefixes?: string;
   readonly seed: string;
   readonly clock: 'running' | 'stopped';
   readonly faults: string;
@@ -53,6 +55,11 @@ export function register(program: Command): void {
     )
     .option('--nodes <count>', 'how many nodes the cluster has', integerWithin(1, 7), 3)
     .option('--groups <count>', 'how many groups share the keys', integerWithin(1, 32), 1)
+    .option(
+      '--spread-prefixes <prefixes>',
+      'spread only the keys with these prefixes, and keep all others in the home group',
+      spreadPrefixesParser,
+    )
     .option(
       '--seed <seed>',
       'the number that determines the run; with a command, also a range such as 1..50',

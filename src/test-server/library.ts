@@ -10,7 +10,7 @@ import type { Status } from './types.ts';
 export interface TestClusterOptions {
   /**
    * The `HOST:PORT` of a test server that already runs. That server is reset, and keeps its own
-   * numbers of nodes and groups. Without `port`, the default is the variable APEX_TEST_SERVER.
+   * nodes, groups and spread prefixes. Without `port`, the default is the variable APEX_TEST_SERVER.
    * An empty text starts a cluster in this process.
    */
   readonly server?: string;
@@ -20,6 +20,8 @@ export interface TestClusterOptions {
   readonly nodes?: number;
   /** Splits the keys among that many groups. Default: 1. */
   readonly groups?: number;
+  /** Only the keys with these prefixes are spread, as in `cache:,session:`. Default: all keys are. */
+  readonly spreadPrefixes?: string;
   /** Default: 1. */
   readonly seed?: number | string;
   /** Default: stopped. A stopped clock follows fake timers. */

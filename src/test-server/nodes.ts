@@ -43,6 +43,8 @@ export interface NodesOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly groups: number;
+  /** In their stored form. */
+  readonly spreadPrefixes: string;
   /** The one address by which clients know all nodes. */
   readonly address: string;
   readonly startMs: number;
@@ -263,13 +265,14 @@ export class Nodes {
 
   #configOf(id: NodeId): NodeConfig {
     const { ids, groupCount } = this;
+    const named = { ...INITIAL_NAMED, spreadPrefixes: this.#options.spreadPrefixes };
     return {
       ...NODE_DEFAULTS,
       id,
       ids,
       addresses: new Map(ids.map((each) => [each, this.#options.address])),
       server: `${SERVICE}/${VERSION}`,
-      settings: { ...DEFAULT_SETTINGS, groupCount, named: INITIAL_NAMED },
+      settings: { ...DEFAULT_SETTINGS, groupCount, named },
       saysLoadingAtStart: true,
       replicas: ids.length,
       // Leaders change only when a test asks for it.

@@ -25,6 +25,7 @@ export interface RunOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly groups: number;
+  readonly spreadPrefixes: string;
   readonly clock: ClockMode;
   readonly faults: readonly FaultKind[];
 }
@@ -56,7 +57,7 @@ export class Run {
   #commands = 0;
 
   constructor(options: RunOptions, address: string) {
-    const { seed, nodes, groups, faults } = options;
+    const { seed, nodes, groups, spreadPrefixes, faults } = options;
     this.options = options;
     this.clock = new HostClock(options.clock);
     const title = `seed ${seed}, nodes ${nodes}, faults ${faults.join() || 'none'}`;
@@ -65,6 +66,7 @@ export class Run {
       seed,
       nodes,
       groups,
+      spreadPrefixes,
       address,
       startMs: this.clock.startMs,
       onTick: () => this.#noteLeader(),

@@ -131,6 +131,14 @@ describe('nodes', () => {
       expect(await client.holder('lease')).toBeNull();
     });
   });
+
+  test('spread prefixes leave the other keys together, also after a reset', async () => {
+    await using own = await testCluster({ nodes: 1, groups: 4, spreadPrefixes: 'cache:*,s:' });
+    await own.reset();
+    expect(await ask(own, 'MSET a 1 b 2 c 3 d 4 e 5')).toBe('OK');
+    expect(await ask(own, 'MSET a 1 cache:1 2')).toContain('CROSSSLOT');
+    await expect(testCluster({ spreadPrefixes: 'a*b' })).rejects.toThrow(/prefixes like cache:/);
+  });
 });
 
 describe('an ordered fault', () => {

@@ -155,8 +155,11 @@ test('after a change of leader, a read does not run behind a write of another ho
   expect(client.texts(2)).toEqual([expect.stringMatching(/^-/), ':1\r\n']);
 });
 
-test('a node that cannot read the prefixes joins only once it is upgraded', () => {
-  const cluster = new SpreadCluster({}, { named }, 1);
+test.each([
+  ['spread prefixes', named],
+  ['the usual settings', USUAL_NAMED],
+])('an older node joins a cluster with %s only once it is upgraded', (_, settings) => {
+  const cluster = new SpreadCluster({}, { named: settings }, 1);
   const { scenario } = cluster;
   let level = SINCE.homeGroup - 1;
   for (const id of [1, 2, 3, 4]) {

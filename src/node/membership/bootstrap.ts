@@ -13,12 +13,7 @@ import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.t
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
-import {
-  levelOfNamed,
-  NAMED_SETTINGS,
-  namedChanges,
-  USUAL_NAMED,
-} from '../../core/named-settings.ts';
+import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-settings.ts';
 import { CHANNEL, UNNAMED_LEVEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -79,12 +74,12 @@ function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
 }
 
 /**
- * The feature level that an empty node must know before it gets the log. A released version cannot
- * read a formation entry with a later setting. It would fail an assertion before it sees the level.
+ * The feature level that an empty node must know before it gets the log: that of the cluster. A
+ * released version fails an assertion on a formation entry with a later setting, before it sees the
+ * level. The current settings do not show whether that entry has one, because they may have changed.
  */
 export function levelToJoin(node: MembershipView): number {
-  const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
-  return settings === null ? 0 : Math.min(settings.featureLevel, levelOfNamed(settings.named));
+  return findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
 }
 
 /**

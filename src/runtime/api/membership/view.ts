@@ -172,11 +172,11 @@ function whyWaiting({ id, address, state, isReachable }: MemberView, foreign: Fo
   return `start node ${id} at ${address} with --join and an empty directory`;
 }
 
-/** Null: the member's version can read the cluster's settings, or has not named its level. */
+/** Null: the member's version knows the cluster's feature level, or has not named its own. */
 function whyTooOld(node: NodeState, { id }: MemberView): string | null {
   const [known, needed] = [node.levels.ofId(id as NodeId), levelToJoin(node)];
   if (known === null || known >= needed) return null;
-  return `node ${id} knows feature levels up to ${known}, and the cluster's settings need ${needed}; upgrade that node`;
+  return `node ${id} knows feature levels up to ${known}, and the cluster runs at ${needed}; upgrade that node`;
 }
 
 /** The node must have group 0. */

@@ -61,6 +61,20 @@ test('a pause is a trouble once a node is dead, and before that only the doctor 
   ]);
 });
 
+test.each([
+  [1, [5000, 800], ['the home group holds 4.9 KiB of its 8.0 KiB, and no other group over 800 B']],
+  [1, [4096, 0], []],
+  [1, [5000, 820], []],
+  [null, [5000, 800], []],
+])('with the home group %s and the sizes %j, the doctor finds %j', (homeGroup, sizes, found) => {
+  const groups = viewOf([]).groups.map((group, at) => ({ ...group, bytes: sizes[at]! }));
+  const diagnosis = new Diagnosis();
+  judgeGroups(diagnosis, viewOf([], homeGroup === null ? { groups } : { groups, homeGroup }));
+  expect(diagnosis.findings).toMatchObject(
+    found.map((detail) => ({ code: 'HOME_GROUP_CROWDED', detail })),
+  );
+});
+
 test('the table shows a move with its progress, and the raw form has plain numbers', () => {
   const route = { group: 2 as GroupId, from: 2 as NodeId, to: 1 as NodeId };
   const move = {

@@ -71,7 +71,7 @@ test.each([
 });
 
 /** Runs the command around `load`, and ends it with Ctrl-C. */
-async function checked(node: LoneNode, load: () => Promise<unknown>) {
+async function checked(node: LoneNode, load: () => Promise<unknown>, flags: string[] = []) {
   const { crossings } = node.members[0]!.daemon.node.state;
   const spies = [process.stdout, process.stderr].map((it) =>
     vi.spyOn(it, 'write').mockReturnValue(true),
@@ -83,6 +83,7 @@ async function checked(node: LoneNode, load: () => Promise<unknown>) {
     '--for=1h',
     `--nodes=${node.hostPort}`,
     `--http=${addressText(node.address(1, 'httpPort'))}`,
+    ...flags,
   ];
   const checking = runProgram(newProgram([groups]), args);
   await until(() => process.listenerCount('SIGINT') > others.length);
@@ -133,4 +134,17 @@ test('kv group check proposes the large prefixes whose keys no request combines'
   expect(said).toMatch(
     /^proposal: --spread-prefixes '?app:page:,cache:,cart:'?\. .* \d+ % of the data/m,
   );
+});
+
+test('kv group check keeps the keys of a search index together', async () => {
+  const node = await LoneNode.boot();
+  for (const prefix of ['cache:', 'doc:'])
+    await node.run(['MSET', ...Array.from({ length: 60 }, (_, at) => [prefix + at, 'v']).flat()]);
+  await node.run('FT.CREATE docs PREFIX 1 doc: SCHEMA title TEXT'.split(' '));
+  const idle = async (): Promise<void> => {};
+  const spreading = (prefixes: string) => checked(node, idle, ['--spread-prefixes', prefixes]);
+  const { said } = await spreading('cache:');
+  expect(said).toMatch(/^proposal: --spread-prefixes '?cache:'?\. /m);
+  expect(said).toContain('would refuse 0 of');
+  expect((await spreading('doc:')).said).toContain('would refuse 1 of');
 });

@@ -46,7 +46,7 @@ export function proposalText(
   }
   if (chosen.length === 0) {
     const all = shortestPrefixes([...combined]).join(' ');
-    return `no large prefix can be spread, because requests combine the keys of ${all}`;
+    return `no large prefix can be spread, because requests or search indexes combine the keys of ${all}`;
   }
   const bytes = candidates
     .filter(({ prefix }) => chosen.includes(prefix))

@@ -213,17 +213,8 @@ export interface Traits {
    * - `by-cursor`: the cursor in word 1 goes through one group after the other.
    * - `by-index`: it runs in the group of the hash tag in a search index's name, or else in the home group.
    * - `by-group`: with CATALOG, it runs in the group that word 2 names.
-   * - `at-home`: it names no key, and runs in the home group. Its `run` must check `keys.isHome`.
    */
-  readonly split:
-    | 'by-key'
-    | 'to-all'
-    | 'by-prefix'
-    | 'by-cursor'
-    | 'by-index'
-    | 'by-group'
-    | 'at-home'
-    | null;
+  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-index' | 'by-group' | null;
   /**
    * What the keys start with that it uses without naming them. If the home group has all such keys,
    * it runs the command alone, also in a transaction or a script.

@@ -373,9 +373,7 @@ export class Summary {
     if (this.#ring === null) return;
     if (this.#isConfined) return void someKey(command, args, this.#noteWord);
     this.#isConfined = command.passesFence;
-    const { split, keyPrefixes } = command;
-    if (split === 'at-home' || (keyPrefixes !== null && this.#areAtHome(keyPrefixes(args)))) {
-      if (this.#ring.homeGroup === null) this.ofOneGroup ??= command;
+    if (command.keyPrefixes !== null && this.#areAtHome(command.keyPrefixes(args))) {
       someKey(command, args, this.#noteWord);
       // The empty key is never spread.
       this.#noteKey(args.source, 0, 0);

@@ -6,8 +6,9 @@
  * 2. It sees the requests of this node's clients, and the commands of the scripts that it answers for.
  * 3. Its callers test `isOn` first, so it costs nothing while it is off. It turns itself off.
  */
-import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { indexNameIn } from '../../core/commands/search/definitions/rows.ts';
 import type {
   Crossing,
   CrossingCounter,
@@ -56,6 +57,10 @@ function pointOf(ring: Ring, key: Uint8Array): string {
   return `${high} ${low}`;
 }
 
+/** Null: the name has no tag, and the ring has no home group. */
+const groupOfIndex = (ring: Ring, name: Uint8Array): number | null =>
+  ring.groupOfPrefix(name) ?? ring.homeGroup;
+
 export class Crossings implements CrossingCounter, ScriptObserver {
   isOn = false;
   requests = 0;
@@ -94,7 +99,27 @@ export class Crossings implements CrossingCounter, ScriptObserver {
     [this.isOn, this.#until, this.requests, this.unlisted] = [forMs > 0, now + forMs, 0, 0];
     [this.#used, this.#spanning] = [new Tags(), null];
     this.kinds.clear();
+    if (this.isOn) this.#noteIndexes(this.#ring);
     return true;
+  }
+
+  /** A search index needs all its keys in its own group, although no request names them together. */
+  #noteIndexes(ring: Ring): void {
+    const indexes = this.#node().groups[0]?.store.search.catalog.indexes ?? [];
+    for (const { name, prefixes } of indexes) {
+      const combination = this.#newCombination();
+      for (const prefix of prefixes) combination?.addPrefix(latin1Bytes(prefix));
+      this.#candidates?.note(combination!);
+      const group = groupOfIndex(ring, latin1Bytes(name));
+      const outside = prefixes.find(
+        (prefix) =>
+          (prefix === '' ? ring.homeGroup : ring.groupOfPrefix(latin1Bytes(prefix))) !== group,
+      );
+      if (group !== null && outside === undefined) continue;
+      this.requests++;
+      const shown = [name, outside ?? prefixes[0]!].map((it) => it.slice(0, KEY_BYTES_SHOWN));
+      this.#count('ft.create', shown);
+    }
   }
 
   /** It decides as the planner does. A blocking pop may wait for keys of several groups. */
@@ -135,7 +160,10 @@ export class Crossings implements CrossingCounter, ScriptObserver {
     for (const prefix of prefixes) this.#combination?.addPrefix(prefix);
     const readsAtHome =
       prefixes.length > 0 && prefixes.every((it) => ring.groupOfPrefix(it) === ring.homeGroup);
-    if (readsAtHome || command.split === 'at-home') this.#needHome(command.name);
+    const searchesAtHome =
+      command.split === 'by-index' &&
+      groupOfIndex(ring, indexNameIn(command, args)) === ring.homeGroup;
+    if (readsAtHome || searchesAtHome) this.#needHome(command.name);
     else if (isWide) this.#spanning ??= command.name;
     someKey(command, args, (_, word) => {
       this.#used.add(ring, args.view(word));

@@ -228,7 +228,6 @@ export class Host implements ScriptHost {
   #staysInGroup(command: Callable, words: Arguments): boolean {
     const { config, scratch } = this.#state;
     const { call } = scratch.transaction;
-    if (command.split === 'at-home') return call.isHome;
     if (command.split === 'by-index') {
       const group = call.ring.groupOfPrefix(indexNameIn(command, words));
       return group === null ? call.isHome : group === config.group;

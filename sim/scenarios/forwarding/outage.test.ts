@@ -49,6 +49,14 @@ describe('without a quorum', () => {
     expect(connect(near).ask('INCR n')).toEqual([error('CLUSTERDOWN')]);
   });
 
+  test('a connection that opens as those of a released kv do keeps CLUSTERDOWN', () => {
+    const { connect, near } = startCutOff();
+    const client = connect(near);
+    client.sendRaw('ECHO ""\r\n');
+    expect(client.texts(1)).toEqual(['$0\r\n\r\n']);
+    expect(client.ask('GET n')).toEqual([error('CLUSTERDOWN')]);
+  });
+
   test('a write before the outage belongs to an earlier pipeline', () => {
     const { scenario, one, connect } = startThree(NEW);
     const client = connect(one);
@@ -82,6 +90,9 @@ test.each([
   expect(client.ask('PING')).toEqual([pong]);
   expect(client.ask('INFO persistence')[0]).toContain(info);
   expect(client.ask('GET n')).toEqual([error(saysLoading ? 'LOADING' : 'CLUSTERDOWN')]);
+  const tool = connect(1);
+  tool.sendRaw('ECHO ""\r\nPING\r\n');
+  expect(tool.texts(2)[1]).toBe(PONG);
   for (const id of [2, 3]) scenario.start(id);
   scenario.converge();
   expect(client.ask('PING')).toEqual([PONG]);

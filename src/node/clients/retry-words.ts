@@ -12,6 +12,7 @@
  *    that no earlier write of the pipeline has run. If one may have, the refusal keeps the word
  *    CLUSTERDOWN or TRYAGAIN, after which redis-py does not retry.
  * 5. A pipeline ends when the client has been sent all its replies and has begun no further command.
+ * 6. A `kv` from before feature level 7 retries only after the other two words, so `kv` keeps those.
  */
 
 import { errorRow } from '../../base/errors.ts';
@@ -55,6 +56,9 @@ export function hasUnseenInput(
 export const isRedisClient = ({ protocol, address }: Connection): boolean =>
   protocol.resp !== null && address !== HTTP_ADDRESS;
 
-/** Whether a refusal that clients retry starts with LOADING (rule 4). */
+/** Whether a refusal that clients retry starts with LOADING (rules 4 and 6). */
 export const saysLoadingTo = (connection: Connection, { saysLoading }: Outage): boolean =>
-  saysLoading && connection.slots.possibleWrites === 0 && isRedisClient(connection);
+  saysLoading &&
+  connection.slots.possibleWrites === 0 &&
+  isRedisClient(connection) &&
+  !connection.protocol.resp!.isOfKv;

@@ -91,6 +91,8 @@ export interface RespState {
   name: string;
   libraryName: string;
   libraryVersion: string;
+  /** It has sent an empty ECHO, with which `kv` opens a connection that has no login. */
+  isOfKv: boolean;
   /** Only CLIENT LIST reads it. */
   isNoEvict: boolean;
   /** Its reads do not count as uses of their keys. */
@@ -138,6 +140,7 @@ export function newRespState(login: Login, now: number): RespState {
     name: '',
     libraryName: '',
     libraryVersion: '',
+    isOfKv: false,
     isNoEvict: false,
     isNoTouch: false,
     isAtReplica: false,

@@ -50,10 +50,17 @@ const echo: Answer = ({ args }) => {
   return (out) => out.bulk(text, 0, text.length);
 };
 
+const echoCommand: Answer = (call, state) => {
+  state.isOfKv ||= call.args.bytes[1] === 0;
+  return echo(call, state);
+};
+
 const ping: Answer = (call, state) => {
   if (call.args.count > 2) return wrongArity('ping');
   const { isStarting, saysLoading } = call.server.outage;
-  if (isStarting && saysLoading && call.mayAskStore) return refuse(call, UNAVAILABLE);
+  // A released `kv` would take a refusal for a node that cannot be reached.
+  const isRefused = isStarting && saysLoading && !state.isOfKv;
+  if (isRefused && call.mayAskStore) return refuse(call, UNAVAILABLE);
   if (!isInSubscribedMode(state)) return call.args.count === 1 ? PONG : echo(call, state);
   const text = call.args.count === 1 ? literal('$0\r\n\r\n') : echo(call, state);
   return (out, rows) => {
@@ -232,7 +239,7 @@ const noEvict: Answer = ({ args }, state) => {
 export const CONNECTION_COMMANDS = localCommands('connection', [
   ['PING [message]', -1, LOCAL | COMMAND.WHILE_SUBSCRIBED, NO_KEY, ping,
     'Returns PONG or its argument', { findsMaster: true }],
-  ['ECHO message', 2, LOCAL, NO_KEY, echo, 'Returns its argument'],
+  ['ECHO message', 2, LOCAL, NO_KEY, echoCommand, 'Returns its argument'],
   ['HELLO [protover [AUTH username password] [SETNAME name]]', -1,
     CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, hello, 'Chooses the protocol version', { switches: true }],
   ['AUTH [username] password', -2, CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, auth, 'Logs the connection in as a user'],

@@ -5,6 +5,8 @@
 import type { Failure as NodeFailure } from '../../sim/world/faults.ts';
 import type { NodeId } from '../base/units.ts';
 import { lastIndex } from '../core/raft/log.ts';
+import { NODE_DEFAULTS } from '../node/config.ts';
+import { DOUBT_TIMEOUTS } from '../node/forwarding/in-doubt.ts';
 import type { Command, Request } from './dialects/dialect.ts';
 import { durationText } from './durations.ts';
 import { type Fault, type FaultKind, Faults } from './faults.ts';
@@ -15,8 +17,9 @@ import type { Relay } from './relay.ts';
 import { Story, wordText } from './story.ts';
 import { SLOW_SPAN_MS_MAX, travel } from './time-travel.ts';
 
-/** A stopped clock moves at most this far for one answer. Every timeout of a node is shorter. */
+/** A stopped clock moves at most this far for one answer. Only a write in doubt waits longer. */
 const PATIENCE_MS = 15_000;
+const DOUBT_MS = DOUBT_TIMEOUTS * NODE_DEFAULTS.requestTimeoutMs;
 /** The holder of an expired lock stalls for this many commands of others, or this long in real time. */
 const STALL_COMMANDS = 8;
 const STALL_REAL_MS = 250;
@@ -226,7 +229,10 @@ export class Run {
 
   /** A stopped clock moves as far as the node needs to answer, as for an election or a timeout. */
   #await(relay: Relay): void {
-    this.nodes.run(this.clock.mode === 'stopped' ? PATIENCE_MS : 0, () => !relay.isOwed);
+    const isStopped = this.clock.mode === 'stopped';
+    this.nodes.run(isStopped ? PATIENCE_MS : 0, () => !relay.isOwed);
+    if (isStopped && relay.isOwed && relay.atNode!.slots.possibleWrites > 0)
+      this.nodes.run(DOUBT_MS, () => !relay.isOwed);
   }
 
   #noteLeader(): void {

@@ -99,6 +99,11 @@ describe('nodes', () => {
     expect(await ask(cluster, 'GET key')).toBe('value');
   });
 
+  test('a write at a follower that was just isolated gets an answer on a stopped clock', async () => {
+    const { nodes } = await cluster.isolate(2);
+    expect(await ask(nodes[1]!, 'SET key value')).toMatch(/^error UNCERTAIN/);
+  });
+
   test('full disks refuse growth, but not deletes', async () => {
     using redis = new Redis(cluster.address);
     await redis.call('SET old 1');

@@ -49,7 +49,7 @@ const SLOW = [
   'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',
-  'src/{backup/standby/catalog,transfer/writer}.test.ts',
+  'src/{backup/standby/{catalog,search-indexes},transfer/writer}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
   'src/test-server/{example,remote,server}.test.ts',

@@ -34,6 +34,7 @@ const PARTS: Carriers<StoredPart> = {
   settings: IN_SNAPSHOT,
   users: IN_SNAPSHOT,
   indexes: IN_SNAPSHOT,
+  search: IN_SNAPSHOT,
   functions: IN_SNAPSHOT,
   scripts: IN_SNAPSHOT,
   etcd: { keysIn: (head) => head.etcdKeys },

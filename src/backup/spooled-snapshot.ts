@@ -11,6 +11,12 @@ import { getU32 } from '../base/bytes.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import { libraryKey, sourceIn } from '../core/commands/functions/records.ts';
 import type { HeldPop } from '../core/commands/redelivery/held-pop.ts';
+import {
+  NO_INDEXES,
+  readSearchCatalog,
+  SEARCH_RECORD,
+  type SearchCatalog,
+} from '../core/commands/search/definitions/catalog.ts';
 import type { Pages } from '../core/store/collections/page-table.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -97,6 +103,14 @@ export class SpooledSnapshot {
       if (!latin1(bytes.subarray(keyAt, valueAt)).startsWith(prefix)) continue;
       yield sourceIn(bytes.subarray(valueAt, valueAt + valueBytes));
     }
+  }
+
+  searchCatalog(): SearchCatalog {
+    for (const { bytes, keyAt, keyBytes, valueAt, valueBytes } of this.#records(CATALOG)) {
+      if (latin1(bytes.subarray(keyAt, keyAt + keyBytes)) !== latin1(SEARCH_RECORD)) continue;
+      return readSearchCatalog(bytes.subarray(valueAt, valueAt + valueBytes));
+    }
+    return NO_INDEXES;
   }
 
   #index(position: number, length: number): void {

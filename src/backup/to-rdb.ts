@@ -8,6 +8,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { Collection } from '../core/commands/collections/collection.ts';
 import { hasRedis8State, storedValueOf } from '../core/commands/dump/stored-value.ts';
+import { commandsOfCatalog } from '../core/commands/search/definitions/catalog.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
@@ -22,6 +23,7 @@ import { HeldElements, type ReturnedKey } from '../transfer/held-elements.ts';
 import { type Carriers, carriersIn, leftOutText } from '../transfer/holdings.ts';
 import { nameOf } from '../transfer/rdb/from-rdb.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
+import { kindOf, shownName } from '../transfer/search-indexes.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import type { Item, KeyFilter } from './contents.ts';
 import { patiently, type Taking } from './full.ts';
@@ -32,6 +34,7 @@ import { SpooledSnapshot } from './spooled-snapshot.ts';
 const NEEDS_JSON =
   'note: the file has JSON documents. Only Redis 8, or a server with a JSON module, can load it';
 const NO_FILTERS = 'left out, because the Bloom filters of Redis have another hash function';
+const NO_INDEXES = 'left out; an export as JSON lines has it';
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
 
@@ -56,6 +59,7 @@ export class RdbExport {
     settings: 'left-out',
     users: 'left-out',
     indexes: 'left-out',
+    search: 'left-out',
     functions: (snapshot) => this.#writeLibraries(snapshot),
     scripts: 'left-out',
     etcd: 'left-out',
@@ -101,6 +105,8 @@ export class RdbExport {
   *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
     const etcdKeys = this.#wants === null ? snapshot.head.etcdKeys : 0;
     if (etcdKeys > 0) this.#list(0, '*', 'etcd', `${countText(etcdKeys, 'key')} left out`);
+    const declarations = this.#wants === null ? commandsOfCatalog(snapshot.searchCatalog()) : [];
+    for (const it of declarations) this.#list(0, shownName(it), kindOf(it), NO_INDEXES);
     for (const carry of carriersIn(this.#carriers)) yield* carry(snapshot, time);
   }
 

@@ -35,6 +35,7 @@ const COUNTERS: Carriers<Counter> = {
   settings: inCatalog(unusualSettingsOf),
   users: inCatalog(restoredUsersOf),
   indexes: (state, before) => Math.max(before, state.indexes.declared.length),
+  search: (state, before) => before + state.search.catalog.indexes.length,
   functions: inCatalog(librariesOf),
   scripts: (state, before) => Math.max(before, scriptsOf(state).length),
   etcd: (state, before) => before + (state.etcd?.keys ?? 0),

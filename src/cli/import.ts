@@ -35,6 +35,13 @@ import { masterBySentinel } from '../transfer/redis/sentinel.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
+import {
+  type Declaration,
+  declareAll,
+  noteUndeclared,
+  ONLY_DATABASE_0,
+  sendingTo,
+} from '../transfer/search-indexes.ts';
 import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
@@ -163,8 +170,9 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     }
     copy = new RedisImport(source, target, progress);
     await copy.run(survey, wish, flags.match);
-    progress.say(`copied ${countText(copy.copied, 'key')}, skipped ${copy.skipped}`);
-    return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;
+    const skipped = copy.skipped + copy.undeclared;
+    progress.say(`copied ${countText(copy.copied, 'key')}, skipped ${skipped}`);
+    return skipped === 0 ? EXIT.OK : EXIT.ERROR;
   } catch (error) {
     if (copy?.copied) progress.say(`copied ${countText(copy.copied, 'key')}${repeatable(error)}`);
     throw error;
@@ -221,6 +229,7 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
       refusing(path, source.unit)(error);
     }
     if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
+    const undeclared = await declareIndexes(source.declarations ?? [], target, job);
     if (target !== null) await copy.write(target.writer, target.written);
     const rdb = source instanceof RdbRecords ? source : null;
     const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
@@ -228,8 +237,9 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
       progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);
     await target?.written.demandPresent(target.connection, progress);
     const summary = target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary;
-    progress.say(rdb?.skipped ? `${summary}; skipped ${rdb.skipped}` : summary);
-    return rdb?.skipped ? EXIT.ERROR : EXIT.OK;
+    const skipped = (rdb?.skipped ?? 0) + undeclared;
+    progress.say(skipped > 0 ? `${summary}; skipped ${skipped}` : summary);
+    return skipped > 0 ? EXIT.ERROR : EXIT.OK;
   } catch (error) {
     if (copy?.imported) progress.say(`${copy.summary}${repeatable(error)}`);
     if (!(error instanceof FileFault)) throw error;
@@ -237,6 +247,18 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
   } finally {
     await target?.close();
   }
+}
+
+/** Returns the number of the file's search indexes and aliases that the cluster has refused. */
+async function declareIndexes(
+  all: readonly Declaration[],
+  target: Target | null,
+  { flags, progress }: FileJob,
+): Promise<number> {
+  if (flags.match !== '*') noteUndeclared(all, '--match takes only keys', progress);
+  else if ((flags.db ?? 0) !== 0) noteUndeclared(all, ONLY_DATABASE_0, progress);
+  else if (target !== null) return await declareAll(sendingTo(target.connection), all, progress);
+  return 0;
 }
 
 async function recordsIn(

@@ -364,9 +364,16 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
   const incomplete =
     report.incomplete === 0 ? '' : `; left out elements of ${countText(report.incomplete, 'key')}`;
   const code = libraries === 0 ? '' : `, ${countText(libraries, 'library', 'libraries')}`;
-  const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')}${code} and ${countText(users, 'user')}`;
+  const { searchIndexes, undeclared } = report;
+  const search =
+    searchIndexes === 0 ? '' : `, ${countText(searchIndexes, 'search index', 'search indexes')}`;
+  const lacking =
+    undeclared === 0
+      ? ''
+      : `; left out ${countText(undeclared, 'search index or alias', 'search indexes or aliases')}`;
+  const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}${search}, ${countText(scripts, 'script')}${code} and ${countText(users, 'user')}`;
   progress.print(
-    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since${tooLongText(report)}${incomplete}`,
+    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since${tooLongText(report)}${incomplete}${lacking}`,
   );
 }
 

@@ -18,6 +18,7 @@ const RECORDS: Record<string, Holding | null> = {
   placement: 'settings',
   restore: null,
   revoked: 'users',
+  search: 'search',
   users: 'users',
 };
 

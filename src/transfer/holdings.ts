@@ -10,6 +10,7 @@ const NAMES = {
   settings: 'settings',
   users: 'users',
   indexes: 'indexes',
+  search: 'search indexes',
   functions: 'functions',
   scripts: 'loaded scripts',
   etcd: "etcd's keys",

@@ -8,6 +8,7 @@ import type { Ring } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher } from '../../transfer/batcher.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
+import { bytesOfWords, type Declaration, groupOfIndex } from '../../transfer/search-indexes.ts';
 import type { EtcdItem, Item, LoadedScript } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { fitsRequest } from '../large-pairs.ts';
@@ -117,6 +118,13 @@ export class Filler {
       if (reply instanceof ApexError) return reply.detail;
     }
     return null;
+  }
+
+  /** Returns why the cluster has refused it, or null. It must fit the ring. */
+  async declare(declaration: Declaration): Promise<string | null> {
+    const guard = this.#guard(groupOfIndex(this.ring, declaration[1]!)!);
+    const [, reply] = (await this.#target.ask(0, [guard, bytesOfWords(declaration)]))!;
+    return reply instanceof ApexError ? reply.detail : null;
   }
 
   /** Comes before `addEtcd`. It also removes what an earlier attempt has written. */

@@ -24,6 +24,7 @@ import { countEtcdMatches, type EtcdChoices, EtcdRestore, literalStartOf } from 
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
 import { ChangedQueues, mayBeQueue } from './queues.ts';
+import { noteMissingIndexes } from './search-indexes.ts';
 import { type Job, type Target, Window } from './target.ts';
 
 /** Each key counts at least KEY_WEIGHT of these, so that a running cluster is not flooded. */
@@ -156,6 +157,7 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
       });
     }
     await window.drain();
+    if (job.move === null) await noteMissingIndexes(job, matches.state, matches.items);
     if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
   }
 }

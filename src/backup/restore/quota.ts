@@ -13,6 +13,7 @@ import { sizeText } from '../../terminal/progress.ts';
 import { etcdItemsOf, itemsOf } from '../contents.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { replicaAt } from '../replica.ts';
+import { addSearchBytes } from './search-indexes.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
 
 const MIB = 1024 * 1024;
@@ -114,6 +115,7 @@ async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStat
     for (const item of etcdItemsOf(state))
       if (keepsEtcdLeases || !item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
     if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (state.etcd?.leases ?? 0);
+    addSearchBytes(bytes, state, ring);
     besideKeys = Math.max(besideKeys, bytesBesideKeys(state));
   }
   return Math.max(...bytes) + besideKeys;

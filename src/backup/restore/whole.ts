@@ -11,6 +11,7 @@ import { assert } from '../../base/assert.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
+import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
@@ -24,6 +25,13 @@ import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
+import {
+  type Declaration,
+  declarationText,
+  isAlias,
+  prefixesOf,
+  SPANS_GROUPS,
+} from '../../transfer/search-indexes.ts';
 import { endOf } from '../archive.ts';
 import {
   awaitingUsersOf,
@@ -45,6 +53,7 @@ import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { bytesBesideKeys, chooseQuota, enlargeQuota, isQuotaFree } from './quota.ts';
+import { addSearchBytes, fittingDeclarations } from './search-indexes.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
 import {
@@ -76,6 +85,9 @@ export interface WholeReport {
   /** Keys of which an element is left out, because it fits no request. A dry run does not count them. */
   incomplete: number;
   indexes: number;
+  searchIndexes: number;
+  /** Search indexes and aliases that are left out, because the cluster cannot hold them. */
+  undeclared: number;
   scripts: number;
   libraries: number;
   users: number;
@@ -153,6 +165,8 @@ class WholeRestore {
     tooLong: 0,
     incomplete: 0,
     indexes: 0,
+    searchIndexes: 0,
+    undeclared: 0,
     scripts: 0,
     libraries: 0,
     users: 0,
@@ -176,6 +190,7 @@ class WholeRestore {
     settings: inCatalog(({ state }) => this.#takeSettings(state)),
     users: inCatalog(({ state }) => this.#takeUsers(state)),
     indexes: async ({ state }) => this.#takeIndexes(state),
+    search: async ({ state }) => this.#takeSearchIndexes(state),
     functions: inCatalog(({ state }) => this.#takeLibraries(state)),
     scripts: async ({ state }) => this.#takeScripts(state),
     etcd: async ({ state }) => this.#takeEtcd(state),
@@ -305,6 +320,45 @@ class WholeRestore {
       const name = `${printable(index.prefix)} in database ${index.database}`;
       this.#job.progress.say(`note: the index of ${name} is left out: ${refusal}`);
     }
+  }
+
+  /** They come before the keys, so that they are complete when the cluster opens. */
+  #takeSearchIndexes(state: StoreState) {
+    const { catalog } = state.search;
+    for (const { words } of catalog.dropping) {
+      const index = declarationText(['FT.CREATE', ...words]);
+      this.#job.progress.say(`note: the keys of ${index} were being deleted; the rest is restored`);
+    }
+    if (catalog.indexes.length === 0) return null;
+    if ((this.#status.level ?? 0) < SINCE.search) {
+      const detail = `the backup has search indexes, which need level ${SINCE.search}`;
+      throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
+    }
+    const fitting = fittingDeclarations(state, this.#filler.ring);
+    for (const it of commandsOfCatalog(catalog)) {
+      if (!fitting.some(([, name]) => name === it[1])) this.#leaveOut(it, SPANS_GROUPS);
+    }
+    const { spreadPrefixes, isSplit } = this.#filler.ring;
+    for (const it of isSplit ? fitting.filter((each) => prefixesOf(each).includes('')) : []) {
+      this.#job.progress.say(
+        `note: ${declarationText(it)} has no prefix, and leaves out the keys that start with ${spreadPrefixes}`,
+      );
+    }
+    this.report.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
+    addSearchBytes(this.#bytes, state, this.#filler.ring);
+    return async () => {
+      for (const declaration of fitting) {
+        const refusal = await this.#filler.declare(declaration);
+        if (refusal === null) continue;
+        if (!isAlias(declaration)) this.report.searchIndexes--;
+        this.#leaveOut(declaration, refusal);
+      }
+    };
+  }
+
+  #leaveOut(declaration: Declaration, reason: string): void {
+    this.report.undeclared++;
+    this.#job.progress.say(`note: ${declarationText(declaration)} is left out: ${reason}`);
   }
 
   #takeEtcd(state: StoreState) {

@@ -136,7 +136,7 @@ test('a backup has every part that it claims to carry', async () => {
   const [node, held] = [await LoneNode.boot(), new Map<string, number>()];
   const library = "#!lua name=lib\nredis.register_function('f', function() end)";
   await node.run(...add('shop'), 'SETTINGS SET cluster-name east', 'INDEX ADD a:', 'SET a 1');
-  await node.run(['FUNCTION', 'LOAD', library], 'SCRIPT LOAD return');
+  await node.run(['FUNCTION', 'LOAD', library], 'SCRIPT LOAD return', 'FT.CREATE i SCHEMA t TAG');
   await putEtcd(node, 'a');
   await verifyArchive((await node.backUp()).archive, new Transcript(), new Set(), held);
   expect([...held.keys()].filter((part) => held.get(part)! > 0)).toEqual(BACKED_UP_PARTS);

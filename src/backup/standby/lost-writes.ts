@@ -9,6 +9,10 @@
  */
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import {
+  commandsOfCatalog,
+  SEARCH_RECORD,
+} from '../../core/commands/search/definitions/catalog.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
@@ -108,6 +112,15 @@ const FINDERS: Carriers<Finder> = {
       const known = indexes.declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
       for (const { database: db, prefix } of old.at(-1)!.indexes.declared) {
         if (!known.includes(`${db} ${latin1(prefix)}`)) yield lostLine('index', { db, prefix });
+      }
+    },
+  },
+  search: {
+    *written({ old, shared }) {
+      for (const [group, state] of old.entries()) {
+        if ((readCatalog(state, SEARCH_RECORD)?.revision ?? 0) <= shared[group]!.revision) continue;
+        for (const words of commandsOfCatalog(state.search.catalog))
+          yield lostLine('search', { value: latin1Bytes(JSON.stringify(words)) });
       }
     },
   },

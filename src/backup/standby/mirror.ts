@@ -42,6 +42,7 @@ import { MirroredHeldPops } from './held-pops.ts';
 import { WrongState } from './history-check.ts';
 import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
+import { MirroredSearchIndexes } from './search-indexes.ts';
 import { mirroredSettings, storedSettingsOf } from './settings.ts';
 
 const ROUND_CHANGES = 2000;
@@ -102,6 +103,7 @@ export class Mirror {
   /** The mirrored keys of each database. */
   readonly #keys: MirroredKeys[];
   readonly #pops: MirroredHeldPops;
+  readonly #search: MirroredSearchIndexes;
   readonly #parts: readonly MirroredPart[];
   /** Only group 0 has etcd's keys. */
   readonly #etcd: MirroredEtcd;
@@ -121,6 +123,7 @@ export class Mirror {
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
     this.#pops = new MirroredHeldPops(this.#state, shared);
     this.#etcd = new MirroredEtcd(this.#state, sink, connection);
+    this.#search = new MirroredSearchIndexes(this.#state, shared);
     this.#parts = this.#newParts();
     this.#settings =
       this.#state.config.group === CATALOG_GROUP ? storedSettingsOf(this.#state) : null;
@@ -322,6 +325,7 @@ export class Mirror {
       settings: onlyIn(CATALOG_GROUP, mirroredSettings(state, shared)),
       users: onlyIn(CATALOG_GROUP, mirroredUsers(state, shared)),
       indexes: onlyIn(shared.tails.length - 1, mirroredIndexes(state, shared)),
+      search: this.#search,
       functions: onlyIn(CATALOG_GROUP, mirroredFunctions(state, shared)),
       scripts: mirroredScripts(state, shared),
       etcd: onlyIn(CATALOG_GROUP, etcd),
@@ -353,6 +357,7 @@ export class Mirror {
         if (step.flushed.has(database) && !this.#changes.listsFlushedKeys) {
           this.#keys[database] = this.#newKeys(database);
           yield* toAll(this.#sink.fence.groups, ['FLUSHDB'], database);
+          if (database === 0) yield* this.#search.writesAfterFlush();
         }
         yield* this.#keys[database]!.update(step.changed.get(database)!);
       }

@@ -13,6 +13,7 @@ import {
   withoutRedis8State,
 } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
+import type { Declaration } from '../search-indexes.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
@@ -49,6 +50,8 @@ export interface RecordSource {
   readonly unit: 'line' | 'byte';
   /** A counter that grows with the bytes that the records of the latest pass hold. */
   readonly position: number;
+  /** The search indexes and aliases that the latest pass has found, if the format can hold them. */
+  readonly declarations?: readonly Declaration[];
   records(pass: Pass): AsyncGenerator<ReadRecord>;
 }
 
@@ -57,15 +60,19 @@ export const textRecords = (
   file: TextFile,
   wanted: Format | null,
   progress: Progress,
-): RecordSource => ({
+): RecordSource & { declarations: Declaration[] } => ({
   unit: 'line',
+  declarations: [],
   get position() {
     return file.position;
   },
   async *records({ label, note, wants }) {
     const start: string = (await file.chunks().next()).value;
     const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
-    for await (const record of (format === 'csv' ? readCsv : readJsonLines)(file, note)) {
+    this.declarations = [];
+    const records =
+      format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, this.declarations);
+    for await (const record of records) {
       if (wants?.(record.key) ?? true) yield record;
       progress.show(label, file.position, file.size, sizeText);
     }

@@ -1,8 +1,11 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
+
+import { latin1 } from '../../core/commands/arguments.ts';
 import { readChunk } from '../../core/commands/bloom/chunks.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { whyNoDocument } from '../documents.ts';
 import { isOneValue, type KeyType, type Part } from '../parts.ts';
+import { type Declaration, whyInvalid } from '../search-indexes.ts';
 import { StreamLines } from './json-stream.ts';
 import {
   bytesOf,
@@ -40,10 +43,18 @@ const TYPES: readonly KeyType[] = [
 ];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
-const LOST = /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index)",/;
+const LOST =
+  /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index|search)",/;
 
-export async function* readJsonLines(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
-  const parser = new LineParser(note);
+const DECLARATION = /^\{\s*"search"\s*:\s*\[/;
+
+/** The lines that declare a search index or an alias are added to `declarations`. */
+export async function* readJsonLines(
+  file: TextFile,
+  note: Note,
+  declarations: Declaration[] = [],
+): AsyncGenerator<ReadRecord> {
+  const parser = new LineParser(note, declarations);
   let line = 1;
   let rest = '';
   for await (const chunk of file.chunks()) {
@@ -59,11 +70,13 @@ export async function* readJsonLines(file: TextFile, note: Note): AsyncGenerator
 
 class LineParser {
   readonly #note: Note;
+  readonly #declarations: Declaration[];
   /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
   #stream: StreamLines;
 
-  constructor(note: Note) {
+  constructor(note: Note, declarations: Declaration[]) {
+    this.#declarations = declarations;
     this.#note = note;
     this.#stream = new StreamLines(note);
   }
@@ -77,6 +90,10 @@ class LineParser {
         'lost',
         `line ${line} and the others with "lost" are left out; apply them by hand`,
       );
+      return [];
+    }
+    if (DECLARATION.test(text)) {
+      this.#declarations.push(atLine(line, () => declarationOf(text, this.#note)));
       return [];
     }
     const record = atLine(line, () => this.#recordOf(new Fields(jsonOf(text), 'the line'), line));
@@ -144,6 +161,17 @@ class LineParser {
         return { type, elements: listOf(value, what).map((each) => bytesOf(each, 'an element')) };
     }
   }
+}
+
+function declarationOf(text: string, note: Note): Declaration {
+  const fields = new Fields(jsonOf(text), 'the line');
+  const words = listOf(fields.required('search'), '"search"').map((word) =>
+    latin1(bytesOf(word, 'a word')),
+  );
+  fields.noteUnread(note);
+  const fault = whyInvalid(words);
+  if (fault === null) return words;
+  throw new FileFault(`the search index cannot be declared: ${fault}`);
 }
 
 const NOTHING: Part = { type: 'list', elements: [] };

@@ -26,8 +26,9 @@ import {
 } from '../reader.ts';
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
+import { declarationsAt, noteUndeclared, sendingTo } from '../search-indexes.ts';
 import type { CsvWriter } from './csv.ts';
-import { jsonLine } from './json-writer.ts';
+import { declarationLine, jsonLine } from './json-writer.ts';
 import { attachedKeys } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
@@ -76,6 +77,7 @@ export class FileExport {
       settings: 'left-out',
       users: 'left-out',
       indexes: 'left-out',
+      search: () => this.#writeSearchIndexes(selection, write),
       functions: 'left-out',
       scripts: 'left-out',
       etcd: 'left-out',
@@ -85,6 +87,17 @@ export class FileExport {
     for (const carry of carriersIn(carriers)) await carry();
     const takesAll = selection.db === null && latin1(selection.pattern) === '*';
     if (takesAll) this.#progress.say(leftOutText('the file', carriers));
+  }
+
+  /** An export of only some keys has none. */
+  async #writeSearchIndexes({ db, pattern }: Selection, write: Write): Promise<void> {
+    if ((db ?? 0) !== 0 || latin1(pattern) !== '*') return;
+    const progress = this.#progress;
+    const all = await declarationsAt(sendingTo(this.#connection));
+    if (all === null)
+      progress.say('note: search indexes are left out, because this user may not list them');
+    else if (this.#csv !== null) noteUndeclared(all, 'CSV holds only strings', progress);
+    else if (all.length > 0) await write(all.map(declarationLine).join(''));
   }
 
   async #writeKeys(selection: Selection, write: Write): Promise<void> {

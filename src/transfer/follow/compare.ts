@@ -22,7 +22,7 @@ import { demandSameCounts } from '../safety/second-check.ts';
 import { catchUp } from './cut-over.ts';
 import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
-import { type Ask, indexesIn, type Listing, librariesIn } from './listings.ts';
+import { type Ask, indexesIn, type Listing, librariesIn, searchIndexesIn } from './listings.ts';
 import type { Origin, OriginKeys } from './origin.ts';
 import {
   demand,
@@ -114,6 +114,9 @@ export class Comparison {
       settings: cluster ? () => this.#compareSettings(cluster) : 'left-out',
       users: 'left-out',
       indexes: cluster ? () => this.#compareListed('indexes', indexesIn, cluster) : 'left-out',
+      search: cluster
+        ? () => this.#compareListed('search indexes', searchIndexesIn, cluster)
+        : 'left-out',
       functions: cluster
         ? () => this.#compareListed('functions', librariesIn, cluster)
         : 'left-out',

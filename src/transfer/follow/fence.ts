@@ -22,6 +22,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
+import { type Declaration, declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { throwFailure } from '../writer.ts';
@@ -234,6 +235,12 @@ export class Fence {
   async info(): Promise<RespReply> {
     const connection = this.#connect();
     return (await connection.send([['INFO']]).finally(() => connection.close()))[0]!;
+  }
+
+  /** Returns no declarations if the user may not list them. */
+  async searchIndexes(): Promise<Declaration[]> {
+    const connection = this.#connect();
+    return (await declarationsAt(sendingTo(connection)).finally(() => connection.close())) ?? [];
   }
 
   close(): Promise<void> {

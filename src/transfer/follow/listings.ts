@@ -1,5 +1,6 @@
-/** Reads the small parts of a cluster: its indexes and functions. */
+/** Reads the small parts of a cluster: its indexes, search indexes and functions. */
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { declarationsIn } from '../search-indexes.ts';
 
 /** Sends one command. Returns its reply, or null if the cluster has refused it. */
 export type Ask = (words: string[]) => Promise<RespReply | null>;
@@ -14,6 +15,15 @@ export const indexesIn: Listing = async (ask) => {
     reply &&
     new Map(reply.items.map(({ items }) => [`${textOf(items[3]!)} ${textOf(items[1]!)}`, '']))
   );
+};
+
+/** Aliases are items too. A cluster that lacks the command has none. */
+export const searchIndexesIn: Listing = async (ask) => {
+  const reply = await ask(['FT._DEFINITIONS']);
+  if (reply !== null)
+    return new Map(declarationsIn(reply).map((it) => [it[1]!, JSON.stringify(it)]));
+  const known = await ask(['COMMAND', 'INFO', 'FT._DEFINITIONS']);
+  return known?.items[0]?.items.length === 0 ? new Map() : null;
 };
 
 export const librariesIn: Listing = async (ask) => {

@@ -15,8 +15,10 @@ import {
 import type { Change } from '../../core/commands/replayed/stream-words.ts';
 import { COMMAND, hasFlag, hasKeys, someKey } from '../../core/commands/row.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
+import { groupOfIndex } from '../search-indexes.ts';
+import { groupFor, textsOf } from './search-commands.ts';
 import type { CommandSink } from './sink.ts';
 import { commandText, StreamFault, type Unit } from './units.ts';
 
@@ -45,6 +47,10 @@ export function route(sink: CommandSink, unit: Unit): Promise<void> | null {
 }
 
 function ownerOf({ command, args }: Change, ring: Ring): number {
+  if (command.split === 'by-index') {
+    if (command.name === 'ft.create') return groupFor(ring, textsOf(args));
+    return groupOfIndex(ring, args.text(1)) ?? HOME_GROUP;
+  }
   let owner = NO_GROUP;
   const isSpread = someKey(command, args, ({ source, at, bytes }, word) => {
     const before = owner;

@@ -65,19 +65,20 @@ export class CommandSink {
     return new Set(this.#writers.flatMap(({ stored }) => [...stored.keys()]));
   }
 
-  /** Removes all keys, libraries and marks, and the users that wait for the cut-over. */
+  /** Removes all keys, search indexes, libraries and marks, and the users that wait for the cut-over. */
   async reset(replacement: Replacement): Promise<void> {
     await this.drain();
     await guardDeletion(this.fence, replacement);
     // The audit trail records each flush, so none is sent where there is nothing to remove.
     const hasKeys = await this.#hasKeys();
     const hasLibraries = hasKeys || (await this.#hasLibraries());
+    const needsFlush = hasKeys || (await this.#hasSearchIndexes());
     this.#reached.clear();
     this.beginUnit(null);
     for (const writer of this.#writers) {
       writer.forgetMarks();
       this.#open.push(writer);
-      if (hasKeys) this.add(writer.group, argumentsOf(['FLUSHALL']), 0);
+      if (needsFlush) this.add(writer.group, argumentsOf(['FLUSHALL']), 0);
       if (hasLibraries) this.add(writer.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
     this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
@@ -89,6 +90,10 @@ export class CommandSink {
     if ((await this.fence.statuses()).every(({ isEmpty }) => isEmpty)) return false;
     // The group may hold only etcd's keys, which FLUSHALL leaves.
     return totalOf(await countsOf(this.fence)) > 0;
+  }
+
+  async #hasSearchIndexes(): Promise<boolean> {
+    return (await this.fence.searchIndexes()).length > 0;
   }
 
   async #hasLibraries(): Promise<boolean> {

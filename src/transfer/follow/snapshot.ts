@@ -13,9 +13,9 @@ export async function loadSnapshot(
   sink: CommandSink,
   file: RdbFile,
   progress: Progress,
-  withLibraries = true,
+  { withLibraries = true, knowsIndexes = false } = {},
 ): Promise<number> {
-  const records = new RdbRecords(file, progress);
+  const records = new RdbRecords(file, progress, knowsIndexes);
   const pass = { label: 'copying the snapshot', note: () => {}, wants: null, isLast: true };
   let collection = new CollectionCommands();
   let keys = 0;

@@ -17,6 +17,8 @@ import type { Mark } from '../../core/switch-over/marks.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { FOREIGN_FILTER } from '../filters.ts';
+import { whyInvalid } from '../search-indexes.ts';
+import { asPublicSearchCommand, textsOf } from './search-commands.ts';
 
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
 const DIGITS_MAX = 10;
@@ -189,9 +191,13 @@ export class UnitReader {
 
   /** Returns the changes of the unit that the last command ends, or null while a transaction is open. */
   #take(): Change[] | null {
-    const args = this.#args;
+    let args = this.#args;
     const queued = this.#queued;
-    const command = args.count === 0 ? null : storeCommand(args);
+    let command = args.count === 0 ? null : storeCommand(args);
+    if (command === null || command.group === 'search') {
+      args = asPublicSearchCommand(args) ?? args;
+      if (args !== this.#args) command = storeCommand(args);
+    }
     if (command !== null) {
       const isChange = hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.PUBLISHES);
       if (isChange && queued === null) return [this.#changeOf(args, command)];
@@ -217,6 +223,8 @@ export class UnitReader {
     // Here the command would have other false positives, or start a filter that lacks the earlier items.
     if (command.group === 'bloom')
       throw this.#fault(`${commandText(args)} is for ${FOREIGN_FILTER}`);
+    const invalid = command.name === 'ft.create' ? whyInvalid(textsOf(args)) : null;
+    if (invalid !== null) throw this.#fault(`${commandText(args)} is refused: ${invalid}`);
     if (hasLongKey(command, args)) throw this.#fault(`${commandText(args)} has a key over 64 KiB`);
     if (database < 0 || database >= DATABASES) {
       throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);

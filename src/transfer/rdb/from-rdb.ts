@@ -20,6 +20,9 @@ import { StreamTails } from './stream-tails.ts';
 
 const NOTHING: Part = { type: 'string', value: new Uint8Array(0) };
 const NAME_BYTES_SHOWN = 256;
+/** The names under which the search modules of Redis and Valkey store their indexes. */
+const SEARCH_MODULE = /^(ft_index|Vk-Search)/;
+const UNREAD_INDEXES = 'search indexes; import from the running server, or create them again';
 
 export class RdbRecords implements RecordSource {
   readonly unit = 'byte';
@@ -30,8 +33,11 @@ export class RdbRecords implements RecordSource {
   readonly #file: RdbFile;
   readonly #progress: Progress;
   readonly #modules = new Set<string>();
+  readonly #knowsIndexes: boolean;
 
-  constructor(file: RdbFile, progress: Progress) {
+  /** `knowsIndexes`: the caller has the definitions of the search indexes from the running server. */
+  constructor(file: RdbFile, progress: Progress, knowsIndexes = false) {
+    this.#knowsIndexes = knowsIndexes;
     this.#file = file;
     this.#progress = progress;
   }
@@ -104,7 +110,10 @@ export class RdbRecords implements RecordSource {
   #note(event: Extract<FileEvent, { kind: 'library' | 'module' }>, pass: Pass): void {
     if (!pass.isLast || pass.wants !== null) return;
     if (event.kind === 'module') {
-      if (!this.#modules.has(event.name)) this.#list(event.name, 'module', 'data outside its keys');
+      const isSearch = SEARCH_MODULE.test(event.name);
+      if (isSearch && this.#knowsIndexes) return;
+      const reason = isSearch ? UNREAD_INDEXES : 'data outside its keys';
+      if (!this.#modules.has(event.name)) this.#list(event.name, 'module', reason);
       this.#modules.add(event.name);
     } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
       this.#list(nameOf(event.source), 'library', 'source over 8 MiB');

@@ -10,7 +10,7 @@ import { kv } from '../../cli/testing/file-commands.ts';
 import { moduleIdOf } from '../../core/rdb/modules.ts';
 
 const LEFT_OUT =
-  "note: the file leaves out settings, users, indexes, loaded scripts, etcd's keys and leases\n";
+  "note: the file leaves out settings, users, indexes, search indexes, loaded scripts, etcd's keys and leases\n";
 const LIBRARY = "#!lua name=numbers\nredis.register_function('one', function() return 1 end)";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');

@@ -17,7 +17,9 @@ import { KeyChanged } from '../pages.ts';
 import { type Part, whyTooLarge } from '../parts.ts';
 import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
+import { declarationText, sendingTo, whyInvalid } from '../search-indexes.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
+import { indexesOfRedis } from './index-definitions.ts';
 import type { RedisOrigin } from './origin.ts';
 import { QuotaEstimate } from './quota-estimate.ts';
 import { psyncRefusalOf } from './replica-link.ts';
@@ -29,7 +31,7 @@ const BACKLOG_BYTES_WANTED = 64 * MIB;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 /** Only operators and other servers send these commands. */
 const OF_OPERATORS =
-  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
+  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|_ft\..*|ft\.(_.*|aliaslist)|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
 /** The modules that are built into Redis and Valkey, or whose keys and commands a cluster has. */
 const BUILT_IN_MODULES = ['lua', 'vectorset', 'ReJSON', 'json'];
 
@@ -120,13 +122,27 @@ export class RedisCheck {
     ]);
     for (const name of libraries!.items.map(nameIn))
       this.#add('moves', `the library ${name}, with --follow or in an RDB file`);
+    const hasListedIndexes = await this.#checkSearchIndexes(source);
     for (const name of modules!.items.map(nameIn)) {
+      if (name === 'search' && hasListedIndexes) continue;
       if (!BUILT_IN_MODULES.includes(name)) this.#checkModule(name, info);
     }
     // A Redis before 7.0 has no functions.
     if (codeOf(libraries!) === 'FORBIDDEN')
       this.#add('unknown', 'libraries of functions: Redis refused FUNCTION LIST');
     if (modules!.kind === '-') this.#add('unknown', 'modules: Redis refused MODULE LIST');
+  }
+
+  /** Returns whether Redis has listed an index. */
+  async #checkSearchIndexes(source: Source): Promise<boolean> {
+    const { declarations, gap } = await indexesOfRedis(sendingTo(source));
+    for (const it of declarations) {
+      const fault = whyInvalid(it);
+      if (fault === null) this.#add('moves', `${declarationText(it)}, but not in an RDB file`);
+      else this.#add('stays', `${declarationText(it)}: ${fault}`, true);
+    }
+    if (gap !== null) this.#add('unknown', gap);
+    return declarations.length > 0;
   }
 
   /** A module's keys and the calls of its commands are obstacles of their own. */
@@ -148,7 +164,7 @@ export class RedisCheck {
 
   async #checkUse(source: Source, info: Info): Promise<void> {
     for (const [field, value] of info) {
-      const name = /^cmdstat_(.*)/.exec(field)?.[1];
+      const name = /^cmdstat_(.*)/.exec(field)?.[1]?.toLowerCase();
       const calls = Number(/^calls=(\d+)/.exec(value)?.[1]);
       if (name === undefined || calls === 0 || OURS.has(name) || OF_OPERATORS.test(name)) continue;
       const command = name.toUpperCase().replace('|', ' ');

@@ -25,8 +25,10 @@ import {
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
 import { earlierOf, earliestEnd } from '../safety/written-keys.ts';
+import { declareAll, noteUndeclared, ONLY_DATABASE_0, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime, differenceText } from './clocks.ts';
 import { NEEDS_LEVEL, planOf, type Survey, type Wish } from './databases.ts';
+import { indexesOfRedis } from './index-definitions.ts';
 import { CLUSTER_NODES, demandNoOpenSlot } from './slots.ts';
 import type { Source } from './source.ts';
 import type { Target } from './target.ts';
@@ -37,6 +39,8 @@ const NEEDS_FIELD_EXPIRY = 'expiring fields need feature level 5';
 export class RedisImport {
   copied = 0;
   skipped = 0;
+  /** The number of search indexes and aliases that the cluster could not take. */
+  undeclared = 0;
   readonly #source: Source;
   readonly #target: Target;
   readonly #progress: Progress;
@@ -75,6 +79,7 @@ export class RedisImport {
       await this.#source.select(index);
       connection.database = target;
       this.#database = at === 0 ? null : index;
+      if (index === 0 && pattern === '*') await this.#copySearchIndexes(target);
       const shortfall = await findShortfall(
         () => this.#reader.count(encodeUtf8(pattern), this.#progress),
         () => this.#copyDatabase(pattern),
@@ -84,6 +89,17 @@ export class RedisImport {
     }
     await this.#demandNoOpenSlot();
     await this.#target.written.demandPresent(connection, this.#progress);
+  }
+
+  async #copySearchIndexes(database: number): Promise<void> {
+    const { declarations, gap } = await indexesOfRedis(sendingTo(this.#source));
+    if (gap !== null) this.#progress.say(`note: ${gap}`);
+    if (database !== 0) return noteUndeclared(declarations, ONLY_DATABASE_0, this.#progress);
+    this.undeclared = await declareAll(
+      sendingTo(this.#target.connection),
+      declarations,
+      this.#progress,
+    );
   }
 
   /** A server that is in no Redis Cluster answers with an error, which names no slot. */

@@ -18,13 +18,16 @@ import { FileFault } from '../files/records.ts';
 import { CommandStream, type Filter } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
 import { type Attempt, type Feed, follow, type Occasion } from '../follow/loop.ts';
+import { groupFor } from '../follow/search-commands.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { loadSnapshot } from '../follow/snapshot.ts';
 import { SlotsChanged, StreamFault, type Unit } from '../follow/units.ts';
 import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
 import { demandKeys } from '../safety/second-check.ts';
+import { bytesOfWords, commandsBetween, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
+import { indexesOfRedis, type RedisIndexes } from './index-definitions.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
 import { LinkLost, psyncRefusalOf, ReplicaLink } from './replica-link.ts';
@@ -120,9 +123,11 @@ class RedisAttempt implements Attempt {
   }
 
   async start(): Promise<Promise<void>[]> {
+    // Even an attempt to resume may make Redis take a snapshot.
+    const indexes = await this.#readIndexes();
     const resumed = this.#needsSnapshot ? null : await this.#resume();
     if (resumed !== null) this.#progress.say('going on from the stored position');
-    const starts = resumed ?? (await this.#copy());
+    const starts = resumed ?? (await this.#copy(indexes));
     return this.#masters.map((master, at) => this.#stream(master, starts[at]!));
   }
 
@@ -160,7 +165,26 @@ class RedisAttempt implements Attempt {
     return this.#origin.counts();
   }
 
-  async #copy(): Promise<Mark[]> {
+  /** Every master of a Redis Cluster has all definitions. */
+  #readIndexes(): Promise<RedisIndexes> {
+    const { address } = this.#masters[0]!;
+    return this.#origin.using(address, (redis) => indexesOfRedis(sendingTo(redis)));
+  }
+
+  /**
+   * A snapshot has the definitions only in the module's own format. They are those of `before`, if
+   * Redis still has the same. Returns the commands that declare them, each with its group.
+   */
+  async #indexesOfSnapshot(before: RedisIndexes) {
+    const { declarations, gap } = await this.#readIndexes();
+    if (commandsBetween(before.declarations, declarations).length > 0)
+      throw new StartOver('a search index has changed during the snapshot.', true);
+    if (gap !== null) this.#progress.say(`note: ${gap}`);
+    const { ring } = this.#sink.fence;
+    return declarations.map((it) => [groupFor(ring, it), bytesOfWords(it)] as const);
+  }
+
+  async #copy(indexesBefore: RedisIndexes): Promise<Mark[]> {
     const progress = this.#progress;
     progress.say(`asking for a snapshot of ${countText(this.#masters.length, 'master')}`);
     const receive = async (master: Master) => {
@@ -183,13 +207,16 @@ class RedisAttempt implements Attempt {
     const snapshots = await Promise.all(this.#masters.map(receive)).catch(throwFault);
     // The masters take their snapshots at different times, so a slot that has moved could be in two or none.
     if (this.#masters[0]!.isInCluster) this.#demandSame(await this.#origin.tips());
+    const indexes = await this.#indexesOfSnapshot(indexesBefore);
     await this.#empty(snapshots.map(({ mark }) => mark.history));
+    for (const [group, words] of indexes) this.#sink.write(group, words, 0);
     let keys = 0;
     for (const [at, { handle, mark }] of snapshots.entries()) {
       const file = await RdbFile.of(handle);
       if (file === null) throw new TransferFailure(EXIT.ERROR, "Redis' snapshot is no RDB file.");
       mark.database = await file.selectedDatabase().catch(throwFault);
-      keys += await loadSnapshot(this.#sink, file, progress, at === 0).catch(throwFault);
+      const parts = { withLibraries: at === 0, knowsIndexes: indexes.length > 0 };
+      keys += await loadSnapshot(this.#sink, file, progress, parts).catch(throwFault);
       await handle.close();
     }
     await this.#sink.drain();
@@ -278,10 +305,13 @@ class RedisAttempt implements Attempt {
 function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<Unit> {
   for (const unit of units) {
     for (const change of unit.changes) {
+      if (change.command.name === 'ft.dropindex')
+        throw new StartOver('a search index was dropped.', true);
       if (hasFlag(change.command, SPANS_KEYS)) throw new StartOver('a master was emptied.', true);
       if (isMigration(change)) throw new StartOver('a key has moved to another master.', true);
     }
-    const isKept = ({ command }: Change) => command.scope !== 'libraries';
+    const isKept = ({ command }: Change) =>
+      command.scope !== 'libraries' && command.scope !== 'index';
     yield hasLibraries ? unit : { changes: unit.changes.filter(isKept), mark: unit.mark };
   }
 }

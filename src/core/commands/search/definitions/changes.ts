@@ -201,7 +201,8 @@ export const setAlias =
 export const deleteAlias: Run = (args, keys, out) => {
   const aliases = new Map(keys.search.catalog.aliases);
   if (definitionAt(keys, args) === null || !aliases.delete(args.text(1))) {
-    return out.error('Alias does not exist');
+    // An importer cannot learn the aliases that its Redis had before the snapshot.
+    return keys.isFollowing ? out.raw('+OK\r\n') : out.error('Alias does not exist');
   }
   if (isForbidden(keys, args)) return out.error(NOT_ALL_KEYS);
   change(keys, out, { aliases });

@@ -1,0 +1,63 @@
+/** What restores do about search indexes. A whole restore declares them, and one of some keys does not. */
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
+import { coversKey, type Definition } from '../../core/commands/search/definitions/definition.ts';
+import type { Ring } from '../../core/router/ring.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { printable, shellWord } from '../../terminal/quoting.ts';
+import {
+  bytesOfWords,
+  type Declaration,
+  declarationText,
+  fitsRing,
+  groupOfIndex,
+  isAlias,
+} from '../../transfer/search-indexes.ts';
+import type { Item } from '../contents.ts';
+import { BackupError } from '../failure.ts';
+import type { Job } from './target.ts';
+
+/** The group's declarations that a cluster with this ring can hold. An alias needs its index. */
+export function fittingDeclarations({ search }: StoreState, ring: Ring): Declaration[] {
+  const fitting = commandsOfCatalog(search.catalog).filter((it) => fitsRing(ring, it));
+  return fitting.filter((it) => !isAlias(it) || fitting.some(([, name]) => name === it[2]));
+}
+
+/**
+ * Adds what the group's indexes count towards the quota to `bytes`, which is by group of the target.
+ * The store knows only their sum, so each index is taken to have an equal share.
+ */
+export function addSearchBytes(bytes: number[], state: StoreState, ring: Ring): void {
+  const share = Math.ceil(state.search.bytes / state.search.catalog.indexes.length);
+  for (const declaration of fittingDeclarations(state, ring)) {
+    if (!isAlias(declaration)) bytes[groupOfIndex(ring, declaration[1]!)!]! += share;
+  }
+}
+
+function coversSome(index: Definition, items: Iterable<Item>): boolean {
+  for (const { database, key } of items)
+    if (database === 0 && coversKey(index, latin1(key))) return true;
+  return false;
+}
+
+/** Names each index that covered some of these keys in the backup, and that the cluster now lacks. */
+export async function noteMissingIndexes(
+  { target, progress }: Job,
+  { search }: StoreState,
+  items: () => Iterable<Item>,
+): Promise<void> {
+  for (const index of search.catalog.indexes) {
+    const replies = await target.ask(0, [bytesOfWords(['FT.INFO', index.name])]).catch((error) => {
+      if (error instanceof BackupError) return null;
+      throw error;
+    });
+    if (replies !== null && !(replies[0] instanceof ApexError)) continue;
+    if (!coversSome(index, items())) continue;
+    const declaration = ['FT.CREATE', ...index.words];
+    const command = bytesOfWords(declaration).map((word) => shellWord(printable(word)));
+    progress.say(
+      `note: the cluster lacks ${declarationText(declaration)}, which covered these keys. It was: ${command.join(' ')}`,
+    );
+  }
+}

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { LoneNode } from '../testing/backup-stage.ts';
+import { start, TIMEOUT_MS } from '../testing/standby-stage.ts';
+import { cutOverFrom } from './switch-over.ts';
+
+const create = (name: string) => `FT.CREATE {${name}}i PREFIX 1 {${name}}: SCHEMA t TAG`;
+
+test.each([
+  [1, 3],
+  [3, 1],
+])('a standby follows the search indexes from %d groups to %d', async (from, to) => {
+  const { source, target, progress, sides, follow, differences, miss, ended } = await start(
+    from,
+    to,
+  );
+  const expectSame = async (...names: string[]): Promise<void> => {
+    expect(await differences()).toEqual([]);
+    const held = await sides.fence.searchIndexes();
+    expect(held.map(([, name]) => name).sort()).toEqual(names);
+  };
+  await target.run(create('own'));
+  await source.run(create('a'), create('b'), 'FT.ALIASADD {a}x {a}i', 'HSET {a}:1 t red n 1');
+  await follow();
+  await expectSame('{a}i', '{a}x', '{b}i');
+  await source.run('FT.ALTER {a}i SCHEMA ADD n NUMERIC', 'FT.DROPINDEX {b}i DD', create('c'));
+  await expectSame('{a}i', '{a}x', '{c}i');
+  await miss(() => source.run('FT.DROPINDEX {c}i', 'FT.ALIASDEL {a}x', create('d')));
+  await follow();
+  await expectSame('{a}i', '{d}i');
+  const again = [create('a'), 'FT.ALIASADD {a}y {a}i', 'HSET {a}:2 t blue'];
+  // One transaction is one round, in which the index is the same before and after the flush.
+  if (from === 1)
+    await source.client.callAll(['FLUSHALL', create('d'), ...again].map((it) => it.split(' ')));
+  else await source.run('FLUSHALL', create('d'), ...again);
+  await expectSame('{a}i', '{a}y', '{d}i');
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+  const search = 'FT.SEARCH {a}y @t:{blue} NOCONTENT';
+  expect(await target.run(search)).toEqual(await source.run(search));
+  await target.run('FT.DROPINDEX {d}i');
+  expect(await differences()).toEqual([expect.stringMatching(/^{d}i\tmissing.*search indexes$/)]);
+});
+
+test('a standby stops at an index that would span its groups, and names it', async () => {
+  const { source, follow } = await start(await LoneNode.boot(), 3);
+  await source.run('FT.CREATE books PREFIX 1 book: SCHEMA t TAG');
+  await expect(follow()).rejects.toThrow(/cannot hold the search index books .* several groups/);
+});

@@ -1,0 +1,118 @@
+/** Search indexes in exports and imports. A node stands in for Redis, since its FT.INFO has the same shape. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
+import { kv } from '../cli/testing/file-commands.ts';
+import { ANONYMOUS } from '../client/access.ts';
+import { encodeCommands, RespReader } from '../core/protocol/resp/client.ts';
+import { ClusterConnection } from './connection.ts';
+import { indexesOfRedis } from './redis/index-definitions.ts';
+import { declareAll, type Send, sendingTo, whyInvalid } from './search-indexes.ts';
+
+const LINES = [
+  'FT.CREATE books PREFIX 2 book: bü: SCORE 0.5 NOHL STOPWORDS 1 the SCHEMA t AS title TEXT WEIGHT 2 NOSTEM ' +
+    'g TAG SEPARATOR ; SORTABLE n NUMERIC SORTABLE v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 8 INDEXMISSING',
+  'FT.CREATE docs ON JSON STOPWORDS 0 SCHEMA $.g AS g TAG $.p GEO',
+  'FT.ALIASADD shelf books',
+  'HSET book:1 t dune',
+];
+
+const replyOf = (text: string) => new RespReader().receive(Buffer.from(text))[0]!;
+const UNKNOWN = replyOf("-ERR unknown command 'x'\r\n");
+
+test.each(['all.jsonl', 'redis://'])(
+  'an import of %s declares the indexes, and replaces none',
+  async (name) => {
+    const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
+    await source.run(...LINES);
+    const isFile = name !== 'redis://';
+    if (isFile) expect(await kv(source, `export ${name}`)).toMatchObject({ exit: 0 });
+    const path = isFile
+      ? `../${source.directory.split('/').at(-1)}/${name}`
+      : name + source.hostPort;
+    for (const _ of ['first', 'repeated']) {
+      expect(await kv(target, `import ${path}`)).toMatchObject({ exit: 0, listed: '' });
+      expect(await target.run('FT._DEFINITIONS')).toEqual(await source.run('FT._DEFINITIONS'));
+    }
+    expect(await target.run('FT.SEARCH shelf dune')).toEqual(
+      await source.run('FT.SEARCH shelf dune'),
+    );
+    await target.run('FT.ALTER docs SCHEMA ADD $.n NUMERIC');
+    const listed = 'docs\tsearch index\tthe cluster has another one of this name\n';
+    expect(await kv(target, `import ${path}`)).toMatchObject({ exit: 1, listed });
+    const older = await kv(await LoneNode.boot({ featureLevel: 6 }), `import ${path}`);
+    expect(older).toMatchObject({ exit: 1, listed: expect.stringMatching(/^books.*level 7/) });
+  },
+);
+
+test('an RDB export lists what it lacks, and a file can hold no other command', async () => {
+  const node = await LoneNode.boot();
+  await node.run(...LINES);
+  const { exit, listed } = await kv(node, 'export all.rdb');
+  expect([exit, listed.match(/^\w+/gm)]).toEqual([1, ['books', 'docs', 'shelf']]);
+  writeFileSync(join(node.directory, 'bad.jsonl'), '{"search":["FLUSHALL"]}\n');
+  expect((await kv(node, 'import bad.jsonl')).said).toMatch(/line 1.*neither FT.CREATE nor/);
+});
+
+test('the definitions that FT.INFO gives mean the same as the original ones', async () => {
+  const node = await LoneNode.boot();
+  await node.run(...LINES);
+  const connection = new ClusterConnection([node.address()], 60_000, ANONYMOUS);
+  onTestFinished(() => connection.close());
+  const send = sendingTo(connection);
+  const asRedis: Send = async (words) =>
+    ['FT._LIST', 'FT.INFO'].includes(`${words[0]}`) ? await send(words) : UNKNOWN;
+  const { declarations, gap } = await indexesOfRedis(asRedis);
+  expect([declarations.length, gap]).toEqual([2, expect.stringContaining('aliases')]);
+  const progress = new Transcript();
+  await declareAll(send, declarations, progress);
+  expect(progress.lines).toEqual(['declared 2 search indexes']);
+});
+
+test.each([
+  ['score_field __score', null],
+  ['filter @n>1', 'FILTER is not supported in an index'],
+  ['default_language german', 'LANGUAGE german is not supported in an index'],
+])('an index of Redis with %s has the fault %s', async (entry, fault) => {
+  const list = (text: string) => Buffer.from(encodeCommands([text.split(' ')])).toString();
+  const attributes = `+attributes\r\n*1\r\n${list('identifier n attribute n type NUMERIC')}`;
+  const replies: Record<string, string> = {
+    'FT._LIST': list('i'),
+    'FT.INFO': `*4\r\n+index_definition\r\n${list(`key_type HASH ${entry}`)}${attributes}`,
+    'FT.ALIASLIST': list('a'),
+  };
+  const { declarations, gap } = await indexesOfRedis(async ([name]) =>
+    `${name}` in replies ? replyOf(replies[`${name}`]!) : UNKNOWN,
+  );
+  expect([whyInvalid(declarations[0]!), declarations[1], gap]).toEqual([
+    fault,
+    ['FT.ALIASADD', 'a', 'i'],
+    null,
+  ]);
+});
+
+test.each([1, 3])("Redis' internal commands are replayed into %d groups", async (groupCount) => {
+  const node = await LoneNode.boot({ groupCount });
+  const replay = (...lines: string[]) => {
+    writeFileSync(join(node.directory, 'a.aof'), encodeCommands(lines.map((it) => it.split(' '))));
+    return kv(node, 'import a.aof');
+  };
+  const refused = await replay('FT._CREATEIFNX i NOFREQS SCHEMA t TEXT');
+  expect(refused.said).toContain('FT.CREATE i is refused: NOFREQS is not supported');
+  const replayed = await replay(
+    ...['a', 'b', 'c'].flatMap((tag) => [
+      `FT._CREATEIFNX {${tag}}i PREFIX 1 {${tag}}: SCHEMA t TAG`,
+      `HSET {${tag}}:1 t red`,
+    ]),
+    ...['MULTI', 'FT._ALTERIFNX {a}i SCHEMA ADD n NUMERIC', '_FT._ALIASADDIFNX {a}x {a}i', 'EXEC'],
+    ...['ft.aliasadd {a}y {a}i', 'FT._ALIASDELIFX {a}y', 'FT._ALIASDELIFX {a}unlisted'],
+    ...['FT._DROPINDEXIFX {b}i _FORCEKEEPDOCS', 'FT.DROPINDEX {c}i DD'],
+  );
+  expect(replayed).toMatchObject({ exit: 0 });
+  expect(await node.run('FT._DEFINITIONS')).toEqual([
+    'FT.CREATE {a}i PREFIX 1 {a}: SCHEMA t TAG n NUMERIC'.split(' '),
+    ['FT.ALIASADD', '{a}x', '{a}i'],
+  ]);
+  expect([await node.run('EXISTS {b}:1'), await node.run('EXISTS {c}:1')]).toEqual([1, 0]);
+});

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { newDirectory } from '../../../src/node/directory/state.ts';
+import { DOUBT_TIMEOUTS } from '../../../src/node/forwarding/in-doubt.ts';
 import type { Requester } from '../../../src/node/requester.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
 import { RequestTimeout } from '../../../src/node/requests/request-timeout.ts';
@@ -32,6 +33,7 @@ describe('open requests', () => {
       waiters: { requests: { open: 0 } },
       redelivery: { settlements: new Map() },
       pausedJob: null,
+      postponedReads: { queue: [] },
       directory: newDirectory(),
       heldPublishes: { byConnection: new Map() },
       routes: [{ replica: group, routing: { parked, stream: null } }],
@@ -55,16 +57,21 @@ describe('open requests', () => {
 describe('timeouts', () => {
   const TIMEOUT_MS = 1_500;
 
-  function setup() {
+  function setup({ saysLoading = false, leaderMissedAt = null as number | null } = {}) {
     const lists = { parked: [], waiting: [], safe: [], expiring: [], requested: [] };
-    const stream = { outstanding: [] as { since: number }[], held: { batches: [] } };
+    const stream = {
+      outstanding: [] as { since: number }[],
+      held: { batches: [] },
+      leaderMissedAt,
+    };
     const group = { ...lists, stream };
     const runCheck = (now: number): void => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
         config,
         requestTimeout: new RequestTimeout({ ...NODE_DEFAULTS, ...config }),
-        routes: [{ routing: group, replica: { proposals: group, readRounds: group } }],
+        routes: [{ routing: group, replica: { proposals: group, readRounds: group, raft: {} } }],
+        connections: { outage: { saysLoading } },
         now,
         phase: 'serving',
       } as unknown as NodeState);
@@ -77,6 +84,14 @@ describe('timeouts', () => {
     group.stream.outstanding.push({ since: 100 });
     runCheck(100 + TIMEOUT_MS);
     expect(() => runCheck(300 + TIMEOUT_MS)).toThrow('lets a request wait for 1700 ms');
+  });
+
+  test('with the word LOADING, only a write whose leader was lost may wait longer', () => {
+    const [led, lost] = [null, 100].map((at) => setup({ saysLoading: true, leaderMissedAt: at }));
+    for (const { group } of [led!, lost!]) group.stream.outstanding.push({ since: 100 });
+    expect(() => led!.runCheck(300 + TIMEOUT_MS)).toThrow('lets a request wait');
+    lost!.runCheck(100 + DOUBT_TIMEOUTS * TIMEOUT_MS);
+    expect(() => lost!.runCheck(300 + DOUBT_TIMEOUTS * TIMEOUT_MS)).toThrow('lets a request wait');
   });
 
   test.each(['parked', 'waiting', 'safe', 'requested'] as const)(

@@ -1,4 +1,4 @@
-// Latencies in the buckets of src/base/log-buckets.ts with 128 to a power of two: exact below
+// Latencies in the buckets of src/base/histograms with 128 to a power of two: exact below
 // 256 µs, right to 0.8 % above. Quantiles are taken in JavaScript, of the sum over all threads.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Buckets are those of src/base/log-buckets.ts (pinned in src/cli/bench/histogram.test.ts too).
+// Buckets are those of src/base/histograms (pinned in src/cli/bench/histogram.test.ts too).
 #include "load/histogram.h"
 
 #include <random>

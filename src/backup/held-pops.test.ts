@@ -4,9 +4,11 @@ import { kv } from '../cli/testing/file-commands.ts';
 import { RespConnection } from '../client/resp-connection.ts';
 import { USUAL_NAMED } from '../core/named-settings.ts';
 import { heldElements } from '../core/store/transactions/held-pops.ts';
+import { NO_REVISIONS } from '../core/switch-over/history.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { restoreMatching } from './restore/match.ts';
 import { Target } from './restore/target.ts';
+import { LostWrites } from './standby/lost-writes.ts';
 import { cutOverFrom, promote } from './standby/switch-over.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { expectReplaced, numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
@@ -31,10 +33,10 @@ async function bootSource(groupCount: number) {
   // The second element of qgone needs several records.
   await node.run('RPUSH qa 1 2 3 4 5', ['RPUSH', 'qgone', 'a', 'b'.repeat(300_000)]);
   await node.run(['RPUSH', 'qlong', ...numbers(2500)], 'ZADD qz 0.1 a 2 b 3 c');
-  const pop = async (line: string): Promise<RespConnection> => {
+  const pop = async (...lines: string[]): Promise<RespConnection> => {
     const connection = new RespConnection(node.address(), { timeoutMs: 30_000 });
     onTestFinished(() => connection.close());
-    await connection.call(...line.split(' '));
+    for (const line of lines) await connection.call(...line.split(' '));
     return connection;
   };
   const popAll = async (): Promise<void> => {
@@ -97,3 +99,36 @@ test.each([
     expect(await target.run('EXISTS qdone')).toBe(0);
   },
 );
+
+test('a standby gets a returned element before it forgets the pop', async () => {
+  const { node, pop } = await bootSource(1);
+  const { sides, follow, caughtUp } = await start(node, 1);
+  await pop('CLIENT SETNAME worker', 'LPOP qa');
+  await follow();
+  await caughtUp();
+  const call = sides.fence.call.bind(sides.fence);
+  let sent = '';
+  sides.fence.call = (bytes) => {
+    sent += Buffer.from(bytes).toString('latin1');
+    return call(bytes);
+  };
+  const [, id] = /id=(\d+) .* name=worker /.exec(`${await node.run('CLIENT LIST')}`)!;
+  await node.run(`CLIENT KILL ID ${id}`);
+  await until(() => heldBy(node) === 0);
+  await caughtUp();
+  expect(sent.match(/qa|CONFIRM/g)!.slice(-2)).toEqual(['qa', 'CONFIRM']);
+});
+
+test('the saved writes of an old site list the pops that its standby never got', async () => {
+  const { node, pop } = await bootSource(1);
+  const { store } = node.members[0]!.daemon.node.state.groups[0]!;
+  await pop('RPOP qa');
+  const shared = [{ ...NO_REVISIONS, revision: store.revision }];
+  for (const line of ['LPOP qa 2', 'ZPOPMIN qz']) await pop(line);
+  const lost = new LostWrites([store], { shared, unverified: [], opened: NO_REVISIONS });
+  expect([...lost.written()].map((line) => JSON.parse(line)).filter((it) => it.lost)).toEqual([
+    { lost: 'popped', db: 0, key: 'qa', value: '1' },
+    { lost: 'popped', db: 0, key: 'qa', value: '2' },
+    { lost: 'popped', db: 0, key: 'qz', value: 'a', score: '0.1' },
+  ]);
+});

@@ -15,6 +15,7 @@ import {
 import { TICKETS_MAX } from '../core/commands/redelivery/table.ts';
 import { ENTRY_KIND, encodeEntry } from '../core/entry.ts';
 import type { Counted, Value } from '../core/rdb/writer.ts';
+import { readCatalog } from '../core/store/catalog.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { RecordView } from '../core/store/table/record.ts';
 import { forEachHeld, heldElements } from '../core/store/transactions/held-pops.ts';
@@ -57,6 +58,13 @@ function nextEntry(state: StoreState, words: readonly string[]): Uint8Array {
     count: 1,
   };
   return encodeEntry(head, encodeCommand({ operation: OPERATION.COMMANDS, value }));
+}
+
+export function heldPopsIn(state: StoreState): HeldPop[] {
+  const tickets: Uint8Array[] = [];
+  forEachHeld(state, (ticket) => tickets.push(Uint8Array.from(ticket)));
+  const find = (name: Uint8Array) => readCatalog(state, name)?.value ?? null;
+  return tickets.map((ticket) => readHeldPop(concatBytes(partsOf(spanOf(ticket), find)))!);
 }
 
 /** The held pops among the records of a catalog. */

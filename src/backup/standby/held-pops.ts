@@ -17,12 +17,12 @@ import { forEachHeld, heldElements } from '../../core/store/transactions/held-po
 import { repliesIn } from '../../transfer/follow/fence.ts';
 import { listHeldPops } from '../../transfer/held-elements.ts';
 import type { Write } from './keys.ts';
-import type { MirroredPart, Mirroring, Step } from './mirror.ts';
+import type { Mirroring, Step } from './mirror.ts';
 
 const ownerOf = (ring: Ring, { source, at, bytes }: Span): number =>
   ring.ownerOf(source, at, at + bytes);
 
-export class MirroredHeldPops implements MirroredPart {
+export class MirroredHeldPops {
   readonly #state: StoreState;
   readonly #shared: Mirroring;
   /** By ticket: the group of the target that has the pop. */
@@ -59,8 +59,19 @@ export class MirroredHeldPops implements MirroredPart {
     }
   }
 
-  *writes(step: Step): Generator<Write> {
-    if (this.#isAccepted !== true) return;
+  /**
+   * Yields the step's new pops, then `keyWrites`, and then the ends of pops. A large step may arrive
+   * only in part. In this order, each element is always in its key or in a pop.
+   */
+  *around(step: Step, keyWrites: Iterable<Write>): Generator<Write> {
+    const ends: Write[] = [];
+    if (this.#isAccepted === true) yield* this.#copies(step, ends);
+    yield* keyWrites;
+    yield* ends;
+  }
+
+  /** Adds the writes for the pops that were confirmed or returned to `ends`. */
+  *#copies(step: Step, ends: Write[]): Generator<Write> {
     const tickets = new Set(step.kind === 'round' ? step.pops : this.#sent.keys());
     if (step.kind !== 'round') forEachHeld(this.#state, (ticket) => tickets.add(latin1(ticket)));
     for (const name of tickets) {
@@ -70,7 +81,7 @@ export class MirroredHeldPops implements MirroredPart {
       const holder = this.#sent.get(name);
       if (pop === null) {
         this.#sent.delete(name);
-        if (holder !== undefined) yield [holder, 0, ['REDELIVER', 'CONFIRM', ticket]];
+        if (holder !== undefined) ends.push([holder, 0, ['REDELIVER', 'CONFIRM', ticket]]);
         continue;
       }
       const group = ownerOf(this.#shared.sink.fence.ring, pop.key);

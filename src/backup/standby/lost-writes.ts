@@ -9,6 +9,8 @@
  */
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { viewOf } from '../../core/commands/collections/collection.ts';
+import { wordsPerElement } from '../../core/commands/redelivery/held-pop.ts';
 import {
   commandsOfCatalog,
   SEARCH_RECORD,
@@ -30,6 +32,7 @@ import {
   recordAt,
   usersOf,
 } from '../contents.ts';
+import { heldPopsIn } from '../held-pops.ts';
 import { isTooLong } from '../long-keys.ts';
 import { partsOf } from '../restore/parts.ts';
 
@@ -57,6 +60,17 @@ interface Finder {
   against?(search: Search, active: StoreState): Found;
 }
 
+/** The elements of the pops after `revision` that are still held. No key of this cluster has them. */
+function* poppedLines(state: StoreState, revision: number): Generator<string> {
+  const pops = heldPopsIn(state).filter((pop) => pop.revision > revision);
+  for (const { database: db, key, end, words } of pops.sort((a, b) => a.revision - b.revision)) {
+    for (let at = 0; at < words.length; at += wordsPerElement(end)) {
+      const score = end === 'SCORE' ? { score: viewOf(words[at + 1]!) } : {};
+      yield lostLine('popped', { db, key: viewOf(key), value: viewOf(words[at]!), ...score });
+    }
+  }
+}
+
 const KEYS: Finder = {
   *written({ old, shared }) {
     for (const [group, state] of old.entries()) {
@@ -65,6 +79,7 @@ const KEYS: Finder = {
         return recordAt(state, database, key)!.revision > shared[group]!.revision || isTooLong(key);
       };
       for (const item of itemsOf(state, state.logTime, isLost)) if (!item.isLeased) yield item;
+      yield* poppedLines(state, shared[group]!.revision);
     }
   },
   *against({ old, opened, unverified }, active) {

@@ -331,15 +331,13 @@ export class Mirror {
       etcd: onlyIn(CATALOG_GROUP, etcd),
       keys: {
         prepare: (step) => this.#pops.prepare(step),
-        writes: (step) => this.#keyWrites(step),
+        writes: (step) => this.#pops.around(step, this.#keyWrites(step)),
       },
       leases: 'with-keys',
     });
   }
 
   *#keyWrites(step: Step): Generator<Write> {
-    // They come first, so that a step which arrives only in part loses no popped element.
-    yield* this.#pops.writes(step);
     // A large step arrives in parts. So its removals come first, and free the quota for the rest.
     if (step.kind === 'catch-up') {
       for (const [database, keys] of this.#keys.entries())

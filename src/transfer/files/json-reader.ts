@@ -44,7 +44,7 @@ const TYPES: readonly KeyType[] = [
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
 const LOST =
-  /^\{"lost":"(removal|absent|etcd-key|etcd-removal|etcd-absent|library|user|index|search)",/;
+  /^\{"lost":"(removal|absent|popped|etcd-key|etcd-removal|etcd-absent|library|user|index|search)",/;
 
 const DECLARATION = /^\{\s*"search"\s*:\s*\[/;
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
+import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import { QueueClients } from '../../workloads/redis/queue-clients.ts';
 import { type Knobs, NODE_FAULTS, startThree } from '../directed.ts';
@@ -187,6 +188,37 @@ test.each(NODE_FAULTS)('a held pop outlasts %s', (_, fault) => {
   scenario.finish();
   settle();
   expect(ask('LRANGE q 0 -1')).toBe('a b');
+});
+
+test.each([
+  ['its formation', ['q']],
+  ['CONFIG SET', []],
+])('a restarted node holds pops before it has applied the prefixes of %s', (_, formed) => {
+  const groupCount = groupCountFor(3);
+  const { scenario, ask, connect, held, settle } = start(
+    { settings: { groupCount }, replicas: 1 },
+    formed,
+  );
+  if (formed.length === 0) expect(ask('CONFIG SET redeliver-prefixes q')).toBe('OK');
+  scenario.converge({ ms: 60_000 });
+  const key = [...'abcdefghijkl']
+    .map((it) => `q${it}`)
+    .find((it) => scenario.leader(scenario.groupOf(it)) === 1)!;
+  ask(`RPUSH ${key} a b c`);
+  // Node 1 is a quorum of the key's group, but not of the catalog.
+  for (const id of [2, 3]) scenario.kill(id);
+  scenario.powerCycle([1]);
+  scenario.until(() => scenario.leader(scenario.groupOf(key)) === 1);
+  scenario.pass(100);
+  const client = connect(1);
+  client.connection.read(false);
+  client.send([`LPOP ${key}`, `BLPOP ${key} 0`]);
+  scenario.pass(100);
+  expect(held()).toBe(2);
+  client.connection.close(true);
+  scenario.finish();
+  settle();
+  expect(ask(`LRANGE ${key} 0 -1`)).toBe('a b c');
 });
 
 test('an outage longer than the time limit repeats nothing that a living node has delivered', () => {

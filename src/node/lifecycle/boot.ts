@@ -15,7 +15,7 @@ import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { mayChangeUsers, newUsersFilter } from '../../core/store/catalog.ts';
+import { mayChangeUsers, newBootFilter } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
@@ -25,6 +25,7 @@ import { hasNoHistory } from '../membership/bootstrap.ts';
 import { startGossip } from '../membership/gossip.ts';
 import { checkOwnMembership } from '../membership/update.ts';
 import { awaitState } from '../placement/drop.ts';
+import { noteLoggedPrefixes } from '../redelivery/tickets.ts';
 import { beginDiscard, beginRepair } from '../repair/log-repair.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, newStore, openFiles } from '../replicas/create-group.ts';
@@ -89,8 +90,8 @@ function beginRecovery(node: LifecycleView, identity: Identity): void {
     beginDiscard(node);
     return;
   }
-  const isAboutUsers = newUsersFilter();
-  const keepsEntry = (entry: Uint8Array) => isControlEntry(entry) || isAboutUsers(entry);
+  const mattersAtBoot = newBootFilter();
+  const keepsEntry = (entry: Uint8Array) => isControlEntry(entry) || mattersAtBoot(entry);
   stepWal(node, { kind: 'open', keepsEntry });
 }
 
@@ -126,7 +127,10 @@ function finishLoading(node: LifecycleView): void {
   for (const loading of node.loading) {
     const group = addGroup(node, loading);
     node.userWatch.hasPendingChange ||= mayChangeUsers(loading.recovered.entries);
-    if (group.id === CATALOG_GROUP) node.loggedRaise = findLoggedRaise(group);
+    if (group.id === CATALOG_GROUP) {
+      node.loggedRaise = findLoggedRaise(group);
+      noteLoggedPrefixes(node, group, loading.recovered.entries);
+    }
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
     if (loading.recovered.isDropped === true) awaitState(node, group);
   }

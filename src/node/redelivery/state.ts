@@ -15,6 +15,10 @@ import type { Clock } from './overdue.ts';
 import type { Receipts } from './receipts.ts';
 import type { Settlements } from './settlements.ts';
 
+const ALL_KEYS = ['*'];
+
+const hasSettings = ({ store }: Group): boolean => store.settings !== null;
+
 /** One pop with a ticket, from when it is sent until it is settled. */
 export class Pop {
   /** With the node's id and nonce, this is its ticket. */
@@ -50,6 +54,8 @@ export class Pop {
 export class Redelivery {
   /** The setting has a prefix. */
   isOn = false;
+  /** The last entry of the catalog's log at the boot that may have set prefixes, or 0. */
+  loggedIndex = 0;
   readonly prefixes = new RedeliverPrefixes();
   /** The number of the newest ticket. 0 stands for no pop. */
   lastNumber = 0;
@@ -70,7 +76,15 @@ export class Redelivery {
     return false;
   }
 
-  follow(prefixes: readonly string[]): void {
+  /**
+   * Takes the setting from the catalog, or from another group while the catalog has no settings. Until
+   * `loggedIndex` is applied, every pop gets a ticket. The store holds only those that it should.
+   */
+  follow(catalog: Group | null, groups: readonly Group[]): void {
+    const isPending = (catalog?.store.appliedIndex ?? 0) < this.loggedIndex;
+    const settings = catalog?.store.settings ?? groups.find(hasSettings)?.store.settings;
+    const prefixes = isPending ? ALL_KEYS : settings?.named.redeliverPrefixes;
+    if (prefixes === undefined) return;
     this.isOn = prefixes.length > 0;
     this.prefixes.follow(prefixes);
   }

@@ -18,9 +18,12 @@ import type { Arguments } from '../../core/commands/arguments.ts';
 import { TICKET_BYTES } from '../../core/commands/redelivery/held-pop.ts';
 import { type Command, someKey } from '../../core/commands/row.ts';
 import { STORE_COMMANDS } from '../../core/commands/table.ts';
+import { entryIndex } from '../../core/entry.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
+import { mayStartRedelivery } from '../../core/store/catalog.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { Route } from '../route.ts';
 import { receiptsOf } from './receipts.ts';
@@ -32,6 +35,20 @@ const POP_NAMES = new Set(STORE_COMMANDS.filter((it) => it.popEnd !== null).map(
 /** Whether a Redis client's request with this tag is a pop. Inside MULTI it has the tag of EXEC. */
 export const isPopTag = ({ connections }: RedeliveryView, tag: number): boolean =>
   POP_NAMES.has(connections.out.call.activity.counts.commands[tag & TAG.NUMBER]!.name);
+
+/**
+ * Call it at the boot, with the catalog's recovered entries. The node takes pops before it has applied
+ * those, and for as long as the catalog has no quorum.
+ */
+export function noteLoggedPrefixes(
+  { redelivery, loggedRaise }: RedeliveryView,
+  { store }: Group,
+  entries: readonly Uint8Array[],
+): void {
+  const level = Math.max(store.settings?.featureLevel ?? 0, loggedRaise?.level ?? 0);
+  const last = level < SINCE.redelivery ? undefined : entries.findLast(mayStartRedelivery);
+  redelivery.loggedIndex = last === undefined ? 0 : entryIndex(last);
+}
 
 /** A pop that a connection has asked for. */
 export interface Asked {

@@ -43,11 +43,11 @@ export function applySettings(node: ReplicasView): void {
   if (settings !== null) {
     const { named } = settings;
     node.connections.admission.clientsMax = named.maxclients;
-    node.redelivery.follow(named.redeliverPrefixes);
     node.connections.out.messageBytesMax = named.etcdRequestBytesMax + MESSAGE_OVERHEAD_BYTES;
     node.cache.guessWork = guessWorkOf(settings, node.config.limits);
     node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
   }
+  node.redelivery.follow(zero, node.groups);
   const { accessControl } = node.connections.logins;
   if (accessControl.isSentinelOpen !== (settings?.named.sentinelWithoutLogin === 'on')) {
     accessControl.isSentinelOpen = !accessControl.isSentinelOpen;

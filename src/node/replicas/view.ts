@@ -2,6 +2,7 @@
 import type { Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { ForwardingView } from '../forwarding/view.ts';
+import type { Group } from '../group.ts';
 import type { EffectsView } from '../script-effects/view.ts';
 import type { SnapshotsView } from '../snapshots/view.ts';
 
@@ -17,7 +18,7 @@ interface Needed {
   readonly placement: { readonly ring: Ring | null };
   readonly pubsub: { readonly subscribers: { admitStrangers(isAdmitted: boolean): void } };
   readonly userWatch: { lagMsMax: number };
-  readonly redelivery: { follow(prefixes: readonly string[]): void };
+  readonly redelivery: { follow(catalog: Group | null, groups: readonly Group[]): void };
 }
 
 export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView & EffectsView;

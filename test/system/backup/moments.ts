@@ -54,7 +54,7 @@ async function ageAt(address: string): Promise<number> {
 }
 
 /** Waits until the archive has everything from before this call. Returns how long that took. */
-async function untilCurrent(address: string): Promise<number> {
+export async function untilCurrent(address: string): Promise<number> {
   const since = performance.now();
   await until('the archive catches up', PATIENCE_MS, async () => {
     const waitedMs = performance.now() - since;

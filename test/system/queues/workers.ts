@@ -4,7 +4,6 @@
  * Each program finds the store in REDIS_URL. Its worker prints `ran JOB` for each job. Its producer adds
  * a job for each line of its input, and answers with a line that starts with `added` or `refused`.
  */
-import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Address } from '../../../src/client/address.ts';
@@ -12,7 +11,7 @@ import { until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { type CommandLine, output, REPOSITORY, type Started } from '../harness/programs.ts';
 import { demand } from '../harness/verdict.ts';
-import { CLIENTS, installPackages } from '../redis/install.ts';
+import { CLIENTS, installPackages, installPinned } from '../redis/install.ts';
 
 const SOURCES = join(CLIENTS, 'workers');
 const BUILT = join(REPOSITORY, 'build/queue-workers');
@@ -43,13 +42,8 @@ export async function installWorkers(): Promise<void> {
   ]);
 }
 
-export async function installPython(): Promise<void> {
-  const [pins, copy] = [join(SOURCES, 'requirements.txt'), join(PYTHON, 'requirements.txt')];
-  if (existsSync(copy) && readFileSync(copy).equals(readFileSync(pins))) return;
-  rmSync(PYTHON, { recursive: true, force: true });
-  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--no-deps'];
-  await output([...pip, '--target', PYTHON, '-r', pins]);
-  copyFileSync(pins, copy);
+export function installPython(): Promise<void> {
+  return installPinned(join(SOURCES, 'requirements.txt'), PYTHON);
 }
 
 /** One program's worker and producer. */

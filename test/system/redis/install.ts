@@ -1,5 +1,5 @@
 /** Installs the libraries of test/redis-clients, and builds its Go programs. */
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { output } from '../harness/programs.ts';
@@ -20,6 +20,20 @@ async function installFromLock(): Promise<void> {
   if (existsSync(copy) && readFileSync(copy).equals(readFileSync(lock))) return;
   await output(['npm', 'ci', '--ignore-scripts'], { cwd: CLIENTS });
   copyFileSync(lock, copy);
+}
+
+/** Installs exactly the Python packages in the file `pins`, unless the folder has them already. */
+export async function installPinned(
+  pins: string,
+  folder: string,
+  flags: readonly string[] = [],
+): Promise<void> {
+  const copy = join(folder, 'requirements.txt');
+  if (existsSync(copy) && readFileSync(copy).equals(readFileSync(pins))) return;
+  rmSync(folder, { recursive: true, force: true });
+  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--no-deps', ...flags];
+  await output([...pip, '--target', folder, '-r', pins]);
+  copyFileSync(pins, copy);
 }
 
 export interface Installed {

@@ -15,14 +15,20 @@ const ALLOWED = [
   'callable.ts',
   // POST and Host: are no commands. They show that a browser has sent HTTP.
   'dispatch.ts',
+  // An import of a Redis Cluster starts over after FT.DROPINDEX, and says so in other words than after a flush.
+  'importer.ts',
   // It is a faster way to run MGET, and no other command.
   'mget.ts',
   // An EXEC with the wrong number of words has no row, but ends its transaction.
   'multi.ts',
+  // Only FT.CREATE has the prefixes that decide an index's group.
+  'routing.ts',
   // Only QUIT closes a connection because the client has asked for it.
   'stream.ts',
   // CLIENT CACHING lasts through every subcommand of CLIENT.
   'tracking.ts',
+  // Only FT.CREATE has a schema, which an importer checks before it sends anything.
+  'units.ts',
 ];
 
 /** It runs no command. It stands before the test server's nodes, and guesses what a program means. */

@@ -146,6 +146,8 @@ test.each(CASES)(
       // An entry that pauses, one with reads between its writes, and reads alone, all beside a snapshot.
       const outcomeAt = (replica: Replica) => {
         const { state, out } = replica;
+        // A replica's own count of reads seeds HRANDFIELD, and MGET's shortcut does not count.
+        state.scratch.transaction.call.reads = 100 * round;
         if (round % 4 === 1) replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
         runInSlices(replica, sliced, sliceWork);
         const rows = rowsOf(out.writes);

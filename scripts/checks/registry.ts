@@ -144,7 +144,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'alerts', seconds: [110, 110] },
   { name: 'tls', seconds: [35, 35] },
   { name: 'standby-drill', seconds: [130, 130] },
-  { name: 'redelivery', seconds: [40, 240] },
+  { name: 'redelivery', seconds: [40, 240], large: '' },
   { name: 'langgraph', seconds: [24, 24] },
   { name: 'memory', seconds: [130, 130], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },

@@ -5,7 +5,7 @@ import { sized } from '../harness/size.ts';
 import { redelivery } from './redelivery.ts';
 import { installPython } from './workers.ts';
 
-const PLAN = sized({ jobs: 600, kills: 2 }, { jobs: 20_000, kills: 20 });
+const PLAN = sized({ jobs: 600, kills: 2 }, { jobs: 4000, kills: 4 }, { jobs: 20_000, kills: 20 });
 const OPTIONS = { needs: ['sidekiq'] };
 
 const installed = shared(installPython);

@@ -154,7 +154,9 @@ export async function redelivery(fixture: Fixture, plan: Plan): Promise<string> 
   const returned = await figure(cluster, WITNESS, 'redeliver_returned');
   const [ofCelery, ofSidekiq] = [celery.runs.total - jobs, sidekiq.runs.total - jobs];
   const figures = `${kills} kills with ${waiting} waiting connections: ${returned} jobs were put back. Sidekiq ran ${ofSidekiq} twice, and Celery ${ofCelery}. Celery was restarted ${celery.runs.restarts} times`;
-  demand(returned <= kills * waiting, figures);
+  // A crash of Celery ends one more connection, whose pop may be put back too.
+  demand(returned <= kills * waiting + celery.runs.restarts, figures);
+  demand(ofSidekiq + ofCelery <= kills * waiting, figures);
   // Celery has one of those connections. It also repeats tasks by itself, if it could not acknowledge them.
   demand(ofSidekiq <= kills * (waiting - 1), figures);
   return figures;

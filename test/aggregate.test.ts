@@ -5,7 +5,7 @@ import { latin1Bytes } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../src/core/commands/result-reader.ts';
 import { RespReader, type RespReply, textOf } from '../src/core/protocol/resp/client.ts';
-import { Replica } from '../src/core/store/testing/fixture.ts';
+import { commandsEntry, Replica } from '../src/core/store/testing/fixture.ts';
 import { call, reply, runInSlices, type Words } from '../src/core/store/testing/fixture-words.ts';
 import { OPERATION } from '../src/core/types.ts';
 
@@ -138,6 +138,14 @@ test("it sees its request's own writes, and gives the same in slices", () => {
   expect(runInSlices(replica, [call(...commands)], 2000)).toBeGreaterThan(200);
   const sliced = String.fromCharCode(...replica.out.writes.value(0));
   expect(sliced.slice(RESULT_HEAD_BYTES)).toBe(whole);
+});
+
+test('LIMIT 0 0 gives the same reply wherever a replica pauses', () => {
+  const words = 'FT.AGGREGATE i * APPLY format(@name) AS f SORTBY 1 @f LIMIT 0 0';
+  const [whole, paused] = [shop(), shop()];
+  const { appliedIndex, logTime } = whole.state;
+  const entry = commandsEntry(appliedIndex + 1, logTime, [call('HSET k:2 name %d', words)]);
+  expect(paused.applyInSlices(entry)).toEqual(whole.apply(entry));
 });
 
 test('any words give exactly one reply', () => {

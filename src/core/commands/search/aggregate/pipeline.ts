@@ -145,6 +145,8 @@ function* filteredRows(rows: Rows, expression: Expression, meter: Meter): Rows {
 
 function* limitedRows(rows: Rows, limit: Step & { kind: 'limit' }, mayStop: boolean): Rows {
   const end = limit.offset + limit.count;
+  // Replicas pause at different places, so a null must not decide how much the earlier steps do.
+  if (mayStop && end === 0) return;
   let seen = 0;
   for (const row of rows) {
     if (row === null || (++seen > limit.offset && seen <= end)) yield row;

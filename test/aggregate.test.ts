@@ -119,6 +119,26 @@ test('too many groups, or too large ones, are an error and no part of the result
   expect(aggregate(replica, pairs + reducers)).toMatch(/^ERR the aggregation needs over 64 MiB/);
 });
 
+test('the work on all rows together has a limit', () => {
+  const replica = Replica.formed({ groupCount: 1 });
+  reply(replica, 'FT.CREATE i SCHEMA n NUMERIC');
+  reply(replica, ...Array.from({ length: 600 }, (_, n) => `HSET ${n} n ${n}`));
+  const words = ['PARAMS', '2', 'p', 'x'.repeat(2 ** 20), 'FILTER', "contains($p, '')"];
+  expect(aggregate(replica, [...words, 'LIMIT', '0', '0'])).toBe('600');
+  words[5] = Array(4).fill(words[5]).join(' + ');
+  expect(aggregate(replica, words)).toContain('too much work on all rows together');
+});
+
+test('a reducer pauses in proportion to the numbers in its lists', () => {
+  const replica = shop();
+  reply(replica, `HSET k:1 note ${Array.from({ length: 1000 }, (_, n) => n).join()}`);
+  const words =
+    'FT.AGGREGATE i * LOAD 1 note APPLY split(@note) AS l GROUPBY 1 @l APPLY abs(@l) AS n ' +
+    'GROUPBY 0 REDUCE TOLIST 1 @n AS l GROUPBY 1 @l REDUCE SUM 1 @l LIMIT 0 1';
+  // Each of 1,000 groups sums 1,000 numbers.
+  expect(runInSlices(replica, [call(words)], 1_000_000)).toBeGreaterThan(15);
+});
+
 test('long values that differ only at their ends are different groups', () => {
   const replica = shop();
   for (const n of [1, 2, 3])

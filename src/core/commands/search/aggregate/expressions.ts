@@ -119,9 +119,9 @@ class Parser {
     const expression = this.#chain(0);
     if (this.#next() !== undefined) this.#fail();
     const work = this.#work;
-    const { keys } = this.#scope.meter;
+    const { meter } = this.#scope;
     return (row) => {
-      keys.spend(work);
+      meter.spend(work);
       return expression(row);
     };
   }
@@ -271,6 +271,6 @@ class Parser {
 }
 
 export function compileExpression(text: string, scope: Scope): Expression {
-  scope.meter.keys.spend(WORK.CELL * text.length);
+  scope.meter.spend(WORK.CELL * text.length);
   return new Parser(text, scope).parse();
 }

@@ -74,7 +74,7 @@ export class Grouping {
   #add(values: readonly Scalar[], row: Row): void {
     const identity = this.#identities.of(values);
     const { reductions } = this.#groups.get(identity) ?? this.#start(identity, values);
-    this.#meter.keys.spend(WORK.KEY / 2 + WORK.CELL * reductions.length);
+    this.#meter.spend(WORK.KEY / 2 + WORK.CELL * reductions.length);
     for (const { add } of reductions) add(row);
   }
 
@@ -85,7 +85,7 @@ export class Grouping {
     const reducers = this.#reducers;
     const bytes = GROUP_BYTES + identity.length + bytesOf(values);
     this.#meter.hold(bytes + REDUCTION_BYTES * reducers.length);
-    this.#meter.keys.spend(WORK.KEY * (1 + reducers.length));
+    this.#meter.spend(WORK.KEY * (1 + reducers.length));
     const group = { values, reductions: reducers.map((start) => start()) };
     this.#groups.set(identity, group);
     return group;

@@ -18,6 +18,8 @@ export const SAMPLE_SIZE_MAX = 1000;
 export const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** Nothing pauses inside an expression, and a row keeps what APPLY computes, so this limits the work on the texts and lists of a row. */
 export const ROW_WORK_MAX = 32 * 1024 * 1024;
+/** The limit on the work of all steps on all rows. Other requests of the group wait for it. */
+export const TOTAL_WORK_MAX = 2 ** 33;
 
 export function refuse(text: string): never {
   throw new QueryError(`ERR ${text}`);
@@ -30,21 +32,33 @@ export class Meter {
   readonly keys: Pick<KeySpace, 'spend' | 'charge' | 'isDue' | 'sample'>;
   #heldBytes = 0;
   #rowWork = 0;
+  #totalWork = 0;
 
   constructor(keys: Meter['keys']) {
     this.keys = keys;
   }
 
+  /** Counts work for the turn's budget and for the aggregation's own limit. */
+  spend(units: number): void {
+    this.keys.spend(units);
+    this.#totalWork += units;
+    if (this.#totalWork > TOTAL_WORK_MAX) {
+      refuse(
+        'the steps do too much work on all rows together. Narrow the query, or use fewer steps',
+      );
+    }
+  }
+
   /** Call it between two rows. True: the job must yield. */
   endRow(): boolean {
     this.#rowWork = 0;
-    this.keys.spend(2 * WORK.CELL);
+    this.spend(2 * WORK.CELL);
     return this.keys.isDue;
   }
 
   /** Counts work on the texts of one row, before it is done. */
   work(units: number): void {
-    this.keys.spend(units);
+    this.spend(units);
     this.#rowWork += units;
     if (this.#rowWork > ROW_WORK_MAX) {
       refuse('the steps do too much work on the texts of one row. Load shorter fields');

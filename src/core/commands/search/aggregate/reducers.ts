@@ -8,6 +8,7 @@ import { type Columns, type Row, valueIn } from './rows.ts';
 import {
   bytesOf,
   compareSorted,
+  countItems,
   type Identities,
   numberOf,
   parseNumber,
@@ -58,7 +59,9 @@ function ofNumbers({ reader, meter }: Input, start: () => OfNumbers): () => Redu
   return () => {
     const { take, ...rest } = start();
     const add = (row: Row): void => {
-      for (const item of scalarsOf(read(row))) {
+      const value = read(row);
+      countItems(value, meter);
+      for (const item of scalarsOf(value)) {
         const number = numberOf(item, meter);
         if (number !== null) take(number);
       }
@@ -109,7 +112,7 @@ const quantile: Reducer = (input) => {
       count++;
     };
     const prepare = (): boolean => {
-      meter.keys.spend(HEAP_WORK);
+      meter.spend(HEAP_WORK);
       return count - heap.size + 1 < Math.ceil(share * count) && heap.pop() !== null;
     };
     return { take, prepare, result: () => heap.peek() };

@@ -3,7 +3,7 @@ import { Heap } from '../../../../base/heap.ts';
 import type { Meter } from './limits.ts';
 import { HEAP_WORK } from './reducers.ts';
 import { type Column, type Row, type Rows, valueIn } from './rows.ts';
-import { bytesOf, compareSorted } from './values.ts';
+import { bytesOf, compareSorted, countItems } from './values.ts';
 
 export interface SortKey {
   readonly column: Column;
@@ -33,10 +33,11 @@ export function* sortedRows(input: Rows, by: readonly SortKey[], max: number, me
   let arrival = 0;
   for (const row of input) {
     if (row !== null) {
+      for (const value of row.values) countItems(value, meter);
       const bytes = row.values.reduce<number>((sum, it) => sum + bytesOf(it), ROW_BYTES);
       const kept = { row, arrival: arrival++, bytes };
       if (lastFirst.size < max || (max > 0 && compare(kept, lastFirst.peek()!) < 0)) {
-        meter.keys.spend(HEAP_WORK * by.length);
+        meter.spend(HEAP_WORK * by.length);
         lastFirst.push(kept);
         meter.hold(bytes - (lastFirst.size > max ? lastFirst.pop()!.bytes : 0));
       }
@@ -45,7 +46,7 @@ export function* sortedRows(input: Rows, by: readonly SortKey[], max: number, me
   }
   const reversed: Kept[] = [];
   while (lastFirst.size > 0) {
-    meter.keys.spend(2 * HEAP_WORK * by.length);
+    meter.spend(2 * HEAP_WORK * by.length);
     reversed.push(lastFirst.pop()!);
     if (meter.endRow()) yield null;
   }

@@ -22,6 +22,7 @@ const WHOLE_LIMIT = 2 ** 63;
 const NUMBER_BYTES_MAX = 64;
 /** Reading or writing the digits of a number. */
 const NUMBER_WORK = WORK.KEY;
+const ITEM_WORK = 4 * WORK.STEP;
 /** Roughly the memory of a value, beside the characters of a text. */
 const VALUE_BYTES = 32;
 
@@ -54,6 +55,11 @@ export function textOf(value: Value, meter: Meter): string | null {
   return formatNumber(value);
 }
 
+/** Call it before a loop over the value's scalars that counts nothing itself. */
+export function countItems(value: Value, meter: Meter): void {
+  if (isList(value)) meter.work(ITEM_WORK * value.length);
+}
+
 export function isTrue(value: Value): boolean {
   if (value === null) return false;
   return typeof value === 'number' ? value !== 0 && !Number.isNaN(value) : value.length > 0;
@@ -77,7 +83,7 @@ export function compareValues(left: Value, right: Value, meter: Meter): number {
   if (isList(left) || isList(right)) {
     return compareValues(scalarsOf(left)[0] ?? null, scalarsOf(right)[0] ?? null, meter);
   }
-  if (typeof left === 'string') meter.keys.spend(Math.min(left.length, `${right}`.length));
+  if (typeof left === 'string') meter.spend(Math.min(left.length, `${right}`.length));
   return left < right ? -1 : left > right ? 1 : 0;
 }
 

@@ -4,6 +4,7 @@ import { Arguments, latin1Bytes } from '../../commands/arguments.ts';
 import { CommandList } from '../../commands/payload.ts';
 import {
   EXPANSIONS_MAX,
+  POSITIONS_MAX,
   QUERY_BYTES_MAX,
   QUERY_DEPTH_MAX,
   QUERY_TERMS_MAX,
@@ -203,6 +204,13 @@ test('a prefix stands for all its words, or the search is refused', () => {
   session.run(...Array.from({ length: 1000 }, (_, n) => `HSET ${n} t word${n}`));
   expect(session.search('wo*', 'LIMIT 0 0')).toEqual([1000]);
   expect(session.keys('wo* '.repeat(EXPANSIONS_MAX / 1000 + 1))).toContain('Make them longer');
+});
+
+test('a phrase whose words have too many positions in one document is refused', () => {
+  const session = new Session({ regionBytes: 2 ** 20 });
+  session.run('FT.CREATE i SCHEMA t TEXT', ['HSET', 'k', 't', 'x '.repeat(10_000)]);
+  expect(session.keys('"x x x"')).toBe('k');
+  expect(session.keys(`"${'x '.repeat(POSITIONS_MAX / 10_000 + 1)}"`)).toContain('Use fewer words');
 });
 
 test('a search that needs too many steps is refused', () => {

@@ -9,6 +9,8 @@ export const QUERY_TERMS_MAX = 32_768;
 export const EXPANSIONS_MAX = 100_000;
 /** Of a pattern or a fuzzy word. */
 export const PATTERN_BYTES_MAX = 1024;
+/** The positions that the words of one phrase, or of one clause with a slop or an order, have in one document. */
+export const POSITIONS_MAX = 2_000_000;
 /** Of LIMIT's offset plus its count, and of KNN's count. */
 export const RESULTS_MAX = 1_000_000;
 /** Of the items after PARAMS, RETURN or INFIELDS, and of the options FILTER and GEOFILTER. */

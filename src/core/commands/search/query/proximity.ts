@@ -1,4 +1,5 @@
 /** Whether the words of an intersection lie close enough together in a document, and in order. */
+import { POSITIONS_MAX, refuse } from './limits.ts';
 import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
 import type { Plan, Proximity } from './plan.ts';
 
@@ -8,10 +9,12 @@ interface Positions {
   /** Positions run on from one attribute to the next. This much is added between them. */
   readonly gap: number;
   readonly found: number[];
+  /** `found` may have so many. */
+  readonly room: number;
 }
 
 function* addPositions(meter: Meter, plan: Plan, wanted: Positions): Task<void> {
-  const { document, gap, found } = wanted;
+  const { document, gap, found, room } = wanted;
   if (plan.kind === 'and' || plan.kind === 'or') {
     for (const part of plan.parts) yield* addPositions(meter, part, wanted);
   }
@@ -25,6 +28,12 @@ function* addPositions(meter: Meter, plan: Plan, wanted: Positions): Task<void> 
         if (fields !== null && !fields.has(attribute)) continue;
         for (const position of positions) found.push(position + gap * attribute);
       }
+    }
+    if (found.length > room) {
+      refuse(
+        `ERR The words of a phrase, or of a query with a slop or an order, occur more than ${POSITIONS_MAX} ` +
+          'times in one document. Use fewer words.',
+      );
     }
     if (meter.isDueAfter(LOOKUP_STEPS + 2 * (found.length - before))) yield;
   }
@@ -74,9 +83,11 @@ export function* hasProximity(
   // A phrase must lie in one attribute.
   const gap = Number(slop === 0 && isInOrder);
   const lists: number[][] = [];
+  let room = POSITIONS_MAX;
   for (const part of parts) {
     const found: number[] = [];
-    yield* addPositions(meter, part, { document, gap, found });
+    yield* addPositions(meter, part, { document, gap, found, room });
+    room -= found.length;
     if (found.length > 0) lists.push(found.sort((one, other) => one - other));
   }
   return lists.length < 2 || (yield* (isInOrder ? hasOrderedRun : hasWindow)(meter, lists, slop));

@@ -11,6 +11,7 @@ import {
 } from '../../commands/search/query/limits.ts';
 import { OPERATION } from '../../types.ts';
 import { Session, shop, type Value } from '../testing/fixture-queries.ts';
+import { call, runInSlices } from '../testing/fixture-words.ts';
 
 const SHOP = shop({ scripts });
 const sorted = (keys: string): string => [...keys].sort().join('');
@@ -211,6 +212,14 @@ test('a phrase whose words have too many positions in one document is refused', 
   session.run('FT.CREATE i SCHEMA t TEXT', ['HSET', 'k', 't', 'x '.repeat(10_000)]);
   expect(session.keys('"x x x"')).toBe('k');
   expect(session.keys(`"${'x '.repeat(POSITIONS_MAX / 10_000 + 1)}"`)).toContain('Use fewer words');
+});
+
+test('the comparison of one long word with a pattern pauses', () => {
+  const session = new Session({ regionBytes: 2 ** 20 });
+  session.run('FT.CREATE i SCHEMA t TEXT', `HSET k t ${'x'.repeat(10_000)}y`);
+  const query = `*${'x'.repeat(200)}y`;
+  expect(session.keys(query)).toBe('k');
+  expect(runInSlices(session.replica, [call(`FT.SEARCH i ${query}`)], 2 ** 20)).toBeGreaterThan(10);
 });
 
 test('a search that needs too many steps is refused', () => {

@@ -1,9 +1,14 @@
 /** Compares words with patterns and with misspelt words. Strings have one character for each byte. */
+import { WORK } from '../../../budget.ts';
 import { characterBytes } from '../text/folding.ts';
+import type { Meter, Task } from './meter.ts';
 
 /** These two stand for `*` and `?` in a pattern. No byte equals them, so a pattern needs no escapes. */
 export const ANY_RUN = '\uffff';
 export const ANY_CHARACTER = '\ufffe';
+
+/** A comparison with a pattern can pause after so many of its steps. */
+const PAUSE_STEPS = 65_536;
 
 /** The text with which every match of a pattern starts. */
 export function literalStart(pattern: string): string {
@@ -12,11 +17,15 @@ export function literalStart(pattern: string): string {
 }
 
 /** After a mismatch only the last ANY_RUN grows, so the steps are at most the product of the lengths. */
-export function matchesPattern(pattern: string, text: string): boolean {
+export function* matchesPattern({ keys }: Meter, pattern: string, text: string): Task<boolean> {
   let place = 0;
   let afterRun = -1;
   let runEnd = 0;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0, steps = 1; at < text.length; steps++) {
+    if (steps % PAUSE_STEPS === 0) {
+      keys.spend(2 * WORK.STEP * PAUSE_STEPS);
+      if (keys.isDue) yield;
+    }
     const symbol = pattern[place];
     if (symbol === ANY_RUN) {
       afterRun = ++place;

@@ -270,7 +270,7 @@ export class Planner {
       const isMatch =
         term.kind === 'fuzzy'
           ? found !== '' && isNear(characters, found, term.distanceMax)
-          : isPrefix || matchesPattern(text, found);
+          : isPrefix || (yield* matchesPattern(meter, text, found));
       if (!isMatch) continue;
       if (++this.#expansions > EXPANSIONS_MAX) {
         refuse(

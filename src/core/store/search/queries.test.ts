@@ -193,6 +193,9 @@ test('a query at a limit runs, and one beyond it is refused', () => {
   const nested = (depth: number) => `${'('.repeat(depth - 1)}wool${')'.repeat(depth - 1)}`;
   expect(SHOP.keys(nested(QUERY_DEPTH_MAX))).toBe('c');
   expect(SHOP.keys(nested(QUERY_DEPTH_MAX + 1))).toContain('nested at most');
+  const blanks = ' '.repeat(QUERY_BYTES_MAX / 4);
+  const spaced = `${'@title:'.repeat(QUERY_DEPTH_MAX - 1)}wool${blanks}=>${blanks}[KNN 1 @look $v]`;
+  expect(SHOP.keys(spaced)).toBe('c');
   expect(SHOP.keys('the '.repeat(QUERY_TERMS_MAX))).toBe('');
   expect(SHOP.keys('the '.repeat(QUERY_TERMS_MAX + 1))).toContain('words, tags and other');
   expect(SHOP.keys(' '.repeat(QUERY_BYTES_MAX + 1))).toContain('A query has at most');

@@ -11,6 +11,7 @@ export type Parameters = ReadonlyMap<string, Uint8Array>;
 
 /** No double needs more. Longer texts would take long to convert. */
 const NUMBER_BYTES_MAX = 64;
+const SHORT_BLANKS_MAX = 16;
 /** The bytes that end a value inside brackets or braces, besides blanks. */
 const VALUE_ENDS = ',;()[]{}|@';
 
@@ -24,6 +25,8 @@ export class Scanner {
   readonly text: string;
   at = 0;
   readonly #parameters: Parameters;
+  /** Where each long run of blanks ends. Every level of a nested query may look past the same run. */
+  readonly #blankEnds = new Map<number, number>();
   #terms = 0;
   /** The length of the query with the parameters that are filled in so far. */
   #bytes: number;
@@ -36,8 +39,15 @@ export class Scanner {
 
   /** The next byte that is no blank, or '' at the end. It moves to that byte. */
   peek(): string {
-    while (isBlank(this.text.charCodeAt(this.at))) this.at++;
+    if (isBlank(this.text.charCodeAt(this.at))) this.#skipBlanks();
     return this.text[this.at] ?? '';
+  }
+
+  #skipBlanks(): void {
+    const from = this.at;
+    this.at = this.#blankEnds.get(from) ?? from;
+    while (isBlank(this.text.charCodeAt(this.at))) this.at++;
+    if (this.at - from > SHORT_BLANKS_MAX) this.#blankEnds.set(from, this.at);
   }
 
   /** Moves past `token`, if it comes next after any blanks. */

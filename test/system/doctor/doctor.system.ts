@@ -284,6 +284,18 @@ async function fullStore(machines: Machines): Promise<void> {
   await machines.end([7], 'SIGKILL');
 }
 
+async function crowdedHome(machines: Machines): Promise<void> {
+  machines.start(14, ['--groups', '3', '--spread-prefixes', 'cache:', '--quota', '16MiB']);
+  await untilReady([14]);
+  for (const key of ['job:1', 'job:2'])
+    await output([LAUNCHER, 'client', addressOf(14), 'SETRANGE', key, '6000000', 'x']);
+  await expect(
+    [LAUNCHER, 'doctor', addressOf(14)],
+    [['HOME_GROUP_CROWDED', null, /11\.4 MiB of its 16/]],
+  );
+  await machines.end([14], 'SIGKILL');
+}
+
 /** The test sends what an importer would. */
 async function poorStandby(machines: Machines): Promise<void> {
   machines.start(11, []);
@@ -323,7 +335,7 @@ async function misplacedNodes(machines: Machines): Promise<void> {
 }
 
 await enterOwnNetwork();
-const allMachines = shared(async (fixture) => new Machines(fixture, 13));
+const allMachines = shared(async (fixture) => new Machines(fixture, 14));
 
 /** Each test has machines of its own among them. */
 function doctorTest(
@@ -349,6 +361,7 @@ describe('kv doctor', { concurrency: true }, () => {
   doctorTest('upgrade: it finds one that has not ended', halfUpgraded);
   doctorTest('groups: it finds their flaws', poorGroups);
   doctorTest('store: it finds one that fills up', fullStore);
+  doctorTest('home: a home group that fills while the others are empty', crowdedHome);
   doctorTest('standby: it finds its flaws', poorStandby);
   doctorTest('flags: it finds misplaced nodes, and one that refuses writes', misplacedNodes);
 });

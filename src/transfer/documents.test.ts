@@ -72,6 +72,18 @@ test('a faulty document and too low a feature level are named before anything is
   expect(await old.run('DBSIZE')).toBe(0);
 });
 
+test('too low a feature level for Bloom filters is named, and leaves the cluster open', async () => {
+  const [node, old] = [await LoneNode.boot(), await LoneNode.boot({ featureLevel: 6 })];
+  const items = Array.from({ length: 4000 }, (_, n) => n).join(' ');
+  await node.run('BF.ADD small a', `BF.INSERT large CAPACITY 10000000 ITEMS ${items}`, 'SET s 1');
+  await expect(old.restore(await node.backUp())).rejects.toThrow('Bloom filters, which need');
+  const { listed } = await kv(old, `import redis://${node.hostPort}`);
+  for (const key of ['small', 'large']) {
+    expect(listed).toContain(`${key}\tMBbloom--\tneeds feature level 7\n`);
+  }
+  expect(await old.run('KEYS *')).toEqual(['s']);
+});
+
 test('a backup restores them, as a whole and by a pattern', async () => {
   const { node, before } = await filled();
   const plan = await node.backUp();

@@ -9,7 +9,6 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { TYPE } from '../../core/commands/collections/collection.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
@@ -24,6 +23,7 @@ import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
+import { LATER_TYPES } from '../../transfer/parts.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
 import {
   type Declaration,
@@ -385,9 +385,9 @@ class WholeRestore {
   }
 
   #demandTypeOf({ value }: Item): void {
-    const isDocument = !(value instanceof Uint8Array) && value.type.code === TYPE.JSON;
-    if (!isDocument || (this.#status.level ?? 0) >= SINCE.json) return;
-    const detail = `the backup has JSON documents, which need level ${SINCE.json}`;
+    const later = value instanceof Uint8Array ? undefined : LATER_TYPES.get(value.type.name);
+    if (later === undefined || (this.#status.level ?? 0) >= later.level) return;
+    const detail = `the backup has ${later.noun}s, which need level ${later.level}`;
     throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
   }
 

@@ -2,11 +2,11 @@
 
 import { Glob } from '../../base/glob.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import {
   hasExpiringFields,
   hasRedis8State,
+  LATER_TYPES,
   type Part,
   REDIS_8_STATE_LOST,
   whyTooLarge,
@@ -125,16 +125,10 @@ export class FileImport {
         const what = db === 0 ? `a ${part.type}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
       }
-      if (level < SINCE.json && part.type === JSON_TYPE) {
-        const remedy = `kv config set feature-level ${SINCE.json}`;
-        throw new FileFault(`a JSON document needs feature level ${SINCE.json} (${remedy})`, line);
-      }
-      if (level < SINCE.bloomFilters && part.type === BLOOM_TYPE) {
-        const remedy = `kv config set feature-level ${SINCE.bloomFilters}`;
-        throw new FileFault(
-          `a Bloom filter needs feature level ${SINCE.bloomFilters} (${remedy})`,
-          line,
-        );
+      const later = LATER_TYPES.get(part.type);
+      if (later !== undefined && level < later.level) {
+        const remedy = `kv config set feature-level ${later.level}`;
+        throw new FileFault(`a ${later.noun} needs feature level ${later.level} (${remedy})`, line);
       }
       if (level < SINCE.expiringFields && hasExpiringFields(part)) {
         const remedy = 'kv config set feature-level 5';

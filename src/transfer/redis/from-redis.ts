@@ -2,13 +2,13 @@
 
 import { encodeUtf8 } from '../../base/text.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';
 import {
   hasExpiringFields,
   hasRedis8State,
+  LATER_TYPES,
   type Part,
   REDIS_8_STATE_LOST,
   whyTooLarge,
@@ -137,16 +137,24 @@ export class RedisImport {
     return 'needs feature level 4';
   }
 
-  /** Skips the JSON documents if the cluster's feature level lacks them. */
+  /** Leaves out the items whose type the cluster's feature level lacks. */
   async #withKnownTypes(items: readonly Item[]): Promise<readonly Item[]> {
-    const isDocument = ({ parts }: Item): boolean => parts[0]!.type === JSON_TYPE;
-    if (!items.some(isDocument)) return items;
-    this.#level ??= await this.#target.connection.level();
-    if (this.#level >= SINCE.json) return items;
-    for (const { key } of items.filter(isDocument)) {
-      this.#skip({ key, type: JSON_TYPE, reason: `needs feature level ${SINCE.json}` });
+    if (!items.some(({ parts }) => LATER_TYPES.has(parts[0]!.type))) return items;
+    const known: Item[] = [];
+    for (const item of items) {
+      if (!(await this.#skipIfUnknown(item.key, item.parts[0]!.type))) known.push(item);
     }
-    return items.filter((item) => !isDocument(item));
+    return known;
+  }
+
+  /** Returns true if it has skipped the key, because the cluster's feature level lacks its type. */
+  async #skipIfUnknown(key: Uint8Array, type: string): Promise<boolean> {
+    const later = LATER_TYPES.get(type);
+    if (later === undefined) return false;
+    this.#level ??= await this.#target.connection.level();
+    if (this.#level >= later.level) return false;
+    this.#skip({ key, type, reason: `needs feature level ${later.level}` });
+    return true;
   }
 
   /** Skips the hashes that the cluster cannot take. */
@@ -222,6 +230,7 @@ export class RedisImport {
   }
 
   async #copyLarge({ key, type, length, parts }: LargeKey): Promise<void> {
+    if (await this.#skipIfUnknown(key, type)) return;
     const upload = this.#target.begin(key);
     const name = printable(key.subarray(0, NAME_BYTES_SHOWN));
     let reason: string | null = null;

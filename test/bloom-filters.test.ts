@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { crc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
 import { latin1, latin1Bytes } from '../src/core/commands/arguments.ts';
+import { Layers } from '../src/core/commands/bloom/layers.ts';
 import { RespReader } from '../src/core/protocol/resp/client.ts';
 import { checkWholeStore } from '../src/core/store/check.ts';
 import { logicalBytes } from '../src/core/store/state.ts';
@@ -54,6 +55,16 @@ test('a filter far above the size of a value costs only the blocks that its item
   expect(store.state.budget.spent).toBeLessThan(32 * 1024);
   expect(reply(store.restored(), 'BF.EXISTS b new')).toBe('#t\r\n');
   checkWholeStore(store.state);
+});
+
+test('a layer has its sizes whether or not the earlier ones were computed', () => {
+  const shape = { rate: 0.01, capacity: 3, expansion: 32_768 };
+  const last = new Layers(shape).at(1023);
+  expect(last.capacity).toBe(2 ** 32);
+  expect(last.totalCapacity).toBe(3 + 3 * 2 ** 15 + 3 * 2 ** 30 + 1021 * 2 ** 32);
+  const layers = new Layers(shape);
+  expect(Array.from({ length: 1024 }, (_, index) => layers.at(index)).at(-1)).toEqual(last);
+  expect([0, 1].map((more) => layers.countFor(last.totalCapacity + more))).toEqual([1024, 0]);
 });
 
 test('a filter stops growing at 1,024 layers', () => {

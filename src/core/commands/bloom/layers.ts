@@ -51,12 +51,17 @@ export const isSameShape = (left: Shape, right: Shape): boolean =>
   left.capacity === right.capacity &&
   left.expansion === right.expansion;
 
-/** The layers that filters of one shape have or will have. It computes each when it is first needed. */
+/**
+ * The layers that filters of one shape have or will have. It computes each when it is first needed.
+ * Counting them takes no logarithm, because a chunk of 32 bytes can describe 1,024 layers.
+ */
 export class Layers implements Shape {
   readonly rate: number;
   readonly capacity: number;
   readonly expansion: number;
-  readonly #known: Layer[] = [];
+  readonly #known: (Layer | undefined)[] = [];
+  /** By layer: its `totalCapacity`. */
+  readonly #totals: number[] = [];
 
   constructor({ rate, capacity, expansion }: Shape) {
     this.rate = rate;
@@ -65,31 +70,44 @@ export class Layers implements Shape {
   }
 
   at(index: number): Layer {
-    while (this.#known.length <= index) this.#known.push(this.#next());
-    return this.#known[index]!;
+    this.#known[index] ??= this.#layer(index);
+    return this.#known[index];
   }
 
   /** The number of layers of a filter with so many items. 0: the filter cannot hold them. */
   countFor(items: number): number {
     const countMax = this.expansion === 0 ? 1 : LAYERS_MAX;
     for (let count = 1; count <= countMax; count++) {
-      if (items <= this.at(count - 1).totalCapacity) return count;
+      if (items <= this.#totalAt(count - 1)) return count;
     }
     return 0;
   }
 
-  #next(): Layer {
-    const index = this.#known.length;
-    const last = this.#known.at(-1);
+  #totalAt(index: number): number {
+    const totals = this.#totals;
+    for (let next = totals.length; next <= index; next++) {
+      if (next === 0) totals.push(this.capacity);
+      else {
+        const capacity = Math.min(this.#capacityAt(next - 1) * this.expansion, CAPACITY_MAX);
+        totals.push(totals[next - 1]! + capacity);
+      }
+    }
+    return totals[index]!;
+  }
+
+  #capacityAt(index: number): number {
+    return index === 0 ? this.capacity : this.#totalAt(index) - this.#totalAt(index - 1);
+  }
+
+  #layer(index: number): Layer {
     const shares = this.expansion === 0 ? 1 : (index + 1) * (index + 2);
     const rate = Math.max(this.rate / shares, RATE_MIN);
-    const capacity =
-      last === undefined ? this.capacity : Math.min(last.capacity * this.expansion, CAPACITY_MAX);
+    const capacity = this.#capacityAt(index);
     const hashes = Math.max(1, Math.round(-binaryLogarithm(rate)));
     // This solves rate = (1 − e^(−hashes / bitsPerItem))^hashes.
     const bitsPerItem = -hashes / naturalLogarithm(1 - power(rate, 1 / hashes));
     const blocks = Math.ceil((capacity * bitsPerItem * UNEVEN_BLOCKS_FACTOR) / BLOCK_BITS);
-    const totalCapacity = capacity + (last?.totalCapacity ?? 0);
+    const totalCapacity = this.#totalAt(index);
     return { rate, capacity, totalCapacity, hashes, blocks: Math.max(1, blocks) };
   }
 }

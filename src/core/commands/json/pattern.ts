@@ -32,12 +32,15 @@ export class Pattern {
   /** Terms count towards the limit too, because an empty one has no state. */
   #size = 0;
 
-  /** An invalid pattern is refused. */
+  /** An invalid pattern is refused. Its work counts too, because a transaction can repeat it. */
   constructor({ source, at, bytes }: Span, meter: Meter) {
     this.#meter = meter;
-    this.#start = this.#compile(parsePattern(decodeUtf8(source, at, at + bytes)), MATCH);
+    try {
+      this.#start = this.#compile(parsePattern(decodeUtf8(source, at, at + bytes)), MATCH);
+    } finally {
+      meter.spend(WORK.KEY + 2 * WORK.CELL * (bytes + this.#size));
+    }
     this.#reachedIn = new Int32Array(this.#states.length);
-    meter.spend(WORK.KEY + 2 * WORK.CELL * (bytes + this.#size));
   }
 
   /** Whether any part of the text matches. The text is valid UTF-8. */

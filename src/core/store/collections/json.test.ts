@@ -199,6 +199,13 @@ describe('limits:', () => {
     expect(get(replica, 'd', '$[?(@=~"((){99}){99}")]')).toContain('more than 4096 parts');
     expect(get(replica, 'd', '$[?(@=~"^(a*)*b")]')).toBe('[]');
   });
+
+  test('a regular expression that is refused counts its work', () => {
+    const replica = holding(`["${'a'.repeat(16_000)}"]`);
+    const before = replica.state.budget.spent;
+    expect(get(replica, 'd', '$[?(@=~@)]')).toContain('more than 4096 parts');
+    expect(replica.state.budget.spent - before).toBeGreaterThan(100 * 16_000);
+  });
 });
 
 test('a large document gives the same state in many slices as in one', () => {

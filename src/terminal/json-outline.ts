@@ -7,6 +7,15 @@
 const INDENT_MAX = 30;
 const WORD = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
 
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Strings, literals, marks, and empty objects and arrays. */
 export const jsonWords = (text: string): string[] => text.match(WORD) ?? [];
 

@@ -133,3 +133,10 @@ test('a JSON document is indented for a person, and unchanged in a pipe', async 
   const { text: shown } = await new Console(connector).run('JSON.GET j');
   expect(shown).toBe('{\n  "id": 9007199254740993,\n  "tags": [\n    "a\\u{9b}"\n  ]\n}');
 });
+
+test('a reply of JSON.GET that is no JSON, or is long, is shown as any string', async () => {
+  await connector.client.call(['JSON.SET', 'j', '$', `{"a":[1],"b":[${'0,'.repeat(140_000)}0]}`]);
+  const shown = async (line: string) => (await new Console(connector).run(line)).text;
+  expect(await shown('JSON.GET j NEWLINE ] .a')).toBe('[]1]]');
+  expect(await shown('JSON.GET j .b')).toMatch(/^\[0,0,0,/);
+});

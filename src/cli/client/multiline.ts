@@ -7,6 +7,7 @@
  */
 
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { isJson } from '../../terminal/json-outline.ts';
 import type { ByteString } from '../../terminal/quoting.ts';
 import type { ValueSource } from './arguments.ts';
 import { commandNamed } from './commands/table.ts';
@@ -77,13 +78,4 @@ export class Multiline {
 function depthOf(line: ByteString): number {
   const bare = line.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '');
   return bare.split(/[{[]/).length - bare.split(/[}\]]/).length;
-}
-
-function isJson(text: ByteString): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

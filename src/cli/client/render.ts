@@ -10,7 +10,7 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
 import { jsonField } from '../../client/json-field.ts';
-import { indentedTokens, jsonWords } from '../../terminal/json-outline.ts';
+import { indentedTokens, isJson, jsonWords } from '../../terminal/json-outline.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { hanging, leavesOf, nestedJson, nestedLines } from './nested.ts';
 import {
@@ -48,14 +48,21 @@ export function shownLines(reply: Reply): string[] {
   if (reply.kind === 'text') return nestedLines(reply.text);
   if (reply.kind === 'message') return [`${printable(reply.channel)}\t${printable(reply.value)}`];
   if (reply.kind === 'result' && reply.isJson && reply.value !== null)
-    return jsonLines(reply.value);
+    return jsonLines(reply.value) ?? [lineOf(reply)];
   if (reply.kind !== 'list') return [lineOf(reply)];
   if (reply.items.length === 0) return [EMPTY_TEXT];
   return reply.items.flatMap((item, at) => hanging(`${at + 1}) `, shownLines(item.reply)));
 }
 
-function jsonLines(value: Uint8Array): string[] {
-  const tokens = indentedTokens(jsonWords(Buffer.from(value).toString()));
+/** Indenting makes a text up to 60 times as long, and a node does it for the dashboard's console. */
+const INDENTED_BYTES_MAX = 256 * 1024;
+
+/** Null: the text is long, or the options of JSON.GET have put other characters than blanks into it. */
+function jsonLines(value: Uint8Array): string[] | null {
+  if (value.length > INDENTED_BYTES_MAX) return null;
+  const json = Buffer.from(value).toString();
+  if (!isJson(json)) return null;
+  const tokens = indentedTokens(jsonWords(json));
   return linesOfText(tokens.map(({ text }) => text).join('')).map(escapeControls);
 }
 

@@ -135,6 +135,10 @@ test('a document is replaced only at its revision, and bad text changes nothing'
     412, 400, 400,
   ]);
   expect(await client.call(['TTL', 'j'])).toBeGreaterThan(0);
-  expect(await put(revision, '1')).toBe(200);
+  expect(await put(revision, '1e999', '&ttlMs=1')).toBe(400);
+  expect(await put(revision, `[${'1,'.repeat(50_000)}1]`)).toBe(200);
   expect(await client.call(['TTL', 'j'])).toBe(-1);
+  // One request has changed both the text and the expiry.
+  const later = (await fetch(url)).headers.get('etag')!;
+  expect(JSON.parse(later) - JSON.parse(revision)).toBe(1);
 });

@@ -285,7 +285,16 @@ async function fullStore(machines: Machines): Promise<void> {
 }
 
 async function crowdedHome(machines: Machines): Promise<void> {
-  machines.start(14, ['--groups', '3', '--spread-prefixes', 'cache:', '--quota', '16MiB']);
+  machines.start(14, [
+    '--groups',
+    '3',
+    '--spread-prefixes',
+    'cache:',
+    '--quota',
+    '16MiB',
+    '--replicas',
+    '1',
+  ]);
   await untilReady([14]);
   for (const key of ['job:1', 'job:2'])
     await output([LAUNCHER, 'client', addressOf(14), 'SETRANGE', key, '6000000', 'x']);

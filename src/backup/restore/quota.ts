@@ -40,10 +40,10 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
   if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
-  const isSpreadAnew =
+  const isSpreadAgain =
     groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
-  const mayNotFit = isSpreadAnew || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
+  const mayNotFit = isSpreadAgain || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
   return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);

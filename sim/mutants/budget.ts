@@ -29,7 +29,7 @@ export const BUDGET_MUTANTS = mutantsOf('cluster', [
     tier: 2,
     violates: ['LIVE'],
     note: 'a node sleeps although a job has paused',
-    edits: [{ file: 'src/node/tick.ts', find: ' || hasStoreWork(node)', replace: '' }],
+    edits: [{ file: 'src/node/housekeeping.ts', find: ' || hasStoreWork(node)', replace: '' }],
   },
   {
     id: 'B4',

@@ -14,7 +14,7 @@ interface OwnedByTurn {
   firstGroup: number;
   /** The stores have ended a long slice, so the next turn runs no job (apply.ts). */
   mustStoresRest: boolean;
-  /** The earliest timer that housekeeping serves, as of the end of the last turn (tick.ts). */
+  /** The earliest timer that housekeeping serves, as of the end of the last turn (housekeeping.ts). */
   timersAt: number;
 }
 

@@ -17,7 +17,7 @@ import { moveEntries, takeReads } from './entries/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
-import { beginHousekeeping, checkGrowth, planHousekeeping } from './housekeeping.ts';
+import { beginHousekeeping, checkGrowth, planHousekeeping, tickMachines } from './housekeeping.ts';
 import { takeInputs } from './inputs.ts';
 import { transferIfDiskShort } from './leadership/short-disk.ts';
 import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
@@ -47,7 +47,6 @@ import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
-import { tickMachines } from './tick.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
 

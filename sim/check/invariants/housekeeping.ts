@@ -10,10 +10,13 @@
 import { NEVER } from '../../../src/base/units.ts';
 import { CATALOG_GROUP } from '../../../src/core/types.ts';
 import { findGroup } from '../../../src/node/common.ts';
-import { areGroupsSteady, isNodeSteady } from '../../../src/node/housekeeping.ts';
+import {
+  areGroupsSteady,
+  isNodeSteady,
+  unsteadyTimersDeadline,
+} from '../../../src/node/housekeeping.ts';
 import { isPubSubUnused } from '../../../src/node/pubsub/step.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { unsteadyTimersDeadline } from '../../../src/node/tick.ts';
 import { areWaitersIdle } from '../../../src/node/waiters/step.ts';
 import { isWatchIdle } from '../../../src/node/watch/step.ts';
 import { violate } from '../online/violate.ts';

@@ -24,10 +24,10 @@ import {
   outlastsSilence,
 } from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
 /** The group may also wait for the memory that the read of another group takes. */

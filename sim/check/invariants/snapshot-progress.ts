@@ -11,8 +11,8 @@
  */
 import type { Save, SnapshotFile, TempFile, Transfer } from '../../../src/core/snapshots/work.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
 export class SnapshotProgressCheck {

@@ -17,8 +17,8 @@ import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { liveKeys } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
 /** A slice copies or hashes one entry, one value or one result, at most this often. */

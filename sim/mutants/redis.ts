@@ -133,7 +133,7 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/node/clients/retry-words.ts',
-        find: 'connection.slots.possibleWrites === 0 && ',
+        find: 'connection.slots.possibleWrites === 0 &&',
         replace: '',
       },
     ],

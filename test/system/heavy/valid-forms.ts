@@ -41,6 +41,7 @@ const CORRECTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(ETCDAUTH ADDUSER) default/, '$1 heavy'],
   [/^MEMBER FORGET id store/, `$&=${'1'.repeat(32)}`],
   [/^AUDIT NOTE kind/, '$&=users'],
+  [/^REDELIVER \S+ tickets$/, `$&=${'1'.repeat(16)}`],
   [/^(EVICTION GET) .*/, '$1 maxmemory'],
   [/^(SETTINGS GET) .*/, '$1 cluster-name'],
   // These take only a few settings.

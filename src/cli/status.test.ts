@@ -8,7 +8,7 @@ import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { coloured, tableText } from '../terminal/output.ts';
 import * as healthcheck from './healthcheck.ts';
 import { newProgram, runProgram } from './program.ts';
-import { levelNote, type NodeStatus, statusText } from './status.ts';
+import { levelNote, type NodeStatus, releasesNote, statusText } from './status.ts';
 
 const servers: http.Server[] = [];
 afterEach(() => {
@@ -95,6 +95,7 @@ const UP: NodeStatus = {
   keys: 3,
   bytes: 400,
   fill: 0.29,
+  version: '0.7.0',
   featureLevel: FEATURE_LEVEL_MAX,
   notes: [],
 };
@@ -110,6 +111,7 @@ const DOWN: NodeStatus = {
   keys: null,
   bytes: null,
   fill: null,
+  version: null,
   featureLevel: null,
   notes: ['connect ECONNREFUSED'],
 };
@@ -132,14 +134,22 @@ test('only a cluster below the newest feature level gets advice', () => {
   expect([levelNote([UP, { ...UP, featureLevel: 3 }]), levelNote([DOWN])]).toEqual([null, null]);
 });
 
+test('a cluster that runs two releases gets a note, and a silent node does not count', () => {
+  const older = { ...UP, address: '127.0.0.1:9003', version: '0.1.0' };
+  expect(releasesNote([UP, DOWN, older])).toContain(
+    '0.7.0 on 127.0.0.1:9001; 0.1.0 on 127.0.0.1:9003.',
+  );
+  expect(releasesNote([UP, DOWN, UP])).toBeNull();
+});
+
 describe('printing', () => {
   test('a table has a header, and colours only on a terminal', () => {
     const lines = statusText([UP, DOWN], 'table', {}).split('\n');
     expect(lines[0]).toMatch(
-      /^HTTP +STATE +ROLE +TERM +COMMIT +APPLIED +KEYS +BYTES +FILL +NOTES$/,
+      /^HTTP +STATE +ROLE +TERM +COMMIT +APPLIED +KEYS +BYTES +FILL +VERSION +NOTES$/,
     );
-    expect(lines[1]).toMatch(/^127.0.0.1:9001 +ready +leader +2 +10 +9 +3 +400 +29 % +-$/);
-    expect(lines[2]).toMatch(/^127.0.0.1:9002 +unreachable( +-){7} +connect ECONNREFUSED$/);
+    expect(lines[1]).toMatch(/^127.0.0.1:9001 +ready +leader +2 +10 +9 +3 +400 +29 % +0\.7\.0 +-$/);
+    expect(lines[2]).toMatch(/^127.0.0.1:9002 +unreachable( +-){8} +connect ECONNREFUSED$/);
   });
 
   test('raw is cells between tabs', () => {

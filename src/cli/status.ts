@@ -68,6 +68,8 @@ export interface NodeStatus {
   readonly etcdKeys?: number;
   /** The pinned data of its fullest group, as a share of the limit. */
   readonly fill: number | null;
+  /** The release that it runs. */
+  readonly version: string | null;
   readonly featureLevel: number | null;
   /** The id of its cluster. Missing: it has none yet, or has not told it. */
   readonly cluster?: string;
@@ -84,7 +86,7 @@ export interface NodeStatus {
 export function register(program: Command): void {
   withNodeFlags(program.command('status'))
     .argument('[addresses...]', "the nodes' client addresses or HTTP addresses", moreAddresses)
-    .description("show each member's readiness, role and progress")
+    .description("show each member's readiness, role, progress and release")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
     .action(async (_, flags: StatusFlags, command: Command) => {
@@ -112,6 +114,8 @@ export function register(program: Command): void {
       }
       const etcdKeys = Math.max(0, ...nodes.map((node) => node.etcdKeys ?? 0));
       if (etcdKeys > 0) process.stderr.write(`note: keys in etcd's API: ${etcdKeys}\n`);
+      const releases = releasesNote([...nodes, ...others]);
+      if (releases !== null) process.stderr.write(`note: ${releases}\n`);
       const note = levelNote(nodes);
       if (note !== null) process.stderr.write(`note: ${withTarget(note)}\n`);
       process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
@@ -154,6 +158,7 @@ async function statusOf(
   const page = isFenced ? await httpGet(address, '/api/v1/status', timeoutMs, access) : '';
   const { standby } = (typeof page === 'string' ? null : fieldsIn(page.body)) ?? {};
   const cluster = clusterIn(health);
+  const { version } = (typeof health === 'string' ? null : fieldsIn(health.body)) ?? {};
   const status: NodeStatus = {
     address: addressText(address),
     node: numberIn(health, 'node'),
@@ -167,6 +172,7 @@ async function statusOf(
     bytes: reading(text, 'apex_store_bytes'),
     ...(etcdKeys ? { etcdKeys } : {}),
     fill: fillIn(text),
+    version: typeof version === 'string' ? version : null,
     featureLevel: numberIn(config, 'featureLevel'),
     ...(cluster === null ? {} : { cluster }),
     ...(clusterName ? { clusterName: `${clusterName}` } : {}),
@@ -193,6 +199,16 @@ function numberIn(page: HttpResponse | string, name: string): number | null {
   if (typeof page === 'string') return null;
   const digits = new RegExp(`"${name}": ?(\\d+)`).exec(page.body)?.[1];
   return digits === undefined ? null : Number(digits);
+}
+
+/** Names the nodes of each release. Null: all that have answered run the same one. */
+export function releasesNote(nodes: readonly NodeStatus[]): string | null {
+  const known = nodes.filter(({ version }) => version !== null);
+  const lists = [...Map.groupBy(known, ({ version }) => version)].map(
+    ([version, all]) => `${version} on ${all.map(({ address }) => address).join(', ')}`,
+  );
+  if (lists.length < 2) return null;
+  return `the nodes run different releases: ${lists.join('; ')}. Upgrade the older nodes, one at a time`;
 }
 
 /** Advice for a cluster that stays below the level of this version. */
@@ -235,11 +251,12 @@ export function statusText(
 ): string {
   const isSplit = form === 'table' && nodes.some((node) => 'groups' in node);
   const rows = nodes.map(isSplit ? groupCellsOf : cellsOf);
-  // Scripts count the fields of the raw form, so only the table has the fill.
+  // Scripts count the fields of the raw form, so only the table has the fill and the version.
   if (form !== 'table') return textIn(form, { columns: COLUMNS, rows, items: nodes }, stream);
-  const columns = (isSplit ? GROUP_COLUMNS : COLUMNS).toSpliced(-1, 0, column('FILL', true));
-  const filled = nodes.map(({ fill }, at) =>
-    rows[at]!.toSpliced(-1, 0, fill === null ? '-' : fillText(fill)),
+  const added = [column('FILL', true), column('VERSION')];
+  const columns = (isSplit ? GROUP_COLUMNS : COLUMNS).toSpliced(-1, 0, ...added);
+  const filled = nodes.map(({ fill, version }, at) =>
+    rows[at]!.toSpliced(-1, 0, fill === null ? '-' : fillText(fill), version ?? '-'),
   );
   return textIn(form, { columns, rows: filled, items: nodes }, stream);
 }

@@ -56,10 +56,9 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<Visited
   if (median) judgeClock(to, node, { ...median, aheadMs: -median.aheadMs }, "the members' median");
   const before = to.findings.length;
   for (const { name, health } of answered) {
-    const { version, membership } = health.fields;
-    if (version === VERSION && membership !== undefined) continue;
-    const theirs = version === VERSION ? 'an older build' : `${version}`;
-    to.find('VERSIONS_DIFFER', node, `this is ${VERSION}, but ${name} runs ${theirs}`);
+    const { version } = health.fields;
+    if (version === VERSION) continue;
+    to.find('VERSIONS_DIFFER', node, `this is ${VERSION}, but ${name} runs ${version}`);
   }
   const teller = answered.find(({ settings }) => settings);
   const { featureLevel, quota, groups = 1, replicas = 1 } = teller?.settings ?? {};

@@ -87,6 +87,7 @@ function rowOf(member: NodeView, address: string, view: ClusterView): NodeStatus
     keys: figures?.keys ?? null,
     bytes: figures?.bytes ?? null,
     fill: figures?.fill ?? null,
+    version: figures?.version ?? null,
     featureLevel: null,
     ...(figures !== null && withKeys.length > 0 ? placed : {}),
     notes: [`node ${node}, as node ${view.self} sees it`, ...troublesOf(member, view)],

@@ -8,6 +8,7 @@ import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
+import { memberLevels } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
 import type { AdminView } from './view.ts';
 
@@ -44,6 +45,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     isCutOff: isCutOff(node),
     leaderSilenceMs: node.leaderContactAt === null ? null : node.now - node.leaderContactAt,
     incompleteness: () => incompletenessAt(node),
+    memberLevels: () => memberLevels(node),
     arePeersProtected: () => node.ports.access.arePeersProtected(),
     process: () => node.ports.processFacts?.() ?? null,
     wallMs: node.wall,

@@ -9,7 +9,7 @@
  * 4. From level 4 on, a command of a higher level is unknown, as it is to a version without it.
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
-import { NOBODY } from '../../base/units.ts';
+import { NOBODY, type NodeId } from '../../base/units.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
@@ -25,7 +25,7 @@ import { allMembers, sameMember } from '../../core/members.ts';
 import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
-import { isCommandList, type Member, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { ReplicationView } from './view.ts';
@@ -57,6 +57,20 @@ export function levelSetBy(entry: Uint8Array): number {
 /** Null: the member has sent no frame since this node started. */
 export function levelKnownBy(node: ReplicationView, member: Member): number | null {
   return sameMember(member, node.self!) ? FEATURE_LEVEL_MAX : node.levels.of(member);
+}
+
+/**
+ * The highest level that each member knows, by ascending id. Members that run different releases
+ * differ here. One that has sent no frame since this node started is left out.
+ */
+export function memberLevels(node: ReplicationView): [member: NodeId, level: number][] {
+  const catalog = node.routes[CATALOG_GROUP]?.replica;
+  if (!catalog) return [];
+  const members = allMembers(currentConfiguration(catalog.raft)).toSorted((a, b) => a.id - b.id);
+  return members.flatMap((member) => {
+    const level = levelKnownBy(node, member);
+    return level === null ? [] : [[member.id, level]];
+  });
 }
 
 /** Why the group may not go to `level` now, or null. */

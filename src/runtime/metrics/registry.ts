@@ -20,6 +20,7 @@ import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
 import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
+import { memberLevels } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { StatusSources } from '../api/status.ts';
 import { catalogOf, fillingGroups, settingsOf } from '../groups/catalog.ts';
@@ -442,6 +443,16 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
     'apex_build_info',
     'The versions of APEX-KV and Node.js, as labels. The value is always 1.',
     () => [{ labels: { version, runtime: `node ${process.version}` }, value: 1 }],
+  );
+  gauge(
+    'apex_feature_level',
+    "The cluster's feature level, or 0 while this node does not know it.",
+    () => settingsOf(node)?.featureLevel ?? 0,
+  );
+  gauge(
+    'apex_member_feature_level_max',
+    'The highest feature level that the member knows. It differs among members that run different releases.',
+    () => memberLevels(node).map(([member, value]) => ({ labels: { member }, value })),
   );
   gauge(
     'apex_port_info',

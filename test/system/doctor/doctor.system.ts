@@ -231,7 +231,7 @@ async function halfUpgraded(machines: Machines): Promise<void> {
   await expect(
     [LAUNCHER, 'doctor', 'machine', ...flags, '--join', addressOf(5)],
     [
-      ['VERSIONS_DIFFER', 7, /10\.0\.0\.15:7001 runs an older build/],
+      ['VERSIONS_DIFFER', 7, /10\.0\.0\.15:7001 runs 0\.1\.0/],
       ['LEVEL_LOW', null, /joining needs 4/],
     ],
   );

@@ -114,6 +114,8 @@ export interface ServerStatus {
   readonly leaderSilenceMs: number | null;
   /** Why a copy of the databases would lack keys, or `no`. Null: this node lacks a group, and cannot tell. */
   readonly incompleteness: () => string | null;
+  /** The highest feature level that each member knows, as far as this node has heard. */
+  readonly memberLevels: () => readonly (readonly [member: number, level: number])[];
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;
   /** It asks a port too. Null: the node is simulated. */
@@ -182,6 +184,7 @@ export const NO_SERVER: Server = {
     isCutOff: true,
     leaderSilenceMs: null,
     incompleteness: () => null,
+    memberLevels: () => [],
     arePeersProtected: () => true,
     process: () => null,
     wallMs: 0,

@@ -4,10 +4,12 @@ import {
   firstDifference,
   TRANSCRIPT_COMMANDS,
 } from '../../../../src/cli/client/testing/transcript.ts';
+import { addressText } from '../../../../src/client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../../../../src/core/capabilities.ts';
 import { textOf } from '../../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
-import { CURRENT } from '../../harness/node-process.ts';
+import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
+import { run } from '../../harness/programs.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { demandContents } from '../contents.ts';
@@ -70,10 +72,12 @@ export const upgrade = (release: Release): Scenario => ({
     const [second, third] = cluster.others(NEW_NODE) as [number, number];
     await demandMixedService(stage, release, [second, third]);
     const refusal = await demandMixedService(stage, release, [NEW_NODE]);
+    await demandReleasesShown(cluster, release, [second, third]);
     await restartEach(stage, [second]);
     await demandMixedService(stage, release, [NEW_NODE, second]);
     await restartEach(stage, [third]);
     await demandLevel(cluster, third, release.featureLevel);
+    await demandReleasesShown(cluster, release, []);
     load.work();
     await raiseLevel(cluster, release.featureLevel);
     await writeLevel4(cluster);
@@ -137,6 +141,29 @@ async function demandMixedService(
     return true;
   });
   return refusal;
+}
+
+/** INFO and `kv status` at a new node tell which members still run the release. */
+async function demandReleasesShown(
+  cluster: Cluster,
+  release: Release,
+  older: readonly number[],
+): Promise<void> {
+  const levels = cluster.ids.map((id) => [
+    id,
+    older.includes(id) ? release.featureLevel : FEATURE_LEVEL_MAX,
+  ]);
+  const fields = `apex_member_levels:${levels.map(([id, level]) => `node${id}=${level}`)}\r\napex_releases_differ:${Math.sign(older.length)}`;
+  const connection = connect(cluster.address(NEW_NODE));
+  await until(`INFO with ${fields}`, WITHIN_MS, async () =>
+    textOf(await connection.call('INFO', 'server'))!.includes(fields),
+  ).finally(() => connection.close());
+  const addresses = cluster.ids.map((id) => addressText(cluster.address(id)));
+  const { stderr } = await run([LAUNCHER, 'status', ...addresses]);
+  demand(
+    /different releases: .*0\.1\.0 on/.test(stderr) === older.length > 0,
+    `kv status said: ${stderr}`,
+  );
 }
 
 /** A leader records the origins of forwarded Redis writes. All members must apply them alike. */

@@ -54,6 +54,7 @@ function sectionsOf(
   const level = certainLevel(server);
   const { storeBytes, peakBytes } = status;
   const incomplete = status.incompleteness();
+  const levels = status.memberLevels();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
   const Modules = moduleLines(server.offeredLevel());
@@ -70,6 +71,8 @@ function sectionsOf(
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
       apex_feature_level: level,
+      apex_member_levels: levels.map(([member, known]) => `node${member}=${known}`).join(','),
+      apex_releases_differ: Number(levels.some(([, known]) => known !== FEATURE_LEVEL_MAX)),
       apex_users_revision: status.usersRevision,
       apex_revocations_revision: status.revocationsRevision,
       apex_peers_protected: Number(status.arePeersProtected()),

@@ -7,6 +7,7 @@ import { presentClients, setVersion } from '../scripts/package/clients.ts';
 import { releaseNotes } from '../scripts/package/notes.ts';
 import { billOfMaterials, partsOf } from '../scripts/package/parts.ts';
 import { temporaryFolder } from '../scripts/package/run.ts';
+import { VERSION } from '../src/cli/version.ts';
 
 const CHANGELOG =
   '# Changelog\n\n## [Unreleased]\n\n- next\n\n## [1.0.0] - 2026-01-02\n\n### Added\n';
@@ -15,6 +16,19 @@ test("the notes are the version's section, or else the unreleased changes", () =
   expect(releaseNotes(CHANGELOG, '1.0.0')).toBe('# APEX-KV 1.0.0\n\n## Added\n');
   expect(releaseNotes(CHANGELOG, '1.1.0')).toBe('# APEX-KV 1.1.0\n\n- next\n');
   expect(releaseNotes(CHANGELOG.replace('- next', ''), '1.1.0')).toBeNull();
+});
+
+test('the changelog has a section for this version', () => {
+  expect(readFileSync('CHANGELOG.md', 'utf8')).toContain(`\n## [${VERSION}] - `);
+});
+
+test.each([
+  'clients/js/package.json',
+  'clients/python/pyproject.toml',
+  'clients/rust/Cargo.toml',
+  'deploy/helm/apex-kv/Chart.yaml',
+])('%s has the version of the server', (path) => {
+  expect(/^ *"?version"? ?[:=] "?([\d.]+)/m.exec(readFileSync(path, 'utf8'))?.[1]).toBe(VERSION);
 });
 
 test('the bill of materials has each part once, with the locked version of every dependency', () => {

@@ -150,9 +150,9 @@ const FIRST_LEVELS = {
 
   /** Standbys, archives and restores check that two copies of the data have the same history, also where the log was compacted. */
   lineage: 7,
-  /** [An older copy of a volume](runbooks.md#a-volume-was-put-back) is noticed also after an election. */
+  /** An older copy of a volume is noticed also after an election. */
   setBackReports: 7,
-  /** [Redis and etcd move into one cluster](../migrate/from-etcd.md#redis-and-etcd-together) in either order. */
+  /** Redis and etcd move into one cluster in either order. */
   movesByApi: 7,
   /** A standby needs no more quota than its source. */
   standbyMargin: 7,
@@ -162,19 +162,19 @@ const FIRST_LEVELS = {
   valkeyRules: 7,
   /** Followers replay the effects of scripts instead of running their Lua. */
   scriptEffects: 7,
-  /** [JSON documents](../develop/json.md), and rights for commands with a dot in their names. */
+  /** JSON documents, and rights for commands with a dot in their names. */
   json: 7,
   /** The setting `outage-reply`. */
   outageReply: 7,
-  /** At a full quota, [the writes that follow a pop](../develop/queues.md#a-full-quota) may use half of the margin. */
+  /** At a full quota, the writes that follow a pop may use half of the margin. */
   marginAfterPop: 7,
   /** The scripts that only EVAL has loaded take little room from keys. */
   fewQueuedScripts: 7,
-  /** [Bloom filters](../reference/data-types.md#bloom-filters), and the modules in MODULE LIST and INFO. */
+  /** Bloom filters, and the modules in MODULE LIST and INFO. */
   bloomFilters: 7,
-  /** [Popped elements come back](../develop/queues.md#redelivery) if their reply does not reach the client. */
+  /** Popped elements come back if their reply does not reach the client. */
   redelivery: 7,
-  /** A cluster can form with [a home group](../concepts/groups.md#the-home-group). */
+  /** A cluster can form with a home group. */
   homeGroup: 7,
 };
 

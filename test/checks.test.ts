@@ -10,7 +10,6 @@ import { stageOf, wordsOf } from '../scripts/checks/stages.ts';
 
 /** These programs build, generate or start something, and check nothing. */
 const TOOLS = [
-  'scripts/charts.ts',
   'scripts/commands.ts',
   'scripts/pack.mjs',
   'scripts/start.mjs',

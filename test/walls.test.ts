@@ -24,7 +24,7 @@ const validTree: Readonly<Record<string, string>> = {
   'native/addon.ts': empty,
   'clients/js/client.js': empty,
   'clients/conformance/script.ts': "import '../js/client.js';\nimport '../../src/base/bits.ts';\n",
-  'scripts/charts.ts': empty,
+  'scripts/commands.ts': empty,
   'test/system/cluster.ts': empty,
   'ui/files.ts': empty,
   'src/runtime/testing/journal.ts': empty,
@@ -141,7 +141,11 @@ const violations: readonly (readonly [string, string, string])[] = [
   ['faults-stay-in-the-test-server', 'src/cli/serve.ts', "import '../test-server/server.ts';"],
   ['product-stands-alone', 'src/runtime/page.ts', "import '../../ui/files.ts';"],
   ['product-stands-alone', 'src/cli/prompt.test.ts', "import '../../test/system/cluster.ts';"],
-  ['simulator-stands-on-the-product', 'sim/cli/docs.test.ts', "import '../../scripts/charts.ts';"],
+  [
+    'simulator-stands-on-the-product',
+    'sim/cli/docs.test.ts',
+    "import '../../scripts/commands.ts';",
+  ],
   [
     'clients-know-no-cluster',
     'clients/conformance/run.ts',

@@ -1,4 +1,4 @@
-/** Lists the states and transitions (arrows) of a chart, for drawing and checking. */
+/** Lists the states and transitions (arrows) of a chart, for its checkers. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 
 export interface Arrow {
@@ -6,8 +6,6 @@ export interface Arrow {
   readonly source: string;
   readonly event: string;
   readonly target: string;
-  /** The cause of the transition, for the docs. */
-  readonly reason: string;
 }
 
 /** Every state of the chart, parents before their children, as written. */
@@ -22,12 +20,11 @@ export const pathOfState = (state: AnyStateNode): string => state.path.join('.')
 /** Every arrow of the chart, in the order of their states. */
 export function arrowsOf(chart: AnyStateMachine): readonly Arrow[] {
   return statesOf(chart).flatMap((state) =>
-    [...state.transitions.values()].flat().flatMap(({ eventType, target, description }) =>
+    [...state.transitions.values()].flat().flatMap(({ eventType, target }) =>
       (target ?? []).map((reached) => ({
         source: pathOfState(state),
         event: eventType,
         target: pathOfState(reached),
-        reason: description ?? '',
       })),
     ),
   );

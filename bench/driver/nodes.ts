@@ -34,7 +34,7 @@ export interface NodesOptions extends Pick<Contestant, 'fill'> {
   /** The load goes to a follower, and not to the leader. */
   readonly isAtFollower?: boolean;
   /**
-   * The nodes run their own warm-up (ADR 0114), and get so many seconds for it after their start. Without
+   * The nodes run their own warm-up (ADR 0059), and get so many seconds for it after their start. Without
    * this they have none, because they would run it during the turns of other contestants.
    */
   readonly warmUpSeconds?: number | undefined;

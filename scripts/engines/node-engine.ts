@@ -2,7 +2,7 @@
  * Node of any version as an engine, in a separate process.
  *
  * Node 24 is installed from npm into a temporary folder, because the project itself has only one
- * Node (docs/internals/adr/0001-toolchain.md).
+ * Node (docs/internals/adr/0019-packages.md).
  */
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

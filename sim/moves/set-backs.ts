@@ -1,4 +1,4 @@
-/** Puts the clusters of one leg back to earlier copies of their disks (ADR 0104). */
+/** Puts the clusters of one leg back to earlier copies of their disks (ADR 0076). */
 import type { Copy, Site } from './site.ts';
 import type { Pair } from './tool.ts';
 

@@ -143,7 +143,7 @@ export class Site {
 
   /**
    * A new leader appends its no-op. The first `undated` entries of its term repeat the previous stamp. Below
-   * level 7 only the no-op does, because nothing tells later ones apart there (ADR 0104).
+   * level 7 only the no-op does, because nothing tells later ones apart there (ADR 0076).
    */
   elect(group: number, undated: number): void {
     this.#undated[group] = this.#featureLevel >= SINCE.lineage ? undated : Math.min(undated, 1);

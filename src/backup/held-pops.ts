@@ -1,4 +1,4 @@
-/** What a restore and an export do with the held pops of a copy (ADR 0116): they put the elements back. */
+/** What a restore and an export do with the held pops of a copy (ADR 0033): they put the elements back. */
 import { concatBytes } from '../base/bytes.ts';
 import type { GroupId, LogIndex } from '../base/units.ts';
 import { encodeCommand } from '../core/command.ts';

@@ -1,4 +1,4 @@
-/** A backup that holds less than what was acknowledged says so, and needs a flag (ADR 0106). */
+/** A backup that holds less than what was acknowledged says so, and needs a flag (ADR 0035). */
 
 import {
   FOLLOW_RECORD,

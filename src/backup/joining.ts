@@ -1,5 +1,5 @@
 /**
- * Checks that the parts of a restore are of one history (ADR 0104).
+ * Checks that the parts of a restore are of one history (ADR 0076).
  *
  * An archiver stores only one. But its place may also have backups from `kv backup create` and from
  * `kv recover`, which are from before or after the cluster went back to an earlier state.

@@ -16,7 +16,7 @@ export interface Mark extends LogPosition {
   readonly stamp?: number;
 }
 
-/** An entry that has been read from a group's log. It names the history up to there (ADR 0104). */
+/** An entry that has been read from a group's log. It names the history up to there (ADR 0076). */
 export type ReadEntry = Pick<Mark, 'group' | 'index' | 'term' | 'stamp'> &
   Partial<Pick<Mark, 'time'>>;
 

@@ -1,4 +1,4 @@
-/** A tool that runs while a cluster of several groups goes back takes none of its later writes (ADR 0104). */
+/** A tool that runs while a cluster of several groups goes back takes none of its later writes (ADR 0076). */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { putAndGet } from '../runtime/testing/cluster.ts';

@@ -1,5 +1,5 @@
 /**
- * Holds back a running tool's new entries until every group has confirmed its history (ADR 0104).
+ * Holds back a running tool's new entries until every group has confirmed its history (ADR 0076).
  *
  * Each request for a log checks only its own group. After a cluster has gone back, a group that lost
  * nothing passes that check, and its later writes would join the lost writes of another group.

@@ -1,4 +1,4 @@
-/** An archive and a restore never join two histories of one cluster (ADR 0104). */
+/** An archive and a restore never join two histories of one cluster (ADR 0076). */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Archiver } from './archiving/archiver.ts';

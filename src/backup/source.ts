@@ -100,7 +100,7 @@ export class Source {
     return Object.keys(this.incomplete).length === this.groups;
   }
 
-  /** The API that has keys, and all of them, while a move fills the other one (ADR 0109). */
+  /** The API that has keys, and all of them, while a move fills the other one (ADR 0073). */
   get sparedApi(): keyof KeysByApi | null {
     if (!this.incomplete.some(Boolean)) return null;
     const isSpared = (api: keyof KeysByApi): boolean => {

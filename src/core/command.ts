@@ -36,7 +36,7 @@ export const COMMAND_FLAG = {
 export const LABEL_BYTES = 16;
 
 /**
- * From feature level 7 on, that key may instead ask the store to hold what a pop takes (ADR 0116):
+ * From feature level 7 on, that key may instead ask the store to hold what a pop takes (ADR 0033):
  *
  *    0  u32 node, u32 nonce, u64 number: the pop's ticket
  *   16  u64 number of an earlier ticket of this node and nonce, which it confirms, or 0

@@ -1,5 +1,5 @@
 /**
- * Tells whether a log still has an entry that a tool has read from it earlier (ADR 0104).
+ * Tells whether a log still has an entry that a tool has read from it earlier (ADR 0076).
  *
  * A cluster that is put back to a copy of its disks, or that loses its unsynced entries, gives the same
  * indexes and even the same terms to other entries. But it writes those at a later time. So an entry's

@@ -1,6 +1,6 @@
 /**
  * Prefixes such as `cache:`, whose keys are spread over the ring. All other keys stay together in
- * the home group (ADR 0117).
+ * the home group (ADR 0036).
  *
  * A prefix is literal. In the stored form no prefix starts with another, so a key has at most one.
  */

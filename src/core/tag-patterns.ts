@@ -1,5 +1,5 @@
 /**
- * Patterns such as `bull:*:`, which give a key a tag without braces (ADR 0040).
+ * Patterns such as `bull:*:`, which give a key a tag without braces (ADR 0036).
  *
  * 1. A pattern matches the start of a key. Each `*` takes as few bytes as it can, perhaps none.
  * 2. It sees only the bytes before the key's first `{`.

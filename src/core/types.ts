@@ -221,7 +221,7 @@ export const ETCD = 19;
 export const TABLES = 18;
 /** Only this group's catalog has the users and the members. */
 export const CATALOG_GROUP = 0 as GroupId;
-/** With `spread-prefixes` and several groups, it has all keys that are not spread (ADR 0117). */
+/** With `spread-prefixes` and several groups, it has all keys that are not spread (ADR 0036). */
 export const HOME_GROUP = 1 as GroupId;
 export const KEY_BYTES_MAX = 64 * 1024;
 /** The longest key that a record can hold. A script at feature level 4 can exceed KEY_BYTES_MAX. */

@@ -3,7 +3,7 @@
  * its groups.
  *
  * The state is one object, which node.ts builds. A folder takes it as the type in its view.ts, and so
- * can touch only these fields (ADR 0055):
+ * can touch only these fields (ADR 0052):
  *
  *   Owned        the fields that the folder declares and maintains
  *   other views  those of the earlier folders that it calls; each of them includes `CommonView`

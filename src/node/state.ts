@@ -1,6 +1,6 @@
 /**
  * The whole state of one node. Inside src/node, only the files that build the node and run the turn
- * see it. A folder has its own part of it, in its view.ts (ADR 0055).
+ * see it. A folder has its own part of it, in its view.ts (ADR 0052).
  */
 
 import type { NodeEvent } from './contract.ts';

@@ -1,5 +1,5 @@
 /**
- * The part of the reader port with which readers confirm reads among themselves (ADR 0056). This is
+ * The part of the reader port with which readers confirm reads among themselves (ADR 0041). This is
  * Raft's ReadIndex, and no clock decides whether a read is correct.
  *
  * 1. A reader sends and accepts frames only while its core's *mandate* stands, and only in the

@@ -1,6 +1,6 @@
 /**
  * The reader port. The reader answers a `ReadCommand` straight from the table, without a turn. It decides
- * nothing: the core says in advance for whom, and when, the table is the answer (ADR 0056).
+ * nothing: the core says in advance for whom, and when, the table is the answer (ADR 0041).
  *
  * 1. A *loan* hands a connection to the reader. It answers reads until it meets anything else. From
  *    that byte on the input is the core's again, as `received` events, and the loan is over. A `send`

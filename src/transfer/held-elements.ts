@@ -1,5 +1,5 @@
 /**
- * The elements of held pops (ADR 0116), by the key that they go back to. An export adds them to that
+ * The elements of held pops (ADR 0033), by the key that they go back to. An export adds them to that
  * key, because the nodes that could confirm them do not come along.
  */
 import { latin1 } from '../core/commands/arguments.ts';

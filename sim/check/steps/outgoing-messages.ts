@@ -54,7 +54,7 @@ function checkAppend({ raft, before }: Step, { entries, commitIndex, round }: Ap
   }
 }
 
-/** The leader derives log time from these readings (ADR 0010). */
+/** The leader derives log time from these readings (ADR 0039). */
 function checkClock({ raft }: Step, event: RaftEvent, wall: number): void {
   if (!('wall' in event) || wall === event.wall) return;
   violate('liveness', `node ${raft.config.self.id} reports time ${wall}, not ${event.wall}`);

@@ -1,4 +1,4 @@
-/** How an outage and an orderly stop look to Redis clients (ADR 0115). */
+/** How an outage and an orderly stop look to Redis clients (ADR 0033). */
 import { describe, expect, test } from 'vitest';
 import { INITIAL_NAMED } from '../../../src/core/named-settings.ts';
 import { type Knobs, startThree } from '../directed.ts';

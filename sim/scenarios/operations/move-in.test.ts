@@ -1,5 +1,5 @@
 /**
- * A move into one API closes only that API (ADR 0109). The reference store checks every entry on every
+ * A move into one API closes only that API (ADR 0073). The reference store checks every entry on every
  * replica.
  */
 import { expect, test } from 'vitest';

@@ -78,7 +78,7 @@ export class EtcdClients {
     for (const connection of connections) connection.disconnect();
   }
 
-  /** Log time pauses while a voter is gone and another's clock is behind (ADR 0010). */
+  /** Log time pauses while a voter is gone and another's clock is behind (ADR 0039). */
   #pauseMs(): number {
     const { cluster, reachable } = this.#scenario;
     const pauses = reachable.map((id) => {

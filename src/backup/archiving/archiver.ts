@@ -4,7 +4,7 @@
  * Five kinds of loop run side by side, so that none delays another: reading each group's log, asking
  * for its position, storing files, taking snapshots, and upkeep. A failure only repeats its own loop.
  *
- * An archive holds one history (ADR 0104). Each request names the last entry that was read, and the run
+ * An archive holds one history (ADR 0076). Each request names the last entry that was read, and the run
  * ends if the cluster no longer has it. The head records that, because the nodes may later be unable to tell.
  */
 

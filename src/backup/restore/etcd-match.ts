@@ -1,5 +1,5 @@
 /**
- * Restores those of etcd's keys that match a pattern into a cluster that serves (ADR 0109).
+ * Restores those of etcd's keys that match a pattern into a cluster that serves (ADR 0073).
  *
  * 1. A batch of keys is read, and then written in one Txn on the condition that none has changed. So
  *    the restore never overwrites a value that it has not seen, and a repeated Txn changes nothing.

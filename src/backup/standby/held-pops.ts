@@ -1,5 +1,5 @@
 /**
- * Keeps the held pops of one group of the source at the target (ADR 0116). The target's groups put
+ * Keeps the held pops of one group of the source at the target (ADR 0033). The target's groups put
  * their elements back when they open.
  *
  * Most pops are confirmed within their round, and are never sent.

@@ -1,5 +1,5 @@
 /**
- * Decides whether an importer may go on from its standby's position (ADR 0104).
+ * Decides whether an importer may go on from its standby's position (ADR 0076).
  *
  * 1. Every attempt asks the source about the stored marks. A mismatch ends the importer.
  * 2. A running attempt may meet a mismatch beyond those marks, in entries that it has not sent. So it only

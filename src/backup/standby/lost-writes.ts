@@ -4,7 +4,7 @@
  * The log may be gone, so revisions tell them. A key is lost if it is newer than the position at which
  * the standby opened. A removal is lost if the standby still has the key as the importer wrote it.
  *
- * That holds only for a group that still has the history which the standby copied (ADR 0104). Of any other
+ * That holds only for a group that still has the history which the standby copied (ADR 0076). Of any other
  * group every key counts as lost, and a key that it lacks is only *absent*: it may never have had it.
  */
 import { USERS_RECORD } from '../../core/access/record.ts';

@@ -1,4 +1,4 @@
-/** A standby whose source, or which itself, is put back to an earlier copy of its disk (ADR 0104). */
+/** A standby whose source, or which itself, is put back to an earlier copy of its disk (ADR 0076). */
 import { expect, test } from 'vitest';
 import { standbyOf } from '../../runtime/standby/own-view.ts';
 import { standbyTroubleOf } from '../../runtime/standby/view.ts';

@@ -1,5 +1,5 @@
 /**
- * Refuses `--join` on a directory that has formed a cluster of its own (ADR 0107).
+ * Refuses `--join` on a directory that has formed a cluster of its own (ADR 0006).
  *
  * Only a node that knows no other member is checked, and only an answer from another cluster stops
  * it. So a member with an outdated `--join` restarts, and so does a node whose seeds are down.

@@ -1,5 +1,5 @@
 /**
- * The rules that keep etcd's roles, and its switch for logins, in the record of users (ADR 0067).
+ * The rules that keep etcd's roles, and its switch for logins, in the record of users (ADR 0066).
  * Apply runs this code from feature level 6 on, so its results and errors are replicated.
  *
  *   %etcd-managed      etcd's API has created this user or role

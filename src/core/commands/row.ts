@@ -310,7 +310,7 @@ export interface Traits {
   readonly replaces: 'values' | 'timed-value' | 'fields' | null;
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
   readonly side: 'LEFT' | 'RIGHT' | null;
-  /** Only for a pop that has succeeded: where its elements go back to (ADR 0116). Replicated. */
+  /** Only for a pop that has succeeded: where its elements go back to (ADR 0033). Replicated. */
   readonly popEnd: ((args: Arguments) => PopEnd) | null;
   /**
    * Its change to the loaded scripts, which every group needs. It `pins` the source in word 2,

@@ -1,5 +1,5 @@
 /**
- * Names the author of each request that may leave a record in the audit trail (ADR 0070).
+ * Names the author of each request that may leave a record in the audit trail (ADR 0028).
  *
  * Only apply can tell whether a script flushes, so every script that may write has an author. That
  * one has no id, and is encoded once for each login.

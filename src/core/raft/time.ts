@@ -4,7 +4,7 @@
  * A stamp is max(previous stamp, lower median of the voters' wall clocks), so one bad clock never
  * decides. The leader reads its own clock directly. For another voter it takes the last reading of
  * this term and advances it by the monotonic clock. It does not use its wall clock for that,
- * because setting it would shift all readings (ADR 0010). Until a quorum's clocks are known, each
+ * because setting it would shift all readings (ADR 0039). Until a quorum's clocks are known, each
  * entry keeps the previous stamp, including the no-op.
  */
 

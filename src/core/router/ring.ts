@@ -9,7 +9,7 @@
  * 2. The owner is the group of the first point at or after the key's, wrapping at the end; of equal
  *    points the lower group's counts.
  * 3. With spread prefixes, rules 1 and 2 place only the keys that start with one. The home group has
- *    all other keys, and no point on the ring (ADR 0117).
+ *    all other keys, and no point on the ring (ADR 0036).
  * 4. Group count, vnodes, patterns and prefixes are settings, so every node and every client computes
  *    the same ring; nothing here may ever change for the same ones.
  *

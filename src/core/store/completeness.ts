@@ -1,5 +1,5 @@
 /**
- * Whether a group's state is complete: the one judgement of every tool that takes a copy (ADR 0106).
+ * Whether a group's state is complete: the one judgement of every tool that takes a copy (ADR 0035).
  *
  * It reads only replicated records, so a node, a snapshot and a replayed archive give the same answer.
  * It does not tell whether a replica is current. For that a tool asks the leader for a position.

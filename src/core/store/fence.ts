@@ -21,7 +21,7 @@ export interface Fence {
   /** These two are for the keys of the databases. */
   refusesWrites: boolean;
   holdsExpiry: boolean;
-  /** These two are the same for etcd's keys. A move into one API leaves the other open (ADR 0109). */
+  /** These two are the same for etcd's keys. A move into one API leaves the other open (ADR 0073). */
   refusesEtcdWrites: boolean;
   holdsEtcdLeases: boolean;
 }

@@ -1,5 +1,5 @@
 /**
- * Writes the audit trail: records in the group's catalog, a ring for each kind (ADR 0070).
+ * Writes the audit trail: records in the group's catalog, a ring for each kind (ADR 0028).
  *
  * 1. A running command notes its actions. When it has changed something and has an author, their
  *    records are stored under its revision. So an action and its record exist together or not at all.

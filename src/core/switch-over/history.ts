@@ -1,4 +1,4 @@
-/** Whether a source cluster still has the history that its standby has copied (ADR 0104). */
+/** Whether a source cluster still has the history that its standby has copied (ADR 0076). */
 import { type Evidence, type Verdict, verdictOn } from '../lineage.ts';
 import type { GroupFacts, Mark, Marks } from './marks.ts';
 

@@ -1,5 +1,5 @@
 /**
- * When the reader may confirm reads with other readers (ports/mandate.ts, ADR 0056).
+ * When the reader may confirm reads with other readers (ports/mandate.ts, ADR 0041).
  *
  * 1. A follower's mandate says that this node has voted in no later term. A leader's also says that
  *    its commit index covers all that any node has applied, so it needs the term's no-op.

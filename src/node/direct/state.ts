@@ -1,5 +1,5 @@
 /**
- * Direct reads: the core's side of the reader (ports/reader.ts, ADR 0056).
+ * Direct reads: the core's side of the reader (ports/reader.ts, ADR 0041).
  *
  * Theory of operation. The reader looks keys up in the store's table and answers by itself. That is
  * linearizable in two cases, and only the core can tell them:

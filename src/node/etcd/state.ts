@@ -1,5 +1,5 @@
 /**
- * etcd's services (docs/develop/etcd.md, ADR 0067). Their keys are a space of their own in group 0,
+ * etcd's services (docs/develop/etcd.md, ADR 0066). Their keys are a space of their own in group 0,
  * which every node has. So only writes leave the node.
  *
  *   calls → admission.ts → methods.ts ─┬─ requests.ts ─┬─ writes.ts → the leader → applied here

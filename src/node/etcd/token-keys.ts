@@ -1,5 +1,5 @@
 /**
- * The keys that sign tokens (ADR 0067). They are only in memory, so no disk or backup has them.
+ * The keys that sign tokens (ADR 0066). They are only in memory, so no disk or backup has them.
  *
  * 1. A node draws a key at its first login, and sends it to the members. It signs with that key for
  *    one lifetime of a token, and all nodes accept it for a second one.

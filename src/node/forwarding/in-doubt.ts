@@ -1,5 +1,5 @@
 /**
- * Lets a Redis client wait longer for a write whose leader was lost (ADR 0115).
+ * Lets a Redis client wait longer for a write whose leader was lost (ADR 0033).
  *
  * Without a quorum nobody can tell whether such a write will commit. No word that clients retry may be
  * used for it, and Celery and RQ exit on any other. The outcome is known soon after the next election.

@@ -1,5 +1,5 @@
 /**
- * Pub/sub's part of a turn (ADR 0031).
+ * Pub/sub's part of a turn (ADR 0037).
  *
  *   stores → fan-out.ts → outgoing.ts → connections             changes.ts: SUBSCRIBE and UNSUBSCRIBE
  *   subscribers.ts → count-sender.ts → a peer's remotes.ts      server.ts: what commands ask

@@ -1,5 +1,5 @@
 /**
- * Pops of the keys in `redeliver-prefixes` (ADR 0116). The store holds what such a pop has taken, until
+ * Pops of the keys in `redeliver-prefixes` (ADR 0033). The store holds what such a pop has taken, until
  * the client's node confirms or returns it, or the leader returns it because that node is silent.
  *
  *   tickets.ts → the store holds the pop → receipts.ts → settlements.ts → the store forgets or returns it

@@ -1,5 +1,5 @@
 /**
- * Chooses the link for heartbeats and their replies (ADR 0082).
+ * Chooses the link for heartbeats and their replies (ADR 0083).
  *
  * 1. Every heartbeat takes the main link, where it detects lost appends. If it may have to wait
  *    there, a second one takes the express link. Otherwise a round costs no further frame.

@@ -11,7 +11,7 @@
  *    by parsing and applying while the disk works.
  * 4. No read has arrived. The first read after a calm time can wait for one sync.
  *
- * The log gets the result as an ordinary completion (docs/internals/adr/0111-ways-to-sync.md).
+ * The log gets the result as an ordinary completion (docs/internals/adr/0021-fewer-bytes-and-paced-snapshots.md).
  */
 import type { DiskCompletion, DiskFile, DiskSubmission } from '../../core/disk.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';

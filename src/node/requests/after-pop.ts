@@ -1,6 +1,6 @@
 /**
  * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
- * them (ADR 0115). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
+ * them (ADR 0033). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
  * Producers must still be refused, or they would use the margin up.
  *
  * A write gets the flag AFTER_POP if it is small, comes from a worker's host, and runs no script. Also:

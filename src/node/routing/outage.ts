@@ -1,5 +1,5 @@
 /**
- * Follows the setting `outage-reply`, and notes when the node has started (ADR 0115).
+ * Follows the setting `outage-reply`, and notes when the node has started (ADR 0033).
  *
  * A restarted node applies its log only once it has found a leader, and the word matters most before
  * that. So it keeps the word of its last run, which its host has saved, until it has caught up.

@@ -1,5 +1,5 @@
 /**
- * Followers replay the effects of scripts instead of running their Lua (ADR 0112).
+ * Followers replay the effects of scripts instead of running their Lua (ADR 0029).
  *
  *   the leader applies an entry → its *record* travels with the next frame → a follower applies the entry
  *

@@ -3,7 +3,7 @@
  *
  * 1. Until then, the previous snapshot and the log after it stay in use. A lagging member applies
  *    the entries itself and computes its own hash. A wrong state that was sent out unchecked could
- *    soon be the majority's (docs/internals/adr/0005-state-hash.md).
+ *    soon be the majority's (docs/internals/adr/0004-repair.md).
  * 2. If no majority responds, for example because voters are down, the wait ends after a few hash
  *    checks. It does not end while a member disagrees. The log limit then refuses writers.
  */

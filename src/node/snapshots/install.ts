@@ -1,5 +1,5 @@
 /**
- * How a leader's snapshot replaces a replica's state, with memory for only one of them (ADR 0086).
+ * How a leader's snapshot replaces a replica's state, with memory for only one of them (ADR 0085).
  *
  *   received ─no job is paused─► freeing ─all is free─► loading ─► loaded ─► installed
  *

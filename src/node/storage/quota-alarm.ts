@@ -1,5 +1,5 @@
 /**
- * Whether a replica refuses writes for lack of quota (ADR 0107).
+ * Whether a replica refuses writes for lack of quota (ADR 0006).
  *
  * 1. The alarm begins with a refused write, and lasts until such a write would fit.
  * 2. One oversized write must not raise it for good. So it also ends after a minute without a

@@ -1,4 +1,4 @@
-/** The signature of a token for etcd's clients: HMAC-SHA256 under a node's random key (ADR 0067). */
+/** The signature of a token for etcd's clients: HMAC-SHA256 under a node's random key (ADR 0066). */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /** `secret` is in hexadecimal. */

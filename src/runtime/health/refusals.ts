@@ -1,5 +1,5 @@
 /**
- * Why a node refuses writes although it may be ready (ADR 0107). It stays ready, because reads, deletes
+ * Why a node refuses writes although it may be ready (ADR 0006). It stays ready, because reads, deletes
  * and the tools that end the refusal must reach it. The checks in health.ts cover the other causes,
  * such as a lost quorum.
  */

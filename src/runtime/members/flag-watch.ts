@@ -1,5 +1,5 @@
 /**
- * Warns if a node is not where its flags put it (ADR 0107). After the first start the data directory
+ * Warns if a node is not where its flags put it (ADR 0006). After the first start the data directory
  * decides the cluster, and the record of members decides the addresses.
  *
  * 1. Links show the cluster of each member. Other addresses in `--join` and `--peers` get an inquiry,

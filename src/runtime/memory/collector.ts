@@ -1,4 +1,4 @@
-/** How a node makes V8 and malloc give up memory, without a long pause (ADR 0086). */
+/** How a node makes V8 and malloc give up memory, without a long pause (ADR 0085). */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory } from 'node:vm';
 import type { Addon } from '../native/addon.ts';

@@ -1,5 +1,5 @@
 /**
- * Returns garbage and free memory to the kernel (ADR 0086).
+ * Returns garbage and free memory to the kernel (ADR 0085).
  *
  * An idle process may never collect, and malloc keeps the pages that a collection has freed. A node's
  * *spare* memory is what is resident, but holds neither its data nor its other buffers.

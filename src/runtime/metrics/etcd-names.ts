@@ -1,5 +1,5 @@
 /**
- * The series that etcd's standard alerts and dashboard read, under etcd's names (ADR 0067).
+ * The series that etcd's standard alerts and dashboard read, under etcd's names (ADR 0066).
  *
  * 1. They appear once the cluster has etcd's keys, or this node has had a call. Other clusters pay nothing.
  * 2. Raft's figures are those of group 0, which holds etcd's keys.

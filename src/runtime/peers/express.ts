@@ -1,5 +1,5 @@
 /**
- * A link's second connection, on which small frames do not wait behind large ones (ADR 0082).
+ * A link's second connection, on which small frames do not wait behind large ones (ADR 0083).
  *
  * 1. It is dialled only while the main connection's answer offers it, and uses TLS if that one does.
  *    An older node would take it for a sign that we have restarted.

@@ -1,5 +1,5 @@
 /**
- * Makes V8 compile the code of requests before clients need it (ADR 0114).
+ * Makes V8 compile the code of requests before clients need it (ADR 0059).
  *
  * 1. It begins when the node is ready, and runs a fixed load once.
  * 2. It works in short slices. A slice begins only if the process has had nothing else to do since the

@@ -1,4 +1,4 @@
-/** Refuses a copy of a cluster whose state is not complete (ADR 0106). core/store/completeness.ts judges that. */
+/** Refuses a copy of a cluster whose state is not complete (ADR 0035). core/store/completeness.ts judges that. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf } from '../../client/refusals.ts';
 import type { FollowRecord } from '../../core/commands/follow/phases.ts';

@@ -1,5 +1,5 @@
 /**
- * ETCDAUTH: the changes of etcd's Auth service, on the catalog's users (ADR 0067). A node sends it for
+ * ETCDAUTH: the changes of etcd's Auth service, on the catalog's users (ADR 0066). A node sends it for
  * a caller with etcd's role `root`, who need not be an admin. So apply keeps these limits itself:
  *
  * 1. No change grants a command, a channel or a Redis key.

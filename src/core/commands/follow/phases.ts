@@ -6,7 +6,7 @@
  * attempt has applied, and the position in the source. The store does not look into the position.
  * A seal's record counts its claims instead of changes.
  *
- * From feature level 7 on, a move from Redis or etcd closes only the keys of that API (ADR 0109).
+ * From feature level 7 on, a move from Redis or etcd closes only the keys of that API (ADR 0073).
  */
 
 import { asciiBytes } from '../../../base/text.ts';

@@ -1,4 +1,4 @@
-/** The catalog's record of the prefixes that have an index. Each group has its own (ADR 0038). */
+/** The catalog's record of the prefixes that have an index. Each group has its own (ADR 0032). */
 import { fromHex, toHex } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
 import { asciiBytes } from '../../../base/text.ts';

@@ -1,6 +1,6 @@
 /**
  * A *held pop* has the elements that one pop has taken, until their reply has reached the client
- * (ADR 0116). Its *ticket* names it: the node that has sent the pop, that node's run, and a number.
+ * (ADR 0033). Its *ticket* names it: the node that has sent the pop, that node's run, and a number.
  *
  *    0  u64 revision of the pop     12  u8 database, u8 end, u16 zero
  *    8  u32 elements                16  str(key), then str(element) or str(member) str(score) for each

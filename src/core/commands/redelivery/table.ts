@@ -1,5 +1,5 @@
 /**
- * The commands with which nodes settle held pops, and with which tools copy them (ADR 0116).
+ * The commands with which nodes settle held pops, and with which tools copy them (ADR 0033).
  *
  * Each of them may run twice, and ignores a ticket that is not held. So a node that does not learn
  * an outcome simply sends the command again.

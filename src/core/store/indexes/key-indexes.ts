@@ -1,5 +1,5 @@
 /**
- * Keeps the tree of names equal to the tables (ADR 0038).
+ * Keeps the tree of names equal to the tables (ADR 0032).
  *
  * 1. An index holds each stored key with its prefix whose hash its build has passed, also one that
  *    has expired.

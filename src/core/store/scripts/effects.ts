@@ -1,5 +1,5 @@
 /**
- * The effects of an entry's scripts, as bytes. A replica that has them need not run Lua (ADR 0112).
+ * The effects of an entry's scripts, as bytes. A replica that has them need not run Lua (ADR 0029).
  *
  * The effects of one script are the commands that it must repeat, and its reply. Those of an entry lie
  * back to back, in the order of the scripts. Integers are little-endian.

@@ -1,5 +1,5 @@
 /**
- * Decides how each script of a running entry is applied (ADR 0112). Every way has the same result.
+ * Decides how each script of a running entry is applied (ADR 0029). Every way has the same result.
  *
  * 1. A replay leaves out the script's reads, so the draft has opened fewer keys than after Lua. A later
  *    command of the request would count other work. So only a request's last command has effects.

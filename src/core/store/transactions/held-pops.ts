@@ -1,5 +1,5 @@
 /**
- * The held pops of a group, as a running request sees them (ADR 0116).
+ * The held pops of a group, as a running request sees them (ADR 0033).
  *
  * 1. They are records of the catalog, so snapshots and the state hash cover them like any other.
  * 2. Their bytes count towards the quota of other writes. The quota refuses no return, and it

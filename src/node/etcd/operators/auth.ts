@@ -1,5 +1,5 @@
 /**
- * The calls that list and change etcd's users and roles (ADR 0067).
+ * The calls that list and change etcd's users and roles (ADR 0066).
  *
  *   barrier → the caller's rights → hash the password → ETCDAUTH in the log → barrier → response
  *

@@ -1,5 +1,5 @@
 /**
- * A cluster of one node inside the caller's process, for tests (docs/develop/library.md).
+ * A cluster of one node inside the caller's process, for tests (docs/develop/testing.md).
  *
  * It is the daemon of `kv serve` on the plain ports. It reads no environment variable, handles no
  * signal and never exits the process.

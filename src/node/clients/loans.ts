@@ -30,7 +30,19 @@ import type {
 import type { Connection } from './connection.ts';
 import type { Connections } from './connection-table.ts';
 
-/** Why one of the reader's commands took a turn. docs/concepts/reads.md explains each. */
+/**
+ * Why one of the reader's commands took a turn. docs/concepts/reads.md explains the reasons that a
+ * user can avoid. The others are:
+ *
+ * - `node`: the node has no leader, lags, may have a diverged state or stale users, is being
+ *   restored or stopped, or is in CLIENT PAUSE ALL.
+ * - `first`: the read was among the connection's first.
+ * - `unusual`: a key has another type or is forbidden, or the read is stale or must be redirected.
+ * - `expiring`: a key's time is up, or will be within about 500 ms.
+ * - `unread`: the client has not taken its earlier replies.
+ * - `late`: the round trip or the core took more than 200 ms.
+ * - `revoked`: the users or the leader changed since the connection's last read.
+ */
 export const TURN_REASONS = [
   ...['off', 'groups', 'node', 'monitor', 'first', 'mode', 'busy'],
   ...['unusual', 'expiring', 'large', 'unread', 'late', 'revoked', 'collection'],

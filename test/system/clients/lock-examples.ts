@@ -116,7 +116,7 @@ export function lockExampleTests(): void {
 }
 
 async function leaseList({ client, address, run }: Place): Promise<void> {
-  const page = readFileSync(join(ROOT, 'docs/develop/libraries-for-etcd-users.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/develop/clients.md'), 'utf8');
   const [, command] = /`lease list` \| `(.*?)`/.exec(page)!;
   const names = Array.from({ length: 2500 }, (_, n) => `listed${n}`);
   await Promise.all(names.map((name) => client.call(['LEASE', 'GRANT', name, 600_000])));

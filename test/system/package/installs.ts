@@ -104,12 +104,10 @@ export function installTests(source: Source): void {
   });
 }
 
-/** Runs the examples of the library's pages. Their types do not depend on the Node. */
+/** Runs the examples of the page on testing. Their types do not depend on the Node. */
 async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean): Promise<void> {
-  const pages = ['docs/develop/library.md', 'docs/develop/testing.md'].map((path) =>
-    fs.readFileSync(path, 'utf8'),
-  );
-  const examples = pages.join('').matchAll(/^```ts\n(.*?)^```/gms);
+  const page = fs.readFileSync('docs/develop/testing.md', 'utf8');
+  const examples = page.matchAll(/^```ts\n(.*?)^```/gms);
   const files = [...examples].map(([, source], at) => {
     fs.writeFileSync(join(cwd, `example-${at}.mts`), source!);
     return `example-${at}.mts`;

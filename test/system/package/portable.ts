@@ -39,7 +39,8 @@ export async function exercisePortable(node: string, cwd: string): Promise<void>
   const runBare = (...args: string[]) =>
     start('unshare', [...bare, ...args], { cwd, timeout: 120_000 });
   const page = fs.readFileSync('docs/develop/testing.md', 'utf8');
-  for (const [at, [, source]] of [...page.matchAll(/^```ts\n(.*?)^```/gms)].entries()) {
+  const simulated = page.split('\n## A real node\n')[0]!;
+  for (const [at, [, source]] of [...simulated.matchAll(/^```ts\n(.*?)^```/gms)].entries()) {
     fs.writeFileSync(join(cwd, `portable-${at}.mts`), source!);
     assert.match(await runBare(`portable-${at}.mts`), /pass 1/);
   }

@@ -19,21 +19,41 @@ function tableOf(commands: readonly AnyCommand[]): string {
   return `| command | what it does |\n|---|---|\n${lines.join('')}`;
 }
 
-function referencePage(): string {
-  const sections = [...new Set(COMMANDS.map(({ group }) => group))].map((group) => {
-    const commands = SORTED.filter((it) => it.group === group && !isInternal(it));
-    const title = group === 'json' ? 'JSON' : group[0]!.toUpperCase() + group.slice(1);
-    return `\n## ${title}\n\n${tableOf(commands)}`;
-  });
-  return `# Commands
+/** The commands that neither Redis nor Valkey has, so that no other manual has their syntax. */
+const OWN =
+  /^(audit|certificate|changes|groups|index|lease|member|notifications|settings)\||^(acl\|readable|range|xinfo\|idle)$/;
+/** Redis has these in modules. Their syntax shows which of its options exist here. */
+const MODULES: readonly string[] = ['json', 'bloom', 'search'];
+
+const namesOf = (commands: readonly AnyCommand[]): string => commands.map(nameOf).join(', ');
+
+function sectionOf(group: string): string {
+  const commands = SORTED.filter((it) => it.group === group && !isInternal(it));
+  const described = commands.filter(({ name }) => MODULES.includes(group) || OWN.test(name));
+  const named = commands.filter((it) => !described.includes(it));
+  const redisOnly = named.filter((it) => hasFlag(it, COMMAND.CONNECTION));
+  const anywhere = named.filter((it) => !redisOnly.includes(it));
+  const title = group === 'json' ? 'JSON' : group[0]!.toUpperCase() + group.slice(1);
+  const paragraphs = [
+    `## ${title}\n`,
+    anywhere.length > 0 && `${namesOf(anywhere)}\n`,
+    redisOnly.length > 0 && `*Redis only:* ${namesOf(redisOnly)}\n`,
+    described.length > 0 && tableOf(described),
+  ];
+  return paragraphs.filter(Boolean).join('\n');
+}
+
+const referencePage = (): string => `# Commands
 
 ${GENERATED}
 
-[redis.md](../develop/redis.md) and [differences.md](differences.md) say how these commands differ from Redis'.
-The prompt, the console and the libraries' generic call can send all but those marked *Redis only*.
+This page names every command. The commands of Redis and Valkey work as their manuals say, apart from [the differences](differences.md).
+The tables describe our own commands, and those of JSON, Bloom filters and search. \`HELP name\` in \`kv client\` shows the syntax of any command.
+
+\`kv client\`, the console and the libraries' \`call\` can send all but those marked *Redis only*.
 \`COMMAND LIST\` also shows the commands that only nodes and \`kv\` send, and \`COMMAND DOCS\` describes them.
-${sections.join('')}`;
-}
+
+${[...new Set(COMMANDS.map(({ group }) => group))].map(sectionOf).join('\n')}`;
 
 export const PAGES = [{ path: 'docs/reference/commands.md', text: referencePage() }];
 

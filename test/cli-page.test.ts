@@ -1,8 +1,6 @@
 /**
- * docs/reference/cli.md has every command and flag that `kv` has.
- *
- * The page's first table has a row for each command. A flag must stand in that row, in a section
- * that the row links to, or among the shared flags.
+ * docs/reference/cli.md has every command of `kv` in its first table, and every flag of a node.
+ * It leaves the flags of other commands to their `--help`.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -37,15 +35,11 @@ const namesIn = (cell: string): string[] =>
     names!.split('\\|').map((name) => `${parent} ${name}`),
   );
 
-function sectionAt(anchor: string): string {
-  const anchorOf = (text: string): string =>
-    text.split('\n')[0]!.toLowerCase().replaceAll(',', '').replaceAll(' ', '-');
-  return PAGE.split('\n## ').find((text) => anchorOf(text) === anchor) ?? '';
-}
+const sectionOf = (title: string): string => PAGE.split(`\n## ${title}\n`)[1]!.split('\n## ')[0]!;
 
 const COMMANDS = readCommands();
-const ROWS = [...PAGE.split('\n## ')[0]!.matchAll(/^\| (`kv .*?) \| (.*)/gm)].map(
-  ([, cell, text]) => ({ names: namesIn(cell!), text: text! }),
+const LISTED = [...PAGE.split('\n## ')[0]!.matchAll(/^\| (`kv .*?) \| /gm)].flatMap(([, cell]) =>
+  namesIn(cell!),
 );
 
 test('the walk finds commands at every depth, with their flags', () => {
@@ -55,23 +49,21 @@ test('the walk finds commands at every depth, with their flags', () => {
   expect(COMMANDS.get('kv sim')).toContain('--history');
 });
 
-test('the page has every command and flag', () => {
-  const missing = [...COMMANDS].flatMap(([name, flags]) => {
-    const rows = ROWS.filter(({ names }) => names.includes(name));
-    if (rows.length === 0) return [name];
-    const text = rows.map((row) => row.text).join('\n');
-    const anchors = ['shared-flags', ...(text.match(/(?<=\(#)[a-z-]+/g) ?? [])];
-    const named = flagsIn([text, ...anchors.map(sectionAt)].join('\n'));
-    // settings.md has these, from their table.
-    if (anchors.includes('kv-serve')) named.push(...SETTING_TABLE.map((it) => `--${it.name}`));
-    return flags.filter((flag) => !named.includes(flag)).map((flag) => `${name} ${flag}`);
-  });
-  expect(missing).toEqual([]);
+test('the page has every command', () => {
+  expect([...COMMANDS.keys()].filter((name) => !LISTED.includes(name))).toEqual([]);
 });
 
-test('no row has a flag that its commands lack', () => {
-  for (const { names, text } of ROWS) {
-    const flags = names.flatMap((name) => COMMANDS.get(name) ?? []);
-    expect(flags, names.join()).toEqual(expect.arrayContaining(flagsIn(text)));
-  }
+test('the page has every flag of a node, and settings.md those of the settings', () => {
+  const named = [
+    ...flagsIn(sectionOf('kv serve')),
+    ...SETTING_TABLE.map(({ name }) => `--${name}`),
+  ];
+  expect(COMMANDS.get('kv serve')!.filter((flag) => !named.includes(flag))).toEqual([]);
+});
+
+test('the page has no flag that all commands lack', () => {
+  const flags = [...COMMANDS.values()].flat();
+  const aliases = ['--help', '--client', '--bench', '--test'];
+  const named = flagsIn(PAGE.replace('NODE_OPTIONS=--inspect', ''));
+  expect(named.filter((flag) => ![...flags, ...aliases].includes(flag))).toEqual([]);
 });

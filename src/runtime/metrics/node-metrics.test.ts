@@ -120,19 +120,9 @@ A series exists from boot, with these exceptions: \`apex_peer_\` exists for each
 [\`--tls\`](../operate/security.md#tls), and \`apex_group_\` and \`apex_groups\` once the cluster has formed.
 \`etcd_\` and \`grpc_\` appear [once etcd's API is in use](../operate/etcd.md#monitoring).
 
-The node that replies counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
-are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](backups.md#archives) has series of its own.
-
-The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
-\`apex_request_duration_seconds\` names the [request](../internals/protocol/wire.md):
-
-| \`op\` | requests |
-|---|---|
-| \`get\`, \`put\`, \`del\`, \`compare_and_swap\`, \`increment\`, \`append\` | these operations on one key, in either protocol |
-| \`etcd_read\`, \`etcd_write\` | the calls of etcd's API on keys and leases, except for streams |
-| \`open_session\`, \`close_session\` | sessions of the libraries |
-| \`read\`, \`transaction\` | [transactions](../internals/protocol/transactions.md) that only read, and those that write |
-| \`read_call\`, \`call\` | most Redis commands and the libraries' [generic call](../internals/protocol/commands.md), also split into reads and writes |
+The node that replies counts the request. The [archive of backups](backups.md#archives) has series of its own.
+The label \`op\` of \`apex_request_duration_seconds\` names the [request](../internals/protocol/wire.md). Most Redis commands count as \`read_call\` or \`call\`,
+the simple ones on one key as \`get\`, \`put\` and the like, and etcd's calls as \`etcd_read\` and \`etcd_write\`.
 
 The \`apex_store_\` series without a label, also the quota, are sums over all databases and all [groups](../concepts/groups.md) that the node holds.
 Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
@@ -140,8 +130,8 @@ leaders announce them.
 
 <!-- "vitest run src/runtime/metrics/node-metrics.test.ts -u" writes this page from a running node. -->
 
-| metric | type | labels | |
-|---|---|---|---|
+| metric and labels | type | meaning |
+|---|---|---|
 `;
 
 /** One row per metric family, sorted by name, with the labels of its samples. */
@@ -161,7 +151,8 @@ function pageOf(text: string): string {
   return names
     .map((name) => {
       const { type, labels, help } = rows.get(name)!;
-      return `| \`${name}\` | ${type} | ${[...labels].join(', ')} | ${help} |\n`;
+      const selector = labels.size === 0 ? '' : `{${[...labels].join()}}`;
+      return `| \`${name}${selector}\` | ${type} | ${help} |\n`;
     })
     .join('');
 }

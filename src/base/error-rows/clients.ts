@@ -96,7 +96,7 @@ export const REQUESTS = {
   ),
   TRANSACTION_TOO_LARGE: notApplied(
     EXIT.ERROR,
-    'The request exceeds 16 MiB, its result 15 MiB, or the data that it writes or lists 128 MiB.',
+    'The request exceeds 16 MiB, its result 15 MiB, the data that it writes or lists 128 MiB, or the limit on its work for search indexes.',
     'Split it into several requests.',
   ),
   SCRIPT_WORK_LIMIT: notApplied(

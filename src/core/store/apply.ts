@@ -243,11 +243,12 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
     'state-machine-safety',
     'a command before the formation',
   );
-  const { budget } = state;
+  const { budget, search } = state;
   const { command, transaction } = state.scratch;
   const end = ENTRY_HEADER_BYTES + header.bodyBytes;
   if (run.isInCommand && !resumeCommand(state, run, out.writes)) return false;
   for (const first = run.ordinal; run.ordinal < header.count; ) {
+    if (search.isBehind && !search.catchUp()) return false;
     const { ordinal, at } = run;
     if ((ordinal - first) % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
     if (reads?.answerThrough(state, ordinal, out.reads) === false || budget.isSpent) return false;
@@ -262,7 +263,7 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
       run.ordinal++;
     }
   }
-  return true;
+  return !search.isBehind || search.catchUp();
 }
 
 /** Goes on with a transaction. Returns whether it has ended. */
@@ -393,10 +394,16 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
 function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
   const most = state.config.expiredPerEntryMax;
-  for (let removed = removedBefore; removed < most; ) {
+  for (let removed = removedBefore; ; ) {
+    if (state.search.isBehind) {
+      if (!state.search.catchUp()) return removed;
+      if (state.search.isStepFull) break;
+    }
+    if (removed >= most) break;
     const table = firstToExpire(state);
     if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
     if (removed === 0 && hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
+    if (removed === 0) state.search.beginStep();
     state.table = table;
     table.locateRecord(table.firstToExpire());
     const fields = table.expiringHashes > 0 ? removeExpiredFields(state, most - removed) : 0;

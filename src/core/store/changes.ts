@@ -146,7 +146,7 @@ export function noteDeleted(state: StoreState, key: ChangedKey): void {
 }
 
 /**
- * Makes the trees of the record located last garbage, and takes it out of the search indexes. No draft
+ * Makes the trees of the record located last garbage, and notes it for the search indexes. No draft
  * may have opened it. If it is a lease, the caller must release its keys afterwards (ended-leases.ts).
  * `isReplaced`: a draft has already indexed the key's next value.
  */
@@ -163,7 +163,7 @@ export function dropStoredTrees(state: StoreState, isReplaced = false): void {
     dropTree(pages, root, table.database);
   }
   pages.commit();
-  if (name !== null) search.remove(name);
+  if (name !== null) search.noteRemoved(name);
 }
 
 /**

@@ -93,7 +93,7 @@ export class EndedLeases {
       if (key.revision !== revision || key.type === TYPE.LEASE) continue;
       draft.remove(key);
       // The request has indexed its keys before this.
-      if (database === 0 && this.#state.search.isUsed) this.#state.search.remove(latin1(name));
+      if (database === 0 && this.#state.search.isUsed) this.#state.search.noteRemoved(latin1(name));
       draft.notifier?.endStep({ operation: TX.DELETE, expiry: EXPIRY.NONE });
     }
   }

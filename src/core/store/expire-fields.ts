@@ -5,12 +5,11 @@
  * key. If it has a field left, it is stored again instead of being removed.
  */
 import { assert } from '../../base/assert.ts';
+import { latin1 } from '../commands/arguments.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
-import { concernsIndexes } from './search/draft-search.ts';
 import type { StoreState } from './state.ts';
 import { hasPassed, readRecord } from './table/record.ts';
 import { commit } from './transactions/commit.ts';
-import { RUN } from './transactions/progress.ts';
 
 /** A field counts as one key, and one more for each so many bytes of its name. */
 const NAME_BYTES_PER_KEY = 1024;
@@ -36,8 +35,9 @@ export function removeExpiredFields(state: StoreState, most: number): number {
   while (removed < most && fields.expiredCount > 0) {
     removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
   }
-  if (state.search.isUsed && concernsIndexes(state, draft)) {
-    while (draft.searchSpace.index() === RUN.PAUSED);
+  if (state.search.isUsed && key.database === 0) {
+    if (key.exists) state.search.noteExpiredFields(latin1(name), key.hashHigh);
+    else state.search.noteRemoved(latin1(name));
   }
   assert(
     removed > 0 && commit(state, draft),

@@ -37,6 +37,8 @@ export const DOCUMENT_MAX = {
   /** Words with their repetitions, and 100 for each text. */
   POSITIONS: 1_000_000,
   VECTOR_BYTES: 64 * 1024 * 1024,
+  /** What parsing it, following the paths and splitting the values count. That count never changes. */
+  WORK: 512 * 1024 * 1024,
 } as const;
 
 /** The positions between two texts of one attribute, so that no phrase matches across them. */
@@ -44,6 +46,10 @@ const TEXT_GAP = 100;
 const U32_MAX = 0xffff_ffff;
 /** The work of one word or tag, beside that of its bytes. */
 const TERM_WORK = 2 * WORK.CELL;
+/** The work of looking for an attribute's value. */
+const ATTRIBUTE_WORK = WORK.KEY;
+const TOO_MUCH_WORK =
+  'Reading the attributes of the document takes too much work. Index fewer or simpler paths, or less text';
 const NO_VECTORS: readonly Uint8Array[] = [];
 
 export interface Analysis extends DocumentSizes {
@@ -55,16 +61,50 @@ export interface Analysis extends DocumentSizes {
 /** A string says why the key cannot be indexed. Null: the key is missing, or of another type. */
 export type Outcome = Analysis | string | null;
 
+/** Passes the work on, and is also due once the document has exceeded its limit. */
+class DocumentMeter implements Meter {
+  isExceeded = false;
+  #work = 0;
+  readonly #outer: Meter;
+
+  constructor(outer: Meter) {
+    this.#outer = outer;
+  }
+
+  spend(work: number): void {
+    this.#work += work;
+    this.isExceeded = this.#work > DOCUMENT_MAX.WORK;
+    this.#outer.spend(work);
+  }
+
+  get isDue(): boolean {
+    return this.isExceeded || this.#outer.isDue;
+  }
+}
+
+/** What it spends on the meter depends only on the definition and the content, like its result. */
 export function* analyze(
   definition: Definition,
   source: Source | null,
-  meter: Meter,
+  outer: Meter,
 ): Job<Outcome> {
   if (source === null) return null;
+  const meter = new DocumentMeter(outer);
+  const job = collect(definition, source, meter);
+  for (let step = job.next(); !meter.isExceeded; step = job.next()) {
+    if (step.done === true) return step.value;
+    yield;
+  }
+  return TOO_MUCH_WORK;
+}
+
+function* collect(definition: Definition, source: Source, meter: Meter): Job<Outcome> {
   const tree = definition.keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
   const collector = new Collector(definition, meter);
   for (const attribute of definition.attributes) {
     if (attribute.flags.has('NOINDEX')) continue;
+    meter.spend(ATTRIBUTE_WORK);
+    if (meter.isDue) yield;
     const values =
       tree === null
         ? valuesInField(attribute, source.field(attribute.identifier), meter)

@@ -3,8 +3,9 @@
  * the number of keys that an entry may expire. An idle leader proposes empty entries for it.
  *
  * 1. The build goes through database 0 in the order of the keys' hashes. It waits while the quota is full.
- * 2. The keys of a large index that FT.DROPINDEX DD has dropped go a few at a time. A key that is written
- *    meanwhile leaves that index, and so stays. This waits while the group refuses writes.
+ * 2. The keys of a large index that FT.DROPINDEX DD has dropped go a few at a time. A key that a request
+ *    changes meanwhile, even only its expiry, leaves that index and so stays.
+ *    This waits while the group refuses writes.
  */
 import { assert } from '../../../base/assert.ts';
 import { WORK } from '../../budget.ts';
@@ -24,7 +25,7 @@ import { hasPassed, readRecord } from '../table/record.ts';
 import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
-import { IndexUpdate } from './update.ts';
+import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 
 /**
  * A step of the build has 16 points for each key that an entry may expire. A key costs 1 point. A
@@ -63,11 +64,12 @@ function* buildSome(state: StoreState, definition: Definition): Job {
     const hashBefore = hash;
     table.hashRecord(walk.address);
     hash = table.hashHigh;
-    if (pointsLeft <= 0 && hash !== hashBefore) break;
+    const isFull = pointsLeft <= 0 || update.work >= STEP_WORK_MAX;
+    if (isFull && hash !== hashBefore) break;
     const name = coveredName(state, walk.address, definition);
     pointsLeft--;
     if (name !== null) {
-      const { outcome, bytes } = yield* analyzeStored(state, definition, name);
+      const { outcome, bytes } = yield* analyzeStored(state, definition, name, update);
       yield* update.put(definition, name, outcome);
       // The next key's draft would undo these pages when it ends.
       state.pages.commit();
@@ -84,15 +86,16 @@ function* buildSome(state: StoreState, definition: Definition): Job {
 
 /** Each deletion takes its key out of the index. The index goes when it has no keys left. */
 function* deleteSome(state: StoreState, definition: Definition): Job {
-  const { budget, config } = state;
+  const { search, config } = state;
   const head = headOf(definition);
   const revision = nextRevision(state);
-  for (let left = config.expiredPerEntryMax; left > 0; left--) {
+  search.beginStep();
+  for (let left = config.expiredPerEntryMax; left > 0 && !search.isStepFull; left--) {
     const tree = new IndexTree(state);
     const { from, to } = tree.ranksOf(head + KIND.NAME, head + KIND.FAILURE);
     if (from === to) return endDropping(state, definition, revision);
     deleteKey(state, latin1Bytes(textIn(tree.key).slice(HEAD_BYTES + KIND.NAME.length)));
-    if (budget.isSpent) yield;
+    while (!search.catchUp()) yield;
   }
 }
 

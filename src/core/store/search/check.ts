@@ -21,24 +21,37 @@ export function checkSearchIndexes(state: StoreState): void {
   const { indexes, dropping } = search.catalog;
   const record = readCatalog(state, SEARCH_RECORD)?.value ?? NONE;
   assert(equalBytes(record, writeSearchCatalog(search.catalog)), 'internal', 'stale definitions');
+  assert(!search.isBehind, 'internal', 'a search index is behind its keys');
   if (state.vacated !== null) return;
   const tree = new IndexTree(state);
   let cells = Number(tree.root !== 0);
   let bytes = tree.quotaBytes;
-  for (const definition of [...indexes, ...dropping]) {
+  for (const definition of indexes) {
     const { built, vectorBytes } = tree.totalsOf(definition);
-    const isLive = indexes.includes(definition);
-    assert(!isLive || search.builtOf(definition) === built, 'internal', 'stale progress');
-    cells += checkIndex(state, definition, isLive);
+    assert(search.builtOf(definition) === built, 'internal', 'stale progress');
+    cells += checkIndex(state, definition);
     bytes += vectorBytes;
   }
+  for (const definition of dropping) cells += countNames(state, definition);
   assert(cells === tree.count, 'internal', 'a search index has cells that belong to no key');
   assert(bytes === search.bytes, 'internal', 'the bytes of search indexes are miscounted');
   checkVectors(state);
 }
 
-/** Returns the cells that the keys account for. An index that is not live lacks the keys written since its drop. */
-function checkIndex(state: StoreState, definition: Definition, isLive: boolean): number {
+/** The keys that a dropped index has yet to delete. */
+function countNames(state: StoreState, definition: Definition): number {
+  const tree = new IndexTree(state);
+  const walk = new TableIterator(state.tables[0]!);
+  let names = 0;
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    const name = coveredName(state, walk.address, definition);
+    if (name !== null && tree.get(headOf(definition) + KIND.NAME + name) !== null) names++;
+  }
+  return names;
+}
+
+/** Returns the cells that the keys account for. */
+function checkIndex(state: StoreState, definition: Definition): number {
   const table = state.tables[0]!;
   const tree = new IndexTree(state);
   const head = headOf(definition);
@@ -50,10 +63,8 @@ function checkIndex(state: StoreState, definition: Definition, isLive: boolean):
     if (name === null) continue;
     table.hashRecord(walk.address);
     if (table.hashHigh >= totals.built) continue;
-    if (isLive) {
-      const { outcome } = complete(analyzeStored(state, definition, name));
-      assert(holds(tree, head, name, outcome), 'internal', 'a search index differs from its key');
-    }
+    const { outcome } = complete(analyzeStored(state, definition, name, state.search));
+    assert(holds(tree, head, name, outcome), 'internal', 'a search index differs from its key');
     cells += Number(tree.get(head + KIND.FAILURE + name) !== null);
     const stored = tree.get(head + KIND.NAME + name);
     if (stored === null) continue;

@@ -30,8 +30,9 @@ import { nameIn } from './cells.ts';
 import { DraftIndex } from './draft-index.ts';
 import { sourceOf } from './key-source.ts';
 import { Overlay } from './overlay.ts';
+import { covering } from './search-indexes.ts';
 import { statusOf } from './status.ts';
-import { IndexUpdate } from './update.ts';
+import { IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
 /** The work of writing one byte of the catalog's record. */
 const RECORD_BYTE_WORK = 2 * WORK.STEP;
@@ -45,8 +46,8 @@ const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
   new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));
 
 /** The key's name, if an index may have to follow its change. */
-function changedName({ slab, scratch }: StoreState, key: DraftKey): string | null {
-  if (key.database !== 0 || key.hasOnlyNewDeadline) return null;
+function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: SearchCatalog) {
+  if (key.database !== 0 || (key.hasOnlyNewDeadline && catalog.dropping.length === 0)) return null;
   if (!(key.exists && isIndexable(key.type))) {
     const { record } = scratch;
     if (key.address === 0) return null;
@@ -63,9 +64,9 @@ export function concernsIndexes(state: StoreState, draft: Draft): boolean {
   if (!draft.isChanged) return false;
   if (draft.search !== null && draft.search.catalog !== catalog) return true;
   if (draft.changedCount !== 1) return search.isUsed;
-  const name = changedName(state, draft.changed[0]!);
+  const name = changedName(state, draft.changed[0]!, catalog);
   if (name === null) return false;
-  return catalog.dropping.length > 0 || search.covering(catalog.indexes, name).length > 0;
+  return catalog.dropping.length > 0 || covering(catalog.indexes, name, search).length > 0;
 }
 
 export class DraftSearch implements SearchSpace {
@@ -145,8 +146,8 @@ export class DraftSearch implements SearchSpace {
   }
 
   /**
-   * False: the pages that it must be able to undo exceed the limit of a request. One key never does.
-   * The commands' own work does not count here, because it is less where a script is replayed.
+   * False: its work, or the pages that it must be able to undo, exceed the limits of a request. The removal
+   * of one key never does. The commands' own work does not count here, because it is less where a script is replayed.
    */
   *#indexAll(): Job<boolean> {
     const state = this.#state;
@@ -157,18 +158,22 @@ export class DraftSearch implements SearchSpace {
     if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
     let pageBytes = 0;
     for (let row = 0; row < draft.changedCount; row++) {
-      if (pageBytes + update.heldBytes > TX_WORK_BYTES_MAX) return false;
       const key = draft.changed[row]!;
-      const name = changedName(state, key);
+      const name = changedName(state, key, this.catalog);
       search.spend(WORK.CELL + (name?.length ?? 0));
       if (search.isDue) yield;
       if (name === null) continue;
-      for (const definition of search.covering(dropping, name)) {
-        yield* update.put(definition, name, null);
-      }
-      const covering = search.covering(indexes, name);
-      const passed = covering.filter((index) => key.hashHigh < search.builtOf(index));
-      if (passed.length > 0) pageBytes += yield* this.#indexKey(update, passed, key, name);
+      const isOver =
+        pageBytes + update.heldBytes > TX_WORK_BYTES_MAX || update.work > REQUEST_WORK_MAX;
+      if (isOver) return false;
+      for (const definition of covering(dropping, name, update))
+        update.deleteName(definition, name);
+      if (key.hasOnlyNewDeadline) continue;
+      const isPassed = (index: Definition): boolean => key.hashHigh < search.builtOf(index);
+      const passed = covering(indexes, name, update).filter(isPassed);
+      const bytes = passed.length === 0 ? 0 : yield* this.#indexKey(update, passed, key, name);
+      if (bytes === null) return false;
+      pageBytes += bytes;
     }
     update.finish();
     draft.addedBytes += update.addedBytes;
@@ -176,18 +181,16 @@ export class DraftSearch implements SearchSpace {
     return true;
   }
 
-  /** Returns the bytes of the pages that it has saved or created. */
+  /** Returns the bytes of the pages that it has saved or created. Null: the request's work is used up. */
   *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
     const draft = this.#draft;
     const { search, budget } = this.#state;
     const { spent } = budget;
     let pageBytes = 0;
     for (const definition of indexes) {
-      const outcome = yield* analyze(
-        definition,
-        sourceOf(draft, key, definition, 'stored'),
-        search,
-      );
+      const source = sourceOf(draft, key, definition, 'stored');
+      if (source !== null && update.work > REQUEST_WORK_MAX) return null;
+      const outcome = yield* analyze(definition, source, update);
       const { workBytes } = draft;
       yield* update.put(definition, name, outcome);
       pageBytes += draft.workBytes - workBytes;
@@ -202,8 +205,11 @@ export class DraftSearch implements SearchSpace {
     const { search } = this.#state;
     const before = byId(search.catalog);
     const after = byId(this.catalog);
+    const begun = new Set(this.catalog.dropping);
+    for (const definition of search.catalog.dropping) begun.delete(definition);
     for (const [id, definition] of before) {
       if (!after.has(id)) update.drop(definition);
+      else if (begun.has(definition)) update.dropAllButNames(definition);
       if (search.isDue) yield;
     }
     for (const definition of this.catalog.indexes) {

@@ -108,9 +108,8 @@ export class IndexTree extends StoredTree {
   }
 
   /** Its cost does not depend on the number of cells. Later entries free their pages. */
-  deleteIndex(definition: Definition): void {
-    const head = headOf(definition);
-    const { from, to } = this.ranksOf(head, head + KIND.END);
+  deleteRange(low: string, high: string): void {
+    const { from, to } = this.ranksOf(low, high);
     if (from < to) cutRange(this, from, to);
   }
 

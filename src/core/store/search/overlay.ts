@@ -12,6 +12,7 @@ import { coversKey, type Definition } from '../../commands/search/definitions/de
 import { FIRST_UNSTORED, type Vectors } from '../../commands/search/definitions/reader.ts';
 import { UNBUILT } from '../../commands/search/definitions/search-space.ts';
 import type { Job, Meter } from '../../rdb/format.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
 import type { Draft } from '../transactions/draft.ts';
@@ -29,11 +30,14 @@ import {
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
 import { coveredName } from './stored-keys.ts';
+import { REQUEST_WORK_MAX } from './update.ts';
 
 /** What a cell counts towards the request's limit on work, beside its bytes. */
 const CELL_BYTES = 128;
 /** The unbuilt part may take so much of that limit. */
 const UNBUILT_BYTES_MAX = 64 * 1024 * 1024;
+/** So much work counts as one byte. All searches of a request may then analyze as much as its writes. */
+const WORK_PER_BYTE = REQUEST_WORK_MAX / TX_WORK_BYTES_MAX;
 /** The work of a step of sorting. */
 const SORT_WORK = 2 * WORK.CELL;
 
@@ -57,6 +61,7 @@ export class Overlay implements Meter {
   readonly #built: number;
   readonly #unsorted = new Heap<string>(byBytes);
   #bytes = 0;
+  #work = 0;
 
   constructor(state: StoreState, draft: Draft, definition: Definition) {
     this.#state = state;
@@ -79,6 +84,7 @@ export class Overlay implements Meter {
   }
 
   spend(work: number): void {
+    this.#work += work;
     this.#draft.budget.spent += work;
   }
 
@@ -153,7 +159,9 @@ export class Overlay implements Meter {
     this.documents.set(name, null);
     this.spend(WORK.KEY + name.length);
     const source = sourceOf(this.#draft, findKey(this.#draft, name), definition, 'live');
+    const workBefore = this.#work;
     const outcome = yield* analyze(definition, source, this);
+    this.#hold(Math.floor((this.#work - workBefore) / WORK_PER_BYTE));
     if (outcome !== null && typeof outcome !== 'string') yield* this.#add(name, outcome);
     if (this.isDue) yield;
   }

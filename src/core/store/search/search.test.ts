@@ -274,11 +274,21 @@ test('FT.DROPINDEX DD deletes the keys of a large index in later entries, except
   const replica = Replica.formed(SETTINGS, { ...CONFIG, expiredPerEntryMax: 1 });
   reply(replica, 'FT.CREATE i PREFIX 1 k: SCHEMA g TAG');
   load(replica, 400);
+  reply(replica, 'EXPIRE k:97 100', 'HSETEX k:95 PX 5 FIELDS 1 other x');
   reply(replica, 'HSET k:own g x', 'FT.DROPINDEX i DD');
-  expect(reply(replica, 'HSET k:99 g new', 'FT._LIST')).toBe(':0\r\n~0\r\n');
+  expect(reply(replica, 'HSET k:99 g new', 'EXPIRE k:98 100', 'FT._LIST')).toBe(
+    ':0\r\n:1\r\n~0\r\n',
+  );
+  expect(reply(replica, 'PERSIST k:97', 'PERSIST k:96')).toBe(':1\r\n:0\r\n');
+  // The expiry of a field is no write, so k:95 goes too.
+  replica.run([], replica.state.logTime + 10);
+  checkWholeStore(replica.state);
   let entries = 0;
   for (; replica.state.search.isBusy || hasGarbage(replica.state); entries++) replica.run([]);
-  expect([entries > 50, read(replica, 'DBSIZE', 'EXISTS k:99')]).toEqual([true, ':1\r\n:1\r\n']);
+  expect([entries > 50, read(replica, 'DBSIZE', 'EXISTS k:99 k:98 k:97')]).toEqual([
+    true,
+    ':3\r\n:3\r\n',
+  ]);
   expect(replica.state.search.bytes).toBe(0);
   checkWholeStore(replica.state);
 });

@@ -1,7 +1,7 @@
 /** Reads the stored keys of database 0 for an index. */
 import { TYPE } from '../../commands/collections/collection.ts';
 import { coversKey, type Definition } from '../../commands/search/definitions/definition.ts';
-import type { Job } from '../../rdb/format.ts';
+import type { Job, Meter } from '../../rdb/format.ts';
 import type { StoreState } from '../state.ts';
 import { readRecord } from '../table/record.ts';
 import { analyze, type Outcome } from './analysis.ts';
@@ -27,16 +27,13 @@ export function* analyzeStored(
   state: StoreState,
   definition: Definition,
   name: string,
+  meter: Meter,
 ): Job<{ readonly outcome: Outcome; readonly bytes: number }> {
   const { draft } = state.scratch.transaction;
   draft.begin(state);
   draft.logTime = 0;
   const key = findKey(draft, name);
-  const outcome = yield* analyze(
-    definition,
-    sourceOf(draft, key, definition, 'stored'),
-    state.search,
-  );
+  const outcome = yield* analyze(definition, sourceOf(draft, key, definition, 'stored'), meter);
   const bytes = key.logicalBytes;
   draft.end();
   return { outcome, bytes };

@@ -5,11 +5,12 @@
  * its other pages.
  */
 import { assert } from '../../../base/assert.ts';
-import type { Budget } from '../../budget.ts';
+import { type Budget, WORK } from '../../budget.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import type { SearchCatalog } from '../../commands/search/definitions/catalog.ts';
 import type { Definition } from '../../commands/search/definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../../commands/search/definitions/reader.ts';
+import type { Meter } from '../../rdb/format.ts';
 import type { StoreState } from '../state.ts';
 import type { Analysis, Outcome } from './analysis.ts';
 import {
@@ -33,10 +34,20 @@ export interface DocumentChange {
   readonly vectors: Vectors | null;
 }
 
+/** A request that has done so much `IndexUpdate.work` indexes no further key, and is refused if it has one. */
+export const REQUEST_WORK_MAX = 4 * 2 ** 30;
+
+/** After so much of it, an entry's expiry, its build or its deletion for FT.DROPINDEX takes no further key. */
+export const STEP_WORK_MAX = 16 * 2 ** 20;
+
+/** What a key in one index, and each of its terms, add to `IndexUpdate.work`. */
+const KEY_WORK = 8 * WORK.KEY;
+const TERM_WORK = 4 * WORK.KEY;
+
 const NO_SIZES: DocumentSizes = { length: 0, frequencyMax: 0, vectorBytes: 0 };
 const NO_TERMS: ReadonlyMap<string, string> = new Map();
 
-export class IndexUpdate {
+export class IndexUpdate implements Meter {
   /** The catalog that the tree matches afterwards. */
   readonly catalog: SearchCatalog;
   /** The changes of documents that have or had vectors, in their order. */
@@ -47,6 +58,11 @@ export class IndexUpdate {
   hasProgress = false;
   /** The bytes of the vectors in `changes`. */
   heldBytes = 0;
+  /**
+   * What it has spent as a meter, and an estimate for its changes. Limits use this count, because that
+   * of the turn's budget starts again after a pause, and includes work that only this node does.
+   */
+  work = 0;
   readonly #budget: Budget;
   readonly #treeBytesBefore: number;
   readonly #totals = new Map<Definition, Totals>();
@@ -59,6 +75,15 @@ export class IndexUpdate {
     this.#treeBytesBefore = this.tree.quotaBytes;
   }
 
+  spend(work: number): void {
+    this.work += work;
+    this.#budget.spent += work;
+  }
+
+  get isDue(): boolean {
+    return this.#budget.isSpent;
+  }
+
   /** What it adds to the quota, after `finish`. */
   get addedBytes(): number {
     return this.tree.quotaBytes - this.#treeBytesBefore + this.#addedVectorBytes;
@@ -67,8 +92,24 @@ export class IndexUpdate {
   /** Call it before any other change of that index. */
   drop(definition: Definition): void {
     this.#addedVectorBytes -= this.tree.totalsOf(definition).vectorBytes;
-    this.tree.deleteIndex(definition);
+    this.tree.deleteRange(headOf(definition), headOf(definition) + KIND.END);
     this.dropped.push(definition);
+  }
+
+  /** Like `drop`, but the names of the documents stay, so that later entries can delete those keys. */
+  dropAllButNames(definition: Definition): void {
+    const { tree } = this;
+    const head = headOf(definition);
+    this.#addedVectorBytes -= tree.totalsOf(definition).vectorBytes;
+    tree.delete(head + KIND.TOTALS);
+    tree.deleteRange(head + KIND.FAILURE, head + KIND.END);
+    this.dropped.push(definition);
+  }
+
+  /** Takes a key off the names that `dropAllButNames` has left. */
+  deleteName(definition: Definition, key: string): void {
+    this.work += TERM_WORK + key.length;
+    this.tree.delete(headOf(definition) + KIND.NAME + key);
   }
 
   setBuilt(definition: Definition, built: number): void {
@@ -80,6 +121,8 @@ export class IndexUpdate {
   *put(definition: Definition, key: string, outcome: Outcome): Job {
     const { tree } = this;
     const head = headOf(definition);
+    this.work += KEY_WORK + WORK.STEP * key.length;
+    if (this.isDue) yield;
     const name = tree.get(head + KIND.NAME + key);
     const stored = name === null ? null : documentIn(name);
     if (typeof outcome === 'string') tree.put(head + KIND.FAILURE + key, outcome);
@@ -90,6 +133,7 @@ export class IndexUpdate {
     const number = u32(document);
     const old = stored === null ? null : new DocumentCell(tree.get(head + KIND.DOCUMENT + number)!);
     const oldTerms = new Set(old?.terms());
+    this.work += TERM_WORK * Math.max(oldTerms.size, analysis?.terms.size ?? 0);
     yield* this.#replaceTerms({ head, number }, oldTerms, analysis?.terms ?? NO_TERMS);
     if (analysis === null) {
       tree.delete(head + KIND.NAME + key);

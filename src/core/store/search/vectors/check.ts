@@ -12,7 +12,7 @@ import { hasVectors } from './vector-store.ts';
 export function checkVectors(state: StoreState): void {
   const { vectors, catalog } = state.search;
   for (const definition of vectors.definitions) {
-    const isKnown = catalog.indexes.includes(definition) || catalog.dropping.includes(definition);
+    const isKnown = catalog.indexes.includes(definition);
     assert(isKnown, 'internal', 'packed vectors have outlived their index');
   }
   for (const definition of catalog.indexes.filter(hasVectors)) checkIndex(state, definition);

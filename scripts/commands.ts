@@ -48,10 +48,10 @@ const referencePage = (): string => `# Commands
 ${GENERATED}
 
 This page names every command. The commands of Redis and Valkey work as their manuals say, apart from [the differences](differences.md).
-The tables describe our own commands, and those of JSON, Bloom filters and search. \`HELP name\` in \`kv client\` shows the syntax of any command.
+The tables describe our own commands, and those of JSON, Bloom filters and search. For the others, \`HELP name\` in \`kv client\` and \`COMMAND DOCS\` show the syntax.
 
 \`kv client\`, the console and the libraries' \`call\` can send all but those marked *Redis only*.
-\`COMMAND LIST\` also shows the commands that only nodes and \`kv\` send, and \`COMMAND DOCS\` describes them.
+\`COMMAND LIST\` also shows the commands that only nodes and \`kv\` send.
 
 ${[...new Set(COMMANDS.map(({ group }) => group))].map(sectionOf).join('\n')}`;
 

@@ -1,5 +1,5 @@
 /**
- * What `kv doctor` can find, and the remedy for each. docs/operate/doctor.md has the same table.
+ * What `kv doctor` can find, and the remedy for each. docs/operate/doctor.md lists the codes.
  */
 
 import { errorRow } from '../../base/errors.ts';

@@ -1,4 +1,4 @@
-/** The JSON of /api/v1, shared with the dashboard. docs/reference/api.md describes the fields. */
+/** The JSON of /api/v1, shared with the dashboard. docs/reference/api.md lists the routes. */
 import type { Role } from '../../core/raft/state.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Stage } from '../../node/metrics/stages.ts';

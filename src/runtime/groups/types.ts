@@ -1,6 +1,6 @@
 /**
- * The JSON of /api/v1/groups, shared with the dashboard. docs/reference/api.md describes it. Types
- * only.
+ * The JSON of /api/v1/groups, shared with the dashboard. docs/reference/api.md lists the route.
+ * Types only.
  */
 import type {
   GroupStatus,

@@ -1,6 +1,6 @@
 /**
  * The JSON of /api/v1/memory, shared with the dashboard and `kv memory`. docs/reference/api.md
- * describes it.
+ * lists its parameters.
  */
 import type { KeyType } from '../api/collections/types.ts';
 

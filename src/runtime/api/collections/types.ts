@@ -1,4 +1,4 @@
-/** The JSON of /api/v1/describe and /api/v1/elements. docs/reference/api.md describes it. */
+/** The JSON of /api/v1/describe and /api/v1/elements. docs/reference/api.md lists the routes. */
 
 export const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];

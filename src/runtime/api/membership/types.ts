@@ -1,4 +1,4 @@
-/** The JSON of /api/v1/members. docs/reference/api.md describes it. Types only. */
+/** The JSON of /api/v1/members. docs/reference/api.md lists the routes. Types only. */
 import type { Moves } from '../../groups/types.ts';
 
 export type MemberRole = 'voter' | 'learner';

@@ -106,12 +106,12 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // For the workers, and the processes that tests start. bin/kv uses the same folder.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') },
-    // MUTANT=id injects a known bug into the tests (docs/internals/simulator.md).
+    // MUTANT=id injects a known bug into the tests (docs/internals/testing.md#the-simulator).
     provide: { mutant: MUTANT },
     // Threads would share their descriptors. While one starts a program, the child holds a copy
     // of each. A port that another test has just closed would still accept connections.
     pool: 'forks',
-    // The time budget assumes two cores (docs/internals/hacking.md).
+    // The time budget assumes two cores (docs/internals/testing.md).
     maxWorkers: 2,
     // Only catches hangs: a shared machine may be ten times slower.
     testTimeout: 120_000,

@@ -1,4 +1,4 @@
-/** `npm run bench -- …`: the list of all benchmarks. docs/internals/benchmarks.md explains them. */
+/** `npm run bench -- …`: the list of all benchmarks. docs/internals/testing.md#benchmarks explains them. */
 import { basename } from 'node:path';
 import { Command } from 'commander';
 import type { Benchmark } from './driver/benchmark.ts';

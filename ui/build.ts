@@ -4,7 +4,7 @@
  *   node ui/build.ts [--if-stale] [--out DIR] [--mutant ID]
  *
  * `--if-stale` does nothing if the build is newer than its sources. `--mutant` puts a known bug
- * into the page's simulator (docs/internals/simulator.md).
+ * into the page's simulator (docs/internals/testing.md#the-simulator).
  */
 import { globSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';

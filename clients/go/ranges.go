@@ -1,6 +1,6 @@
 package apexkv
 
-// Ordered reads (docs/internals/protocol/leases-and-ranges.md).
+// Ordered reads (docs/internals/protocol/commands.md).
 
 import (
 	"context"

@@ -7,7 +7,7 @@ import type { Vitest } from 'vitest/node';
 import { readIndex, type Scenario } from './index.ts';
 import { runScenarios, startVitest } from './run.ts';
 
-/** The time budget assumes two cores (docs/internals/hacking.md). */
+/** The time budget assumes two cores (docs/internals/testing.md). */
 const JOBS = 2;
 
 const wanted = new Set(process.argv.slice(2).map((id) => id.toLowerCase()));

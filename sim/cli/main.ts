@@ -1,5 +1,5 @@
 /**
- * The simulator's entry point: `npm run sim -- …` (docs/internals/simulator.md).
+ * The simulator's entry point: `npm run sim -- …` (docs/internals/testing.md#the-simulator).
  *
  * Exit: 0 pass · 10 violation, or a mutant that survived · 11 undecided · 2 usage.
  *

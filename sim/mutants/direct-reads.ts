@@ -1,4 +1,17 @@
-/** Bugs in the permits, the tickets and the gate with which the core lets the reader answer. */
+/**
+ * Bugs in the permits, the tickets and the gate with which the core lets the reader answer.
+ *
+ * Some conditions in src/node have no mutant, because no client gets a wrong reply without them:
+ *
+ * - A permit need not ask for a transfer, because the lease ends with it, and a sole voter makes none.
+ * - The lease's own wall offset differs by at most 5 ms, which the lease's margin covers.
+ * - A step need not withdraw the permit for another role, configuration or stamp. The same turn
+ *   replaces it, and a commit withdraws it.
+ * - `resume` inside an entry need not close the gate, because the entry's first step has closed it.
+ * - A refused or late answer need not end the loans, because the reader returns late reads by itself.
+ * - A wait need not keep its first answer, because a later one is right too.
+ * - A shared wait need not take the newest round, because the next question covers both rounds.
+ */
 import { type Edit, type Mutant, newMutant } from './mutant.ts';
 
 const PERMIT = 'src/node/direct/permit.ts';

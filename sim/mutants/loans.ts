@@ -1,4 +1,23 @@
-/** Bugs in the choice of the connections that are lent to the reader, and in the terms of a loan. */
+/**
+ * Bugs in the choice of the connections that are lent to the reader, and in the terms of a loan.
+ *
+ * Some conditions in src/node have no mutant, because no client gets a wrong reply without them:
+ *
+ * - "Has read before" and narrow loans only save work.
+ * - A connection that has not logged in has no rights, so its terms list no command.
+ * - Only the modes `frames` and `resp` send the reader's commands.
+ * - Unsent bytes do no harm, because the port keeps replies in order. No input arrives while a
+ *   connection is paused or half-closed, and an idle closing one is closed instead of offered.
+ * - A node that does not serve has no leader or stream, and it knows the ring once it knows its level.
+ * - A ticket or a round is right at any follower with a stream. So `mayReadHere` and the pause after
+ *   a failed ticket only keep reads from waiting in the reader.
+ * - A forwarded request without a connection belongs to no idle one, and a ticket's index covers it.
+ * - A leader steps down for a rebuild, and `mayReadHere` repeats that check. LOAN32 removes both.
+ * - If one source directly replaces another, the permit is published again, and each ticket needs an
+ *   answer to a later round. LOAN22 covers the end of a source.
+ * - `revoke` need not clear the ticket, because later reads have higher numbers, and the next permit
+ *   has the current index.
+ */
 import { type Edit, type Mutant, newMutant } from './mutant.ts';
 
 const LOANS = 'src/node/clients/loans.ts';

@@ -1,4 +1,16 @@
-/** Bugs in the mandates under which readers confirm reads among themselves. */
+/**
+ * Bugs in the mandates under which readers confirm reads among themselves.
+ *
+ * Some conditions in src/node have no mutant, because no client gets a wrong reply without them:
+ *
+ * - An answer only states the node's term and commit index. These stay true if the node stops,
+ *   rebuilds, transfers its leadership, is no member or has several groups.
+ * - "Not joint", "configuration committed" and "a voter" are each implied by another. MANDATE13 and
+ *   MANDATE14 remove them in pairs.
+ * - It only saves work that a reader does not ask where a lease is quicker, or without loans or peers.
+ * - "No forwarded write of a lost leader" and the marking of forwarded writes as uncertain in `revoke`
+ *   imply each other, and a new stream starts with a ticket.
+ */
 import { type Edit, type Mutant, newMutant } from './mutant.ts';
 
 const MANDATE = 'src/node/direct/mandate.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ROOT } from './shell.ts';
 
 const PAGES = {
-  features: join(ROOT, 'docs/internals/testing.md'),
+  features: join(ROOT, 'clients/conformance/README.md'),
   speed: join(ROOT, 'docs/reference/performance.md'),
 };
 type TableName = keyof typeof PAGES;

@@ -1,4 +1,4 @@
-/** Ordered reads (docs/internals/protocol/leases-and-ranges.md). */
+/** Ordered reads (docs/internals/protocol/commands.md). */
 const { checkInteger, checkNames } = require('./options.js');
 const { COMMAND, copyKey } = require('./requests.js');
 const { fieldsOf } = require('./words.js');

@@ -1,4 +1,4 @@
-"""Ordered reads (docs/internals/protocol/leases-and-ranges.md). No I/O."""
+"""Ordered reads (docs/internals/protocol/commands.md). No I/O."""
 
 from __future__ import annotations
 

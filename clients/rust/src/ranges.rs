@@ -1,4 +1,4 @@
-//! Ordered reads (docs/internals/protocol/leases-and-ranges.md).
+//! Ordered reads (docs/internals/protocol/commands.md).
 
 use crate::request::Request;
 use crate::results::unreadable;

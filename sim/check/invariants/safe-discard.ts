@@ -1,6 +1,6 @@
 /**
  * durable-quorum: a damaged store is discarded only if the cluster can do without it
- * (docs/internals/protocol/repair.md).
+ * (docs/internals/architecture.md#repair).
  *
  * 1. When a leader approves a discard, every committed entry is durable on a quorum without that
  *    store. This includes entries that another leader committed.

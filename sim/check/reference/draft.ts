@@ -194,7 +194,7 @@ export class Draft {
     return this.#before.keys.hashOf(key);
   }
 
-  /** The next random number of a write, as docs/internals/protocol/commands.md defines it. */
+  /** The next random number of a write, as docs/internals/formats/apply.md defines it. */
   below(bound: number): number {
     const { revision, time } = this.#before;
     const word = (value: bigint): bigint => BigInt.asUintN(32, value);

@@ -34,7 +34,7 @@ export function declare(draft: Draft, indexes: readonly Index[]): void {
 export const covering = (draft: Draft, prefix: string): Index[] =>
   indexesIn(draft).filter((it) => it.database === draft.database && prefix.startsWith(it.prefix));
 
-/** What an entry does after its commands, as docs/internals/formats/collections.md defines it. */
+/** What an entry does after its commands to build the indexes. */
 export function buildStep(draft: Draft, keys: KeySpace, expiredPerEntryMax: number): void {
   const indexes = indexesIn(draft);
   const index = indexes.find(({ built }) => built < COMPLETE);

@@ -1,5 +1,5 @@
 /**
- * The audit trail, following docs/internals/formats/audit.md. The checker compares its records like
+ * The audit trail, in the format of docs/internals/formats/catalog.md. The checker compares its records like
  * keys. So on every replica, an action that has an author and has taken effect has its record, and
  * nothing else has.
  */

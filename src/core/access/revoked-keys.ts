@@ -1,5 +1,5 @@
 /**
- * The catalog's record of revoked certificates (docs/internals/formats/revocations.md).
+ * The catalog's record of revoked certificates (docs/internals/formats/catalog.md#revoked-certificates).
  *
  * A line names the certificate's public key, and not its fingerprint. Anyone can turn an ECDSA
  * signature into a second valid one, so the holder of a certificate can change its fingerprint.

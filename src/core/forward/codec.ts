@@ -31,7 +31,7 @@ export const FORWARD_TYPE = {
   /** These two only with several groups. Their bodies are fields (fields.ts). */
   ASK: 5,
   OUTCOMES: 6,
-  /** For the barrier (docs/internals/protocol/barrier.md). Their bodies are fields too. */
+  /** For the barrier (docs/internals/protocol/peers.md#the-barrier). Their bodies are fields too. */
   INDEX_QUESTION: 7,
   INDEX_ANSWER: 8,
 } as const;

@@ -1,5 +1,5 @@
 /**
- * Messages on the PLACEMENT channel (docs/internals/formats/placement.md). Only a cluster of
+ * Messages on the PLACEMENT channel (docs/internals/protocol/peers.md). Only a cluster of
  * several groups sends them. A body is a row of little-endian u64 words, then a tail.
  */
 import { align8, concatBytes, getU64, isSafeU64, putU64 } from '../../base/bytes.ts';

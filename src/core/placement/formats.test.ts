@@ -12,7 +12,7 @@ import {
 import { readPlacement, writePlacement } from './record.ts';
 
 const page = readFileSync(
-  new URL('../../../docs/internals/formats/placement.md', import.meta.url),
+  new URL('../../../docs/internals/formats/catalog.md', import.meta.url),
   'utf8',
 );
 const SHOWN = /```placement\n([^`]+)\n```/.exec(page)![1]!;

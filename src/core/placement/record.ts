@@ -1,5 +1,5 @@
 /**
- * The catalog's record of where the groups live (docs/internals/formats/placement.md). A cluster of
+ * The catalog's record of where the groups live (docs/internals/formats/catalog.md#placement). A cluster of
  * one group has none. Fields are separated by spaces, and lines come in this order:
  *
  *   replicas · count

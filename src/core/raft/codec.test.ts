@@ -1,4 +1,4 @@
-/** The Raft message codec, and the examples in docs/internals/formats/raft-message.md. */
+/** The Raft message codec, and the examples in docs/internals/formats/peer-frame.md. */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -232,9 +232,9 @@ describe('the decoder rejects', () => {
   });
 });
 
-describe('docs/internals/formats/raft-message.md', () => {
+describe('docs/internals/formats/peer-frame.md', () => {
   const page = readFileSync(
-    new URL('../../../docs/internals/formats/raft-message.md', import.meta.url),
+    new URL('../../../docs/internals/formats/peer-frame.md', import.meta.url),
     'utf8',
   );
   const blocks = [...page.matchAll(/```raft (\S+)\n([^`]*)```/g)];

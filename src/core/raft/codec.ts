@@ -1,6 +1,6 @@
 /**
  * Raft messages as bytes: the body of a peer-frame message on the RAFT channel
- * (docs/internals/formats/raft-message.md). Little-endian, 8-byte aligned; `from` and `to` are the
+ * (docs/internals/formats/peer-frame.md#raft-messages). Little-endian, 8-byte aligned; `from` and `to` are the
  * frame's.
  *
  *   every body   0  u64 term

@@ -37,9 +37,9 @@ describe('bodies on the REPAIR channel', () => {
     expect(decodePositions(encodePositions(positions))).toEqual(positions);
   });
 
-  test('are the bytes that docs/internals/protocol/repair.md shows', () => {
+  test('are the bytes that docs/internals/protocol/peers.md shows', () => {
     const page = readFileSync(
-      new URL('../../../docs/internals/protocol/repair.md', import.meta.url),
+      new URL('../../../docs/internals/protocol/peers.md', import.meta.url),
       'utf8',
     );
     const shown = (name: string): string =>

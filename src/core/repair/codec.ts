@@ -1,6 +1,6 @@
 /**
  * Messages between a damaged node and its peers, on the REPAIR channel. Little-endian.
- * docs/internals/protocol/repair.md has the rules and examples.
+ * docs/internals/protocol/peers.md has examples.
  *
  *   1 WANT              0 u32 count · 4 u32 zero · 8 rows of 24 bytes:
  *                       u32 group · u32 CRC of the body · u64 index · u64 term

@@ -1,5 +1,5 @@
 /**
- * Log repair as a pure machine (docs/internals/protocol/repair.md).
+ * Log repair as a pure machine (docs/internals/architecture.md#repair).
  *
  * 1. The node requests entries from one peer at a time, round-robin. Any peer with the same header
  *    has the same entry, leader or not.

@@ -1,5 +1,5 @@
 /**
- * Messages on the MEMBERS channel (docs/internals/formats/members.md). A body is a little-endian
+ * Messages on the MEMBERS channel (docs/internals/protocol/peers.md). A body is a little-endian
  * u32 length and that much ASCII text.
  */
 import { getU32, putU32 } from '../../base/bytes.ts';

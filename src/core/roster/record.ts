@@ -1,5 +1,5 @@
 /**
- * The catalog's record of the wanted members (docs/internals/formats/members.md). Fields are
+ * The catalog's record of the wanted members (docs/internals/formats/catalog.md#members). Fields are
  * separated by spaces. First one line for each member, ordered by id, then the removed stores,
  * oldest first.
  *

@@ -28,7 +28,7 @@ import {
 import { indexOf, snapshotFile } from './names.ts';
 import { bodyOf, member, metaAt } from './testing/node.ts';
 
-const PAGE = new URL('../../../docs/internals/formats/snapshot-transfer.md', import.meta.url);
+const PAGE = new URL('../../../docs/internals/formats/snapshot.md', import.meta.url);
 
 function workedBytes(kind: string): string {
   const [, block] = readFileSync(PAGE, 'utf8').split(`\`\`\`${kind}\n`);
@@ -49,7 +49,7 @@ const CHUNK: Chunk = {
   data: HELLO,
 };
 
-describe('docs/internals/formats/snapshot-transfer.md', () => {
+describe('docs/internals/formats/snapshot.md', () => {
   test('shows the bytes of a file', () => {
     expect(toHex(concatBytes([HEADER.bytes, HELLO]))).toBe(workedBytes('file'));
     expect(readHeader(fromHex(workedBytes('file')))).toEqual(HEADER);

@@ -1,6 +1,6 @@
 /**
  * A snapshot file: a header, then the store's content
- * (docs/internals/formats/snapshot-transfer.md).
+ * (docs/internals/formats/snapshot.md).
  *
  *    0  u32 magic "APXF"                  32  u64 content bytes
  *    4  u8  version (1), u8 zero, u16 zero 40  u32 CRC32C of the content

@@ -1,6 +1,6 @@
 /**
  * The messages of a snapshot transfer, on the SNAPSHOT channel
- * (docs/internals/formats/snapshot-transfer.md). Little-endian, a multiple of 8 bytes.
+ * (docs/internals/formats/snapshot.md). Little-endian, a multiple of 8 bytes.
  *
  *   CHUNK 1                                 ANSWER 2
  *    0  u64 term of the sending leader       0  u64 index

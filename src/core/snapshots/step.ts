@@ -1,7 +1,7 @@
 /**
  * The entry point for one group's snapshot files and transfers.
  *
- *   file-format.ts message.ts   encoding (docs/internals/formats/snapshot-transfer.md)
+ *   file-format.ts message.ts   encoding (docs/internals/formats/snapshot.md)
  *   files.ts                    tracking and removing files
  *   temp-file.ts                bytes → a durable file
  *   save.ts receive.ts          the two sources of those bytes

@@ -284,8 +284,8 @@ describe('a replica', () => {
 });
 
 describe('a chain on the wire', () => {
-  test('is the bytes that docs/internals/protocol/state-hash.md shows', () => {
-    const url = new URL('../../../docs/internals/protocol/state-hash.md', import.meta.url);
+  test('is the bytes that docs/internals/protocol/peers.md shows', () => {
+    const url = new URL('../../../docs/internals/protocol/peers.md', import.meta.url);
     const shown = /```chain\n([^`]*)```/.exec(readFileSync(url, 'utf8'))![1]!.replaceAll(/\s/g, '');
     const chain = { index: logIndex(300), low: 0x0123_4567, high: 0x89ab_cdef };
     expect(toHex(encodeChain(chain))).toBe(shown);

@@ -1,5 +1,5 @@
 /**
- * State hash comparison as a pure machine (docs/internals/protocol/state-hash.md).
+ * State hash comparison as a pure machine (docs/internals/architecture.md#state-hashes).
  *
  * 1. Chains are compared only at the same index. A replica responds when it has applied exactly
  *    that index. It does not respond if it has passed it.

@@ -58,7 +58,7 @@ describe('the codec', () => {
     expect(decodeMessage(bytes)?.updates).toEqual(updates);
   });
 
-  test('the example in docs/internals/protocol/gossip.md', () => {
+  test('the example in docs/internals/protocol/peers.md#gossip', () => {
     const bytes = encodeMessage(PING);
     expect(toHex(bytes)).toBe(
       [

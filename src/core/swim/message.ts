@@ -1,5 +1,5 @@
 /**
- * A SWIM datagram as bytes. docs/internals/protocol/gossip.md has a diagram and an example.
+ * A SWIM datagram as bytes. docs/internals/protocol/peers.md#gossip has a diagram and an example.
  *
  *   0  u8  format version (2)
  *   1  u8  kind

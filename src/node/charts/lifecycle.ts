@@ -8,7 +8,7 @@
  * 3. The phase stays 'serving' in both stages, so that open requests can be answered. Machines,
  *    peers and clients see no difference.
  * 4. A node with a damaged log only repairs it. It neither votes nor serves clients
- *    (docs/internals/protocol/repair.md).
+ *    (docs/internals/architecture.md#repair).
  * 5. Stopped and failed are final. A restart creates a new node.
  */
 import { setup } from 'xstate';

@@ -1,4 +1,4 @@
-/** The messages of the DIRECTORY channel. See docs/internals/protocol/directory.md. */
+/** The messages of the DIRECTORY channel. See docs/internals/protocol/peers.md#the-directory. */
 import { align8, getU32, putU32 } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { allMembers } from '../../core/members.ts';

@@ -1,6 +1,6 @@
 /**
  * All that stays for peers of the release with feature level 4
- * (docs/internals/protocol/barrier.md).
+ * (docs/internals/protocol/peers.md#the-barrier).
  *
  * They answer the barrier's question. But they ask with SYNC, or read the receipts of their subscriber
  * counts, and they have a message of its own to become a listener.

@@ -1,5 +1,5 @@
 /**
- * What one entry means to a node without the log, and its bytes (docs/internals/protocol/feed.md).
+ * What one entry means to a node without the log, and its bytes (docs/internals/protocol/peers.md#feeds).
  */
 import { getU32, getU64 } from '../../base/bytes.ts';
 import {

@@ -1,6 +1,6 @@
 /**
  * Learns the outcome of forwarded writes from a later leader's kept results (kept-results.ts).
- * See docs/internals/protocol/forwarding.md for the two messages.
+ * See docs/internals/protocol/peers.md#forwarding for the two messages.
  *
  * A leader answers only once it has applied an entry of a later term than the stream's. If its
  * results are complete, the batch's other writes will never run (outcomes.ts, rule 2).

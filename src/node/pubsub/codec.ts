@@ -1,4 +1,4 @@
-/** The messages of the PUBSUB channel between nodes. See docs/internals/protocol/pubsub.md. */
+/** The messages of the PUBSUB channel between nodes. See docs/internals/protocol/peers.md#subscribers. */
 import { getU16, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../core/commands/publish.ts';

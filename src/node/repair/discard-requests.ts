@@ -1,5 +1,5 @@
 /**
- * A leader approves a damaged store's request to be discarded (docs/internals/protocol/repair.md)
+ * A leader approves a damaged store's request to be discarded (docs/internals/architecture.md#repair)
  * when:
  *
  * 1. Every committed entry is durable on a quorum without that store. The group is then no worse

@@ -4,7 +4,7 @@
  * A store that was set back (set-back.ts) only asks for that approval.
  *
  * The node does nothing else meanwhile. The rules are in core/repair and core/wal/recovery/repair.ts.
- * docs/internals/protocol/repair.md explains why they are safe.
+ * docs/internals/architecture.md#repair explains why they are safe.
  */
 import { type GroupId, type Millis, millis, NEVER, type NodeId } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';

@@ -1,6 +1,6 @@
 /**
  * Detects a store that was *set back*: its directory was replaced by an older copy. Such a store has
- * lost synced entries and votes, so it is replaced like a lost one (docs/internals/protocol/repair.md).
+ * lost synced entries and votes, so it is replaced like a lost one (docs/internals/architecture.md#repair).
  *
  * 1. A node tells its peers how far its log is synced. They keep that in memory, and repeat it in
  *    their own reports. Every pair of members of which one is or was a voter does so, from level 7 on.

@@ -1,5 +1,5 @@
 /**
- * Turns off copy-on-write for a data directory on btrfs (docs/internals/protocol/disk-space.md).
+ * Turns off copy-on-write for a data directory on btrfs (docs/internals/architecture.md#disk-space).
  *
  * 1. The log writes its segments ahead so that a flush needs no free space. With copy-on-write every
  *    flush needs some, and a full disk stops the node.
@@ -7,6 +7,9 @@
  *    reuses its files for ever. So segments without the attribute are replaced with copies.
  * 3. A copy is synced before it takes the segment's name, so a crash leaves one of the two, whole.
  *    Recovery syncs the directory before the log writes.
+ *
+ * btrfs then neither checksums nor compresses these files. The log and the snapshots have checksums of
+ * their own, and a node repairs them from its peers.
  *
  * Node has no ioctl, so this runs chattr and lsattr.
  */

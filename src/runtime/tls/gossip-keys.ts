@@ -1,5 +1,5 @@
 /**
- * Signs and checks gossip datagrams. docs/internals/protocol/gossip.md has the layout.
+ * Signs and checks gossip datagrams. docs/internals/protocol/peers.md#gossip has the layout.
  *
  * 1. Every TLS connection between two nodes brings a new random key, which the accepting node sends
  *    in its answer. It serves both directions, so one connection is enough after a restart.

@@ -1,4 +1,4 @@
-/** etcd's API, as gRPC and as JSON (docs/internals/protocol/grpc.md). */
+/** etcd's API, as gRPC and as JSON (docs/internals/protocol/wire.md#other-protocols-on-the-client-port). */
 import { concatBytes, getU32BE } from '../../base/bytes.ts';
 import { fieldsIn } from '../../base/json.ts';
 import { Arena } from '../../core/arena.ts';

@@ -1,5 +1,5 @@
 /**
- * Reads the state in etcd's snapshot file (docs/internals/formats/etcd-file.md).
+ * Reads the state in etcd's snapshot file (docs/internals/formats/etcd.md#etcds-snapshot-file).
  *
  * 1. It checks the whole file first, and remembers only the names of keys and where their versions are.
  * 2. It reads the history backwards, so the first version of a key that it meets is the one that counts.

@@ -34,7 +34,7 @@ export async function corpus(fixture: Fixture): Promise<string> {
   if (WRITES_DOCS) writeTable('features', table);
   assert(
     readTable('features') === table,
-    "The manual's table of features is outdated. APEX_TEST_WRITE_DOCS=1 rewrites it.",
+    'The table of features in clients/conformance/README.md is outdated. APEX_TEST_WRITE_DOCS=1 rewrites it.',
   );
   return summary;
 }

@@ -1,6 +1,6 @@
 /**
  * Redis' protocol on three real nodes: against Redis and Valkey themselves, and with real clients.
- * docs/internals/testing.md describes the tests.
+ * docs/internals/testing.md says what the tests prove.
  *
  * A search divides its time among the tests that draw commands. Each goes from seed to seed.
  */

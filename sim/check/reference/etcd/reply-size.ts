@@ -1,5 +1,5 @@
 /**
- * Measures the response to a write before it runs, as docs/internals/formats/etcd.md describes it.
+ * Measures the response to a write before it runs, by the rules of src/core/store/etcd/reply-size.ts.
  * The count of a range can differ by a few bytes, so scenarios must not aim at the exact limit.
  */
 import { encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';

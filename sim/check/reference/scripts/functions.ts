@@ -1,6 +1,6 @@
 /**
  * FUNCTION and FCALL for the libraries of known-libraries.ts, following
- * docs/internals/protocol/commands.md.
+ * docs/internals/formats/catalog.md.
  */
 
 import { SINCE } from '../../../../src/core/capabilities.ts';

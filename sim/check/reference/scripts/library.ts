@@ -1,5 +1,5 @@
 /**
- * The loaded scripts, following docs/internals/protocol/commands.md. No workload loads enough to
+ * The loaded scripts, following docs/internals/formats/apply.md. No workload loads enough to
  * evict one.
  */
 import type { Draft } from '../draft.ts';

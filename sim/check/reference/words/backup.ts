@@ -1,5 +1,5 @@
 /**
- * The start and the end of a restore, as docs/internals/protocol/commands.md describes them. The
+ * The start and the end of a restore, with the record in docs/internals/formats/catalog.md. The
  * simulator names the right group and valid revisions, keys and leases, and restores no users.
  */
 

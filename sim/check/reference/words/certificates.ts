@@ -1,4 +1,4 @@
-/** The CERTIFICATE commands, following docs/internals/formats/revocations.md. */
+/** The CERTIFICATE commands, on the record in docs/internals/formats/catalog.md. */
 
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import type { Draft } from '../draft.ts';

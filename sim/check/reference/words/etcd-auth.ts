@@ -1,5 +1,5 @@
 /**
- * ETCDAUTH, following docs/internals/formats/etcd-auth.md. It edits each user's rules as words. The
+ * ETCDAUTH, on the rules in docs/internals/formats/catalog.md. It edits each user's rules as words. The
  * simulator sends only valid names and patterns, and stays below the limits, which have tests of their own.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A group that follows another server, as docs/internals/protocol/commands.md describes it. The
+ * A group that follows another server, with the records in docs/internals/formats/catalog.md. The
  * simulator names the right group, and valid attempts, numbers and changes.
  */
 

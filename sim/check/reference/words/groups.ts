@@ -1,5 +1,5 @@
 /**
- * The GROUPS commands as docs/internals/formats/placement.md describes them. Leaders write valid
+ * The GROUPS commands on the record in docs/internals/formats/catalog.md. Leaders write valid
  * records.
  */
 import { CATALOG, NEVER } from '../key-space.ts';

@@ -1,5 +1,5 @@
 /**
- * PFADD, PFCOUNT and PFMERGE, from docs/internals/formats/hyperloglog.md. A sparse value is a list
+ * PFADD, PFCOUNT and PFMERGE, from docs/internals/formats/collections.md#hyperloglog. A sparse value is a list
  * of runs here.
  */
 

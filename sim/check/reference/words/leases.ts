@@ -1,4 +1,4 @@
-/** Leases, written from docs/internals/protocol/leases-and-ranges.md. */
+/** Leases, written from docs/internals/protocol/commands.md. */
 import type { Draft } from '../draft.ts';
 import { firstDeadlineOf, NEVER, typeOf } from '../key-space.ts';
 import { Lease } from '../lease.ts';

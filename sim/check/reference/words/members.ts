@@ -1,5 +1,5 @@
 /**
- * The MEMBER commands as docs/internals/formats/members.md describes them. The receiving node has
+ * The MEMBER commands on the record in docs/internals/formats/catalog.md. The receiving node has
  * checked their syntax, so only what depends on the record can fail here.
  */
 import type { Draft } from '../draft.ts';

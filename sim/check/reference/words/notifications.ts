@@ -1,4 +1,4 @@
-/** The setting of keyspace notifications, as docs/internals/protocol/commands.md describes it. */
+/** The setting of keyspace notifications, as docs/internals/formats/catalog.md describes it. */
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';
 import { fail, OK, type Rows } from './row.ts';

@@ -1,4 +1,4 @@
-/** RANGE and INDEX, written from docs/internals/protocol/leases-and-ranges.md. */
+/** RANGE and INDEX, written from docs/internals/protocol/commands.md. */
 import type { Draft } from '../draft.ts';
 import { COMPLETE, covering, declare, indexesIn } from '../indexes.ts';
 import { typeOf } from '../key-space.ts';

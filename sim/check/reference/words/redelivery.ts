@@ -1,5 +1,5 @@
 /**
- * Held pops, as docs/internals/formats/held-pops.md describes them. No pop of the simulator is large
+ * Held pops, as docs/internals/formats/catalog.md#held-pops describes them. No pop of the simulator is large
  * enough for a second record, or for the limits of one return.
  */
 import { encodeUtf8 } from '../../../../src/base/text.ts';

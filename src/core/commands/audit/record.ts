@@ -1,5 +1,5 @@
 /**
- * The author of a command, and a record of the audit trail. See docs/internals/formats/audit.md.
+ * The author of a command, and a record of the audit trail. See docs/internals/formats/catalog.md#the-audit-trail.
  */
 import { latin1, latin1Bytes } from '../arguments.ts';
 import type { Action, Kind } from './actions.ts';

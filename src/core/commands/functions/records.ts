@@ -1,6 +1,6 @@
 /**
  * The records of a group's libraries. They lie in its catalog, so that SCRIPT FLUSH leaves them, and
- * snapshots and the digest need no code for them. docs/internals/protocol/commands.md has the
+ * snapshots and the digest need no code for them. docs/internals/formats/catalog.md has the
  * rules.
  *
  *   `libraries`       a line for each library, by name: NAME FUNCTIONS SIZE

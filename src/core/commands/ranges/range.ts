@@ -1,6 +1,6 @@
 /**
  * RANGE: one page of keys in the order of their bytes. See
- * docs/internals/protocol/leases-and-ranges.md.
+ * docs/internals/protocol/commands.md.
  */
 import { compareBytes } from '../../../base/bytes.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';

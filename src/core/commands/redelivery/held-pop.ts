@@ -6,7 +6,7 @@
  *    8  u32 elements                16  str(key), then str(element) or str(member) str(score) for each
  *
  * Numbers are big-endian, and the elements are in the order of the reply. See
- * docs/internals/formats/held-pops.md.
+ * docs/internals/formats/catalog.md#held-pops.
  */
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';

@@ -1,5 +1,5 @@
 /**
- * A HyperLogLog in Redis' bytes, which docs/internals/formats/hyperloglog.md lists.
+ * A HyperLogLog in Redis' bytes, which docs/internals/formats/collections.md#hyperloglog lists.
  *
  * It has 16,384 registers. An element's hash chooses one, and raises it to the place of the lowest
  * set bit in the rest of the hash. A *dense* value has six bits for each register. A *sparse* one has

@@ -1,6 +1,6 @@
 /**
  * The format of etcd's snapshot file: a bbolt database, and then its SHA-256.
- * docs/internals/formats/etcd-file.md describes both. Each table here has offsets in bytes.
+ * docs/internals/formats/etcd.md says what we write. Each table here has offsets in bytes.
  */
 
 export const MAGIC = 0xed0c_daed;

@@ -1,6 +1,5 @@
 /**
- * etcd's JSON gateway: each request of HTTP/1.1 becomes a call. See
- * docs/internals/protocol/grpc.md.
+ * etcd's JSON gateway: each request of HTTP/1.1 becomes a call.
  *
  * 1. A connection has one request at a time. Further input waits until its response is written.
  * 2. A body is read whole. For a stream it may have several messages, and its end is the half-close.

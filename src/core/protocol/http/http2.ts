@@ -1,6 +1,6 @@
 /**
  * The server side of HTTP/2 (RFC 9113), for gRPC and the gateway: reads frames, and answers those
- * that concern the connection. See docs/internals/protocol/grpc.md.
+ * that concern the connection.
  *
  * 1. Whole frames are read in place. Each costs credit, so no input can fill a turn.
  * 2. A broken frame or an exceeded limit ends the connection with GOAWAY.

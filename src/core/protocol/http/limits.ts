@@ -1,4 +1,4 @@
-/** The limits of one HTTP connection. docs/internals/protocol/grpc.md says what happens at each. */
+/** The limits of one HTTP connection. docs/reference/limits.md says what happens at each. */
 const KIB = 1024;
 const MIB = 1024 * KIB;
 

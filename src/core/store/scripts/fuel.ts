@@ -1,5 +1,5 @@
 /**
- * How much fuel a script gets, and when it pauses. docs/internals/protocol/commands.md has the
+ * How much fuel a script gets, and when it pauses. docs/internals/formats/apply.md has the
  * rules.
  *
  * 1. A script begins with one budget, and earns more for each stored key that it finds first.

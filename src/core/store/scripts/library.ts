@@ -1,6 +1,6 @@
 /**
  * The loaded scripts. They are records of a system table, changed through the request's draft.
- * docs/internals/protocol/commands.md has the rules.
+ * docs/internals/formats/apply.md has the rules.
  *
  *   SHA-1 in hex   u64 place · source          place 0: SCRIPT LOAD has pinned it
  *   u64 place      SHA-1 in hex                the queue of the others, oldest first

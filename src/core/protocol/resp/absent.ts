@@ -26,11 +26,38 @@ export const ABSENT_COMMANDS: readonly string[] = [
   ),
 ];
 
-const COPYING: readonly string[] = 'bgrewriteaof bgsave lastsave psync save sync'.split(' ');
+const COPYING = /^(bgrewriteaof|bgsave|lastsave|psync|save|sync)$/i;
 
-/** The error for a command with which tools copy Redis' data, or null. Clients look for its start. */
-export const copyingError = (word: string): string | null =>
-  COPYING.includes(word.toLowerCase())
-    ? `ERR unknown command '${word}'. APEX-KV logs every write and takes snapshots by itself. ` +
+/** The features of Redis 8 that are left out: their commands, their name, and what to use instead. */
+// biome-ignore format: a table
+const LEFT_OUT: readonly (readonly [commands: RegExp, feature: string, instead: string | null])[] = [
+  [/^ft\.hybrid$/i, 'FT.HYBRID', 'FT.AGGREGATE with a text query and KNN'],
+  [/^ft\.(explain|explaincli|profile)$/i, 'the plans and profiles of queries', null],
+  [/^ft\.sug(add|del|get|len)$/i, 'suggestions', 'FT.SEARCH with a prefix, as in sho*'],
+  [/^ft\.syn(add|dump|update)$/i, 'synonyms', 'a union in the query, as in (car | auto)'],
+  [/^ft\.(spellcheck|dict(add|del|dump))$/i, 'spelling and dictionaries', 'a fuzzy word, as in %shoos%'],
+  [/^_?ft\.(config|debug)$/i, 'the settings and internals of search', 'the options of each query, such as DIALECT'],
+  [/^ft\.(add|safeadd|del|get|mget|drop)$/i, 'the commands of RediSearch 1', 'HSET, HGETALL, DEL and FT.DROPINDEX'],
+  [/^cf\./i, 'cuckoo filters', 'a Bloom filter or a set'],
+  [/^cms\./i, 'count-min sketches', 'HINCRBY'],
+  [/^topk\./i, 'top-k sketches', 'ZINCRBY'],
+  [/^tdigest\./i, 't-digests', 'the reducer QUANTILE of FT.AGGREGATE'],
+  [/^ts\./i, 'time series', 'a stream or a sorted set'],
+  [/^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)$/i, 'vector sets',
+    'FT.CREATE with a VECTOR field'],
+];
+
+/** The error for a command of Redis that is absent on purpose, or null. Clients look for its start. */
+export function absenceError(word: string): string | null {
+  const start = `ERR unknown command '${word}'. APEX-KV`;
+  if (COPYING.test(word)) {
+    return (
+      `${start} logs every write and takes snapshots by itself. ` +
       'Use kv backup for a backup, or kv export for an RDB file.'
-    : null;
+    );
+  }
+  const row = LEFT_OUT.find(([commands]) => commands.test(word));
+  if (row === undefined) return null;
+  const [, feature, instead] = row;
+  return `${start} leaves out ${feature}.${instead === null ? '' : ` Use ${instead}.`}`;
+}

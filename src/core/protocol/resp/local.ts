@@ -4,7 +4,7 @@ import { isRetriedByClients } from '../../commands/failures.ts';
 import { error, type Reply, refusal } from '../../commands/replies.ts';
 import { COMMAND, type Command, translated } from '../../commands/row.ts';
 import type { Refusal } from '../logins.ts';
-import { copyingError } from './absent.ts';
+import { absenceError } from './absent.ts';
 import type { Call, RespState } from './state.ts';
 
 export const { ADMIN, SECRET, BEFORE_LOGIN, REVEALS } = COMMAND;
@@ -50,7 +50,7 @@ export function wrongSubcommand(args: Arguments, parent: string): Reply {
 }
 
 export function unknownCommand(args: Arguments): Reply {
-  const advice = copyingError(args.quoted(0));
+  const advice = absenceError(args.quoted(0));
   if (advice !== null) return error(advice);
   let words = '';
   for (let word = 1; word < args.count && words.length < QUOTED_BYTES_MAX; word++) {

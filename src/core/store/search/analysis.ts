@@ -12,6 +12,7 @@ import {
   valuesInField,
   valuesInJson,
 } from '../../commands/search/definitions/values.ts';
+import { SOUND_WORK, soundOf } from '../../commands/search/text/sounds.ts';
 import { indexedStemOf } from '../../commands/search/text/stemmer.ts';
 import { tagsOf } from '../../commands/search/text/tags.ts';
 import { TEXT_BYTE_WORK, wordEnd, wordsOf } from '../../commands/search/text/words.ts';
@@ -53,7 +54,7 @@ const TOO_MUCH_WORK =
 const NO_VECTORS: readonly Uint8Array[] = [];
 
 export interface Analysis extends DocumentSizes {
-  /** From each term to the value of its cell. Words and stems come last. */
+  /** From each term to the value of its cell. Words, stems and sounds come last. */
   readonly terms: ReadonlyMap<string, string>;
   readonly vectors: Vectors;
 }
@@ -139,8 +140,9 @@ const hasLongTerm = ({ type, separator }: Attribute, value: string): boolean =>
 
 interface Word {
   readonly positions: Positions;
-  /** Undefined: no attribute has asked for it yet. */
+  /** These two are undefined until an attribute asks for them. */
   stem: string | null | undefined;
+  sound: string | null | undefined;
 }
 
 class Collector {
@@ -151,6 +153,7 @@ class Collector {
   readonly #terms = new Map<string, string>();
   readonly #words = new Map<string, Word>();
   readonly #stems = new Map<string, Positions>();
+  readonly #sounds = new Map<string, Positions>();
   readonly #vectors: (readonly Uint8Array[])[];
   #termCount = 0;
   #termBytes = 0;
@@ -193,6 +196,7 @@ class Collector {
       if (word !== '') frequencyMax = Math.max(frequencyMax, positions.frequency);
     }
     for (const [stem, { text }] of this.#stems) terms.set(textTerm(KIND.STEM, stem), text);
+    for (const [sound, { text }] of this.#sounds) terms.set(textTerm(KIND.SOUND, sound), text);
     return {
       terms,
       vectors: this.#vectors,
@@ -239,24 +243,33 @@ class Collector {
     if (position >= DOCUMENT_MAX.POSITIONS) this.excess = `${DOCUMENT_MAX.POSITIONS} words`;
     let word = this.#words.get(text);
     if (word === undefined) {
-      word = { positions: new Positions(), stem: undefined };
+      word = { positions: new Positions(), stem: undefined, sound: undefined };
       this.#words.set(text, word);
       this.#countTerm(escaped(text));
     }
     word.positions.add(attribute, position);
     if (text === '') return;
     this.#length += attribute.weight;
+    if (attribute.phonetic !== null) this.#addSound(attribute, word, text, position);
     if (attribute.flags.has('NOSTEM')) return;
     if (word.stem === undefined) word.stem = indexedStemOf(text);
-    if (word.stem !== null) this.#positionsOfStem(word.stem).add(attribute, position);
+    if (word.stem !== null) this.#positionsIn(this.#stems, word.stem).add(attribute, position);
   }
 
-  #positionsOfStem(stem: string): Positions {
-    let positions = this.#stems.get(stem);
+  #addSound(attribute: Attribute, word: Word, text: string, position: number): void {
+    if (word.sound === undefined) {
+      word.sound = soundOf(text);
+      this.#meter.spend(SOUND_WORK);
+    }
+    if (word.sound !== null) this.#positionsIn(this.#sounds, word.sound).add(attribute, position);
+  }
+
+  #positionsIn(terms: Map<string, Positions>, text: string): Positions {
+    let positions = terms.get(text);
     if (positions === undefined) {
       positions = new Positions();
-      this.#stems.set(stem, positions);
-      this.#countTerm(escaped(stem));
+      terms.set(text, positions);
+      this.#countTerm(escaped(text));
     }
     return positions;
   }

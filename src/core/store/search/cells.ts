@@ -8,9 +8,9 @@
  *   NAME · key                  → its document
  *   FAILURE · key               → why it is no document
  *   DOCUMENT · document         → its key, its length, and its terms
- *   a term · document           → for a word or a stem, its positions
+ *   a term · document           → for a word, a stem or a sound, its positions
  *
- * A *term* is a word, a stem, or an attribute with one tag, one number or no value. Integers are
+ * A *term* is a word, a stem, a sound, or an attribute with one tag, one number or no value. Integers are
  * big-endian, so that the documents of a term are in order.
  */
 import { getU32BE } from '../../../base/bytes.ts';
@@ -30,8 +30,9 @@ export const KIND = {
   MISSING: '\x06',
   WORD: '\x07',
   STEM: '\x08',
+  SOUND: '\x09',
   /** No cell has it. */
-  END: '\x09',
+  END: '\x0a',
 } as const;
 
 export const HEAD_BYTES = 2;
@@ -110,7 +111,7 @@ export const unescaped = (text: string): string =>
 
 export const tagsStart = ({ position }: Attribute): string => KIND.TAG + char(position);
 
-/** `start` is the kind of a word or a stem, or `tagsStart`. */
+/** `start` is the kind of a word, a stem or a sound, or `tagsStart`. */
 export const textTerm = (start: string, text: string): string => start + escaped(text) + TEXT_END;
 
 export const missingTerm = ({ position }: Attribute): string => KIND.MISSING + char(position);
@@ -172,7 +173,7 @@ export interface DocumentSizes {
 
 const SIZES_BYTES = 12;
 
-/** The words and stems must be the last of the terms. */
+/** The words, stems and sounds must be the last of the terms. */
 export function documentValue(key: string, sizes: DocumentSizes, terms: Iterable<string>): string {
   let value = u32(sizes.length) + u32(sizes.frequencyMax) + u32(sizes.vectorBytes);
   value += varint(key.length) + key;

@@ -15,6 +15,7 @@ import {
 import { readDefinition } from '../../commands/search/definitions/schema.ts';
 import { OPERATION } from '../../types.ts';
 import { Replica } from '../testing/fixture.ts';
+import { Session } from '../testing/fixture-queries.ts';
 import { reply } from '../testing/fixture-words.ts';
 
 const formed = (): Replica => Replica.formed({ quotaBytes: 2 ** 30 });
@@ -55,8 +56,8 @@ test('FT.INFO repeats a definition in the order that RedisVL reads', () => {
 test.each([
   ['FILTER 1 SCHEMA a TAG', 'FILTER is not supported'],
   ['LANGUAGE french SCHEMA a TAG', 'LANGUAGE french is not supported'],
-  ['SKIPINITIALSCAN SCHEMA a TAG', 'SKIPINITIALSCAN is not supported'],
-  ['SCHEMA a TEXT PHONETIC dm:en', 'PHONETIC is not supported'],
+  ['NOFREQS SCHEMA a TAG', 'NOFREQS is not supported'],
+  ['SCHEMA a TEXT PHONETIC dm:de', 'it takes dm:en'],
   ['SCHEMA a GEOSHAPE', 'GEOSHAPE is not supported'],
   ['SCHEMA a TAG a TEXT', 'Duplicate field in schema - a'],
   ['SCHEMA a WHAT', 'Invalid field type for field `a`'],
@@ -151,4 +152,12 @@ test('any words give a definition or an error, and the catalog gives each defini
     expect([read, commandsOfCatalog(read).length]).toEqual([catalog, 2]);
   }
   expect(valid).toBeGreaterThan(100);
+});
+
+test('SKIPINITIALSCAN is accepted and reported, and the older keys are indexed all the same', () => {
+  const session = new Session();
+  session.run('HSET a g x t word', 'FT.CREATE i SKIPINITIALSCAN SCHEMA g TAG');
+  expect(session.run('FT.INFO i')).toContainEqual(['SKIPINITIALSCAN']);
+  expect(session.run('FT.ALTER i SKIPINITIALSCAN SCHEMA ADD t TEXT')).toBe('+OK');
+  expect(session.keys('@g:{x} word')).toBe('a');
 });

@@ -76,6 +76,10 @@ export class DraftIndex implements IndexReader {
     return this.#postings(textTerm(KIND.STEM, stem));
   }
 
+  sound(sound: string): Postings {
+    return this.#postings(textTerm(KIND.SOUND, sound));
+  }
+
   missing(attribute: Attribute): Postings {
     return this.#postings(missingTerm(attribute));
   }

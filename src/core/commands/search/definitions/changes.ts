@@ -107,18 +107,16 @@ export function* create(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   change(keys, out, { indexes: [...indexes, added] });
 }
 
-/** The index is built again from the start, under a new id. */
+/** The index is built again from the start, under a new id, even with SKIPINITIALSCAN. */
 export const alter: Run = (args, keys, out) => {
   const old = definitionAt(keys, args);
   if (old === null) return out.error(missingIndex(keys, args));
   if (!mayAccess(keys, ACCESS.BOTH, old)) return out.error(NOT_ALL_KEYS);
-  if (args.is(2, 'SKIPINITIALSCAN')) {
-    return out.error('ERR SKIPINITIALSCAN is not supported in an index');
-  }
-  if (!args.is(2, 'SCHEMA') || !args.is(3, 'ADD')) {
+  const schemaAt = args.is(2, 'SKIPINITIALSCAN') ? 3 : 2;
+  if (!args.is(schemaAt, 'SCHEMA') || !args.is(schemaAt + 1, 'ADD')) {
     return out.error('ERR FT.ALTER takes SCHEMA ADD and the new attributes');
   }
-  const words = wordsFrom(args, 4, keys);
+  const words = wordsFrom(args, schemaAt + 2, keys);
   keys.charge(SCHEMA_BYTE_WORK * old.words.join(' ').length);
   const altered =
     words === null ? DEFINITION_TOO_LONG : withAttributes(keys.search.freeId, old, words);

@@ -43,6 +43,8 @@ export interface Attribute {
   readonly flags: ReadonlySet<AttributeFlag>;
   /** For TEXT: how much each of its words counts in a score. */
   readonly weight: number;
+  /** For TEXT: the matcher after PHONETIC, such as `dm:en`. Null: its words are not found by their sound. */
+  readonly phonetic: string | null;
   /** For TAG: the character between two tags. It is empty if a value is one tag. */
   readonly separator: string;
   /** Only a VECTOR has these options. */

@@ -27,7 +27,7 @@ export interface Entries {
 export interface Postings extends Entries {
   /** Moves forwards or backwards to the first document that is at least this one, and returns it. */
   seek(document: number): number;
-  /** For a word or a stem: where the current document has it, by ascending attribute. */
+  /** For a word, a stem or a sound: where the current document has it, by ascending attribute. */
   occurrences(): Occurrences[];
 }
 
@@ -102,6 +102,8 @@ export interface IndexReader {
   word(word: string): Postings;
   /** The documents with a word whose `indexedStemOf` this is, in attributes without NOSTEM. */
   stem(stem: string): Postings;
+  /** The documents with a word whose `soundOf` this is, in attributes with PHONETIC. */
+  sound(sound: string): Postings;
   /** Only an attribute with INDEXMISSING has such documents. */
   missing(attribute: Attribute): Postings;
   /** For NUMERIC, and for the scores of GEO. */

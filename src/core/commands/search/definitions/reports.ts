@@ -50,7 +50,7 @@ const mebibytes = (bytes: number): Value => double(bytes / MEBIBYTE);
 const ratio = (part: number, whole: number): Value => double(whole === 0 ? 0 : part / whole);
 
 function writeAttribute(out: RespWriter, attribute: Attribute): void {
-  const { identifier, name, type, weight, separator, vector } = attribute;
+  const { identifier, name, type, weight, phonetic, separator, vector } = attribute;
   const flags = ATTRIBUTE_FLAGS.filter((flag) => attribute.flags.has(flag));
   const pairs: (readonly [string, Value])[] = [
     ['identifier', identifier],
@@ -58,6 +58,7 @@ function writeAttribute(out: RespWriter, attribute: Attribute): void {
     ['type', type],
   ];
   if (type === 'TEXT') pairs.push(['WEIGHT', double(weight)]);
+  if (phonetic !== null) pairs.push(['PHONETIC', phonetic]);
   if (type === 'TAG') pairs.push(['SEPARATOR', separator]);
   if (vector !== null) pairs.push(...vectorInfo(vector));
   if (out.isResp3) writeValue(out, map([...pairs, ['flags', flags]]));

@@ -32,12 +32,18 @@ const FLAGS_OF: Readonly<Record<AttributeType, readonly AttributeFlag[]>> = {
 };
 const TYPES = Object.keys(FLAGS_OF) as AttributeType[];
 
-/** There is no highlighting, and no lower limit on TEXT attributes, so these two always hold. */
-const ALWAYS_TRUE = ['NOHL', 'MAXTEXTFIELDS'];
+/** As in Redis, all four are the same algorithm. */
+const MATCHERS = ['DM:EN', 'DM:FR', 'DM:PT', 'DM:ES'];
+
+/**
+ * There is no highlighting, and no lower limit on TEXT attributes, so the first two always hold. An index
+ * covers the keys that are older than it even with SKIPINITIALSCAN (ADR 0120).
+ */
+const ONLY_REPORTED = ['NOHL', 'MAXTEXTFIELDS', 'SKIPINITIALSCAN'];
 // biome-ignore format: a list
 const UNSUPPORTED = [
   'FILTER', 'LANGUAGE_FIELD', 'SCORE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY', 'NOOFFSETS', 'NOFIELDS',
-  'NOFREQS', 'SKIPINITIALSCAN', 'INDEXALL',
+  'NOFREQS', 'INDEXALL',
 ];
 
 /** Ends the reading with the text of an error reply. It never leaves this file. */
@@ -117,7 +123,7 @@ class SchemaReader {
 
   #otherOption(): string {
     if (this.#at === this.#args.count) throw new SchemaError('No schema found');
-    const option = this.#oneOf(ALWAYS_TRUE);
+    const option = this.#oneOf(ONLY_REPORTED);
     if (option !== null) return option;
     const refused = this.#oneOf(UNSUPPORTED);
     if (refused !== null) throw unsupported(refused);
@@ -135,13 +141,14 @@ class SchemaReader {
     const vector = type === 'VECTOR' ? this.#vector() : null;
     const flags = new Set<AttributeFlag>();
     let weight = 1;
+    let phonetic: string | null = null;
     let separator = type === 'TAG' && keyType === 'HASH' ? ',' : '';
     for (;;) {
       const flag = this.#oneOf(FLAGS_OF[type]);
       if (flag !== null) flags.add(flag);
       else if (type === 'TEXT' && this.#takes('WEIGHT'))
         weight = this.#number('WEIGHT', WEIGHT_MAX);
-      else if (type === 'TEXT' && this.#takes('PHONETIC')) throw unsupported('PHONETIC');
+      else if (type === 'TEXT' && this.#takes('PHONETIC')) phonetic = this.#matcher();
       else if (type === 'TAG' && this.#takes('SEPARATOR')) separator = this.#separator();
       else break;
     }
@@ -150,7 +157,7 @@ class SchemaReader {
     }
     // Numbers are never normalized, and Redis reports that.
     if (type === 'NUMERIC' && flags.has('SORTABLE')) flags.add('UNF');
-    return { position, identifier, name, type, flags, weight, separator, vector };
+    return { position, identifier, name, type, flags, weight, phonetic, separator, vector };
   }
 
   #vector(): VectorOptions {
@@ -158,6 +165,12 @@ class SchemaReader {
     if (typeof read === 'string') throw new SchemaError(read);
     this.#at = read.next;
     return read.options;
+  }
+
+  #matcher(): string {
+    const matcher = this.#oneOf(MATCHERS);
+    if (matcher !== null) return matcher.toLowerCase();
+    throw new SchemaError('Bad arguments for PHONETIC: it takes dm:en, dm:fr, dm:pt or dm:es');
   }
 
   #separator(): string {
@@ -227,7 +240,9 @@ export function withAttributes(
   if (typeof alone === 'string') return alone;
   // A field that is named like an option would otherwise change the attribute before it.
   const first = Arguments.of([latin1Bytes(added[0]!)]);
-  if (first.oneOf(0, [...FLAGS_OF.TEXT, 'CASESENSITIVE', 'WEIGHT', 'SEPARATOR']) !== null) {
+  if (
+    first.oneOf(0, [...FLAGS_OF.TEXT, 'CASESENSITIVE', 'WEIGHT', 'PHONETIC', 'SEPARATOR']) !== null
+  ) {
     return `ERR FT.ALTER cannot add the field '${added[0]}' first, because it is named like an option`;
   }
   return readDefinition(id, [...old.words, ...added]);

@@ -183,7 +183,7 @@ function flagOf(name: string, value: string): boolean {
 
 /** Reads `$name: value; …}`. Those that belong to a vector clause change that clause. */
 export function attributesOf(scanner: Scanner, vectorClause: VectorClause | null): Attributes {
-  const attributes: Attributes = { weight: 1, slop: null, isInOrder: null };
+  const attributes: Attributes = { weight: 1, slop: null, isInOrder: null, isPhonetic: null };
   while (!scanner.take('}')) {
     scanner.countTerms(1);
     scanner.expect('$');
@@ -198,7 +198,7 @@ export function attributesOf(scanner: Scanner, vectorClause: VectorClause | null
     } else if (name === 'inorder') {
       attributes.isInOrder = flagOf(name, value);
     } else if (name === 'phonetic') {
-      if (flagOf(name, value)) refuse(unsupported('PHONETIC'));
+      attributes.isPhonetic = flagOf(name, value);
     } else setVectorOption(vectorClause, name, value);
     if (scanner.peek() !== '}') scanner.expect(';');
   }

@@ -8,6 +8,7 @@ import { tilesOf } from '../../geo/tiles.ts';
 import { type Attribute, type AttributeType, attributeNamed } from '../definitions/definition.ts';
 import type { IndexReader, NumberRange, Postings, Terms } from '../definitions/reader.ts';
 import { foldCase } from '../text/folding.ts';
+import { soundOf } from '../text/sounds.ts';
 import { stemOf } from '../text/stemmer.ts';
 import { normalTag } from '../text/tags.ts';
 import { queryVectorFault } from '../vectors/distances.ts';
@@ -32,12 +33,15 @@ interface Scope {
   /** The text attributes in which its words count. Null: all. */
   readonly fields: ReadonlySet<number> | null;
   readonly weight: number;
+  /** What `$phonetic` says. Null: words match by their sound in the attributes that have PHONETIC. */
+  readonly isPhonetic: boolean | null;
 }
 
 /** As in Redis, a shorter prefix, suffix or infix of a word matches nothing. */
 const AFFIX_BYTES_MIN = 2;
 /** An open list takes about 2 KiB. So a plan keeps only this many, and opens the others again. */
 const OPEN_LISTS_MAX = 1024;
+const NEEDS_PHONETIC = 'The field does not support phonetics. Declare it with PHONETIC dm:en';
 const NEEDS_INDEXEMPTY =
   'Use `INDEXEMPTY` in field creation in order to index and query for empty strings';
 
@@ -67,7 +71,11 @@ export class Planner {
   *plan(filter: Clause): Task<Plan> {
     const { fields, keys, filters } = this.#options;
     const names = fields?.map((name) => ({ name, offset: 0 }));
-    const scope = { fields: names ? this.#textFields(names, null) : null, weight: 1 };
+    const scope = {
+      fields: names ? this.#textFields(names, null) : null,
+      weight: 1,
+      isPhonetic: null,
+    };
     const main = yield* this.#plan(filter, scope);
     const parts = [main ?? NOTHING, ...(yield* this.#plans(filters, scope))];
     if (keys !== null) parts.push({ kind: 'keys', keys, size: keys.length });
@@ -160,7 +168,8 @@ export class Planner {
       }
       case 'attributes': {
         const weight = Math.min(scope.weight * clause.weight, WEIGHT_MAX);
-        const part = yield* this.#plan(clause.part, { ...scope, weight });
+        const isPhonetic = clause.isPhonetic ?? scope.isPhonetic;
+        const part = yield* this.#plan(clause.part, { ...scope, weight, isPhonetic });
         return withProximity(part, clause.slop, clause.isInOrder);
       }
       case 'word':
@@ -220,6 +229,7 @@ export class Planner {
       refuse(NEEDS_INDEXEMPTY);
     const lists = [this.#list(() => index.word(word), fields)];
     if (!isStemmed || word === '') return this.#wordsPlan(lists, scope);
+    lists.push(...this.#soundLists(word, texts, scope));
     const stem = stemOf(word);
     lists.push(this.#list(() => index.stem(stem), fields));
     if (stem !== word) {
@@ -228,6 +238,16 @@ export class Planner {
       lists.push(this.#list(() => index.word(stem), isSame ? fields : new Set(stemmed)));
     }
     return this.#wordsPlan(lists, scope);
+  }
+
+  /** `texts` are the attributes in which the word counts. Only those with PHONETIC have sounds. */
+  #soundLists(word: string, texts: readonly Attribute[], scope: Scope): WordList[] {
+    const hasSounds = texts.some(({ phonetic }) => phonetic !== null);
+    if (!hasSounds && scope.isPhonetic === true) refuse(NEEDS_PHONETIC);
+    if (!hasSounds || scope.isPhonetic === false) return [];
+    this.#meter.count(2 * LOOKUP_STEPS);
+    const sound = soundOf(word);
+    return sound === null ? [] : [this.#list(() => this.#index.sound(sound), scope.fields)];
   }
 
   *#word(term: Term, scope: Scope): Task<Plan | null> {

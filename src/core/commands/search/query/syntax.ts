@@ -53,6 +53,8 @@ export interface Attributes {
   /** How many other words may lie between the clause's words. Null: any number. */
   slop: number | null;
   isInOrder: boolean | null;
+  /** Whether its words also match by their sound. Null: the enclosing clause or the schema decides. */
+  isPhonetic: boolean | null;
 }
 
 export interface Nearest extends VectorClause {

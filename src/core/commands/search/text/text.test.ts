@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../../base/text.ts';
 import { latin1, latin1Bytes } from '../../arguments.ts';
 import { foldCase } from './folding.ts';
+import { soundOf } from './sounds.ts';
 import { indexedStemOf, stemOf } from './stemmer.ts';
 import { tagsOf } from './tags.ts';
 import { wordsOf } from './words.ts';
@@ -49,4 +50,22 @@ test('words have the stems of Porter2', () => {
 
 test('an index lists a stem only if it differs from a word of at least four bytes', () => {
   expect(['runs', 'rain', 'ads'].map(indexedStemOf)).toEqual(['run', null, null]);
+});
+
+// biome-ignore format: a table
+const SOUNDS = {
+  JN: 'jon john', JF: 'jeff geoff', SM0: 'smith smythe', XMT: 'schmidt', NT: 'knight night gnat',
+  K0RN: 'katherine catherine', FLP: 'philip filip', TMS: 'thomas', MKL: 'michael', XRX: 'church',
+  SSR: 'caesar', ARKS: 'orchestra', AKST: 'accident', FKX: 'focaccia', AJ: 'edge', LF: 'laugh',
+  ALNT: 'island', XKR: 'sugar', SKL: 'school', NXN: 'nation', SF: 'xavier', PR: 'breaux', HS: 'jose josé',
+  TM: 'dumb', AKNS: 'agnes', RT: 'write', SXLJ: 'psychology', FST: 'façade', AML: 'emile émile', NN: 'niño',
+};
+
+test('words that sound alike have the primary code of Double Metaphone', () => {
+  for (const [code, words] of Object.entries(SOUNDS)) {
+    for (const word of words.split(' '))
+      expect([word, soundOf(bytesOf(word))]).toEqual([word, code]);
+  }
+  for (const word of ['jo', '2024', '東京', 'b'.repeat(65)])
+    expect(soundOf(bytesOf(word))).toBeNull();
 });

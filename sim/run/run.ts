@@ -34,6 +34,7 @@ import { CallClient } from '../workloads/native/call-client.ts';
 import type { SimulatedClient } from '../workloads/native/client.ts';
 import { IsolatedReader } from '../workloads/native/isolated-reader.ts';
 import { MalformedClients } from '../workloads/native/malformed-requests.ts';
+import { SearchClient } from '../workloads/native/search-client.ts';
 import { TransactionClient } from '../workloads/native/transaction-client.ts';
 import { CacheClients } from '../workloads/redis/cache-clients.ts';
 import { HeavyClients } from '../workloads/redis/heavy-clients.ts';
@@ -54,7 +55,7 @@ import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { hasConverged } from './liveness.ts';
 import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
-import { withRedelivery } from './redelivery.ts';
+import { usesJson, withNewFeatures } from './new-features.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { restartMisread, type Stall, whyStalled } from './stall.ts';
 
@@ -97,7 +98,7 @@ export const NO_OVERRIDES: RunOverrides = {
 
 export function runSeed(seed: string, options: RunOptions): RunResult {
   const streams = new Streams(seed);
-  const config = withRedelivery(drawRunConfig(streams, options.overrides), streams);
+  const config = withNewFeatures(drawRunConfig(streams, options.overrides), streams);
   return new Run(seed, config, options).run();
 }
 
@@ -193,6 +194,7 @@ class Run {
       new EtcdClients(this.#scenario),
       new SpanningClient(this.#scenario, 's0'),
       new UserClients(this.#scenario),
+      ...(usesJson(config, world.streams) ? [new SearchClient(this.#scenario, 'f0')] : []),
     ];
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({

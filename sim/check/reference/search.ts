@@ -3,7 +3,8 @@
  * counts what docs/internals/formats/search.md says that their cells take.
  *
  * It shares the parser of definitions and the splitting of a value into terms with the real store. So it
- * checks that an index follows its keys, and not how a text is split.
+ * checks that an index follows its keys, and not how a text is split. Queries do not use these terms:
+ * words/queries.ts answers them from the keys.
  */
 import { spanOf } from '../../../src/core/commands/collections/collection.ts';
 import {

@@ -15,6 +15,7 @@ import type { TransactionResults } from '../../check/invariants/transaction-resu
 import { violate } from '../../check/online/violate.ts';
 import type { Answer } from '../../check/reference/answer.ts';
 import { textIn } from '../../check/reference/commands.ts';
+import { usesJson } from '../../run/new-features.ts';
 import type { Stream } from '../../world/streams.ts';
 import { BLOOM_CALLS } from '../draws/calls/bloom.ts';
 import { COMBINED_CALLS } from '../draws/calls/combined.ts';
@@ -44,15 +45,12 @@ const INDEX_PERMILLE = 60;
 const LIBRARY_PERMILLE = 80;
 const RANGING_PERMILLE = 300;
 const ACKNOWLEDGING_PERMILLE = 100;
-/** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
 /** Of the clients that have no other favourite. */
 const FIELDS_PERMILLE = 700;
 const BLOOM_PERMILLE = 300;
+/** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
-const JSON_PERMILLE = 400;
-/** With this name, none of the seeds in sim/mutants/kills.json draws JSON, so they keep their course. */
-const JSON_STREAM = 'json-3351';
 const BUSY_FAVOURITES: readonly (Favourite | null)[] = [
   BLOOM_CALLS,
   RANGE_CALLS,
@@ -97,13 +95,11 @@ export class CallClient {
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
     const hasCommands = cluster.config.node.settings.featureLevel >= SINCE.commandWords;
-    const usesJson =
-      cluster.config.node.settings.featureLevel >= SINCE.json &&
-      cluster.world.streams.stream(JSON_STREAM).permille(JSON_PERMILLE);
-    const mayGrow = hasCommands && !usesJson;
+    const hasJson = usesJson(cluster.config, cluster.world.streams);
+    const mayGrow = hasCommands && !hasJson;
     this.#isGrowing = mayGrow && this.#stream.permille(GROWING_PERMILLE);
     this.#wantsIndex = mayGrow && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
-    if (usesJson) this.#favourite = JSON_CALLS;
+    if (hasJson) this.#favourite = JSON_CALLS;
     else if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
     else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
     else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
@@ -116,7 +112,7 @@ export class CallClient {
       this.#favourite = this.#stream.pick([FIELD_CALLS, COMBINED_CALLS]);
     }
     const hasFilters = cluster.config.node.settings.featureLevel >= SINCE.bloomFilters;
-    const isFree = !usesJson && !this.#isGrowing && !this.#wantsIndex;
+    const isFree = !hasJson && !this.#isGrowing && !this.#wantsIndex;
     if (
       hasFilters &&
       isFree &&

@@ -11,8 +11,8 @@ import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.t
 import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { ElementCheck } from '../../check/elements.ts';
+import { QUEUE_PREFIX } from '../../run/new-features.ts';
 import { recur } from '../../run/recur.ts';
-import { QUEUE_PREFIX } from '../../run/redelivery.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';

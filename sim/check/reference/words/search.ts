@@ -17,9 +17,10 @@ import { textIn } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER, SEARCH_RECORD } from '../key-space.ts';
 import { catalogIn, isCovered, outcomeOf } from '../search.ts';
+import { follows } from './follow.ts';
 import { ErrorReply, OK, type Reply, type Rows, type Run } from './row.ts';
 
-function refuse(text: string): never {
+export function refuse(text: string): never {
   throw new ErrorReply(text);
 }
 
@@ -32,16 +33,16 @@ function change(draft: Draft, changed: Partial<SearchCatalog>): Reply {
   return OK;
 }
 
-function find(draft: Draft, name: string): Definition | undefined {
+export function findIndex(draft: Draft, name: string): Definition | undefined {
   const { indexes, aliases } = catalogOf(draft);
   return indexes.find((index) => index.name === (aliases.get(name) ?? name));
 }
 
-export const indexAt = (draft: Draft, name: string): Definition =>
-  find(draft, name) ?? refuse(`${name}: no such index`);
+const indexAt = (draft: Draft, name: string): Definition =>
+  findIndex(draft, name) ?? refuse(`${name}: no such index`);
 
 /** The documents of an index as a search sees them, in the order of their keys. */
-export function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
+function documentsOf(draft: Draft, index: Definition): Map<string, Analysis> {
   const documents = new Map<string, Analysis>();
   for (const key of draft.keysWith('', 0)) {
     const { value } = draft.find(key, 0)!;
@@ -64,7 +65,8 @@ function define(draft: Draft, words: readonly string[]): Definition {
 function checkPlacement(draft: Draft, index: Definition): void {
   const { settings, group } = draft;
   const ring = ringOf(settings);
-  const holdsPrefix = (bytes: Uint8Array): boolean => ring.groupOfPrefix(bytes) === group;
+  const holdsPrefix = (bytes: Uint8Array): boolean =>
+    !ring.isSplit || ring.groupOfPrefix(bytes) === group;
   const fault = placementFault(
     { holdsPrefix, isHome: !ring.isSplit || ring.homeGroup === group },
     index,
@@ -73,7 +75,7 @@ function checkPlacement(draft: Draft, index: Definition): void {
 }
 
 const create: Run = (draft, name, ...rest) => {
-  if (find(draft, name) !== undefined) refuse('Index already exists');
+  if (findIndex(draft, name) !== undefined) refuse('Index already exists');
   const index = define(draft, [name, ...rest]);
   checkPlacement(draft, index);
   return change(draft, { indexes: [...catalogOf(draft).indexes, index] });
@@ -96,12 +98,21 @@ const dropIndex: Run = (draft, name, ...options) => {
   });
 };
 
-const updateAlias: Run = (draft, alias, name) => {
-  if (find(draft, name) === undefined) {
+function setAlias(draft: Draft, [alias = '', name = '']: string[], mayReplace: boolean): Reply {
+  if (findIndex(draft, name) === undefined) {
     const hint = draft.isSplit ? '. An alias needs the same hash tag as its index.' : '';
     refuse(`Unknown index name (or name is an alias itself)${hint}`);
   }
-  return change(draft, { aliases: new Map(catalogOf(draft).aliases).set(alias, name) });
+  const { aliases } = catalogOf(draft);
+  if (aliases.has(alias) && !mayReplace) refuse('Alias already exists');
+  return change(draft, { aliases: new Map(aliases).set(alias, name) });
+}
+
+/** While the keys follow a source, a missing alias is no error: the importer may never have seen it. */
+const deleteAlias: Run = (draft, alias) => {
+  const aliases = new Map(catalogOf(draft).aliases);
+  if (aliases.delete(alias)) return change(draft, { aliases });
+  return follows(draft) ? OK : refuse('Alias does not exist');
 };
 
 const tagValues: Run = (draft, name, attributeName) => {
@@ -117,6 +128,8 @@ export const SEARCH_ROWS: Rows = {
   'FT.CREATE': [-3, 'write', create, SINCE.search],
   'FT.ALTER': [-6, 'write', alter, SINCE.search],
   'FT.DROPINDEX': [-2, 'free', dropIndex, SINCE.search],
-  'FT.ALIASUPDATE': [3, 'write', updateAlias, SINCE.search],
+  'FT.ALIASADD': [3, 'write', (draft, ...words) => setAlias(draft, words, false), SINCE.search],
+  'FT.ALIASUPDATE': [3, 'write', (draft, ...words) => setAlias(draft, words, true), SINCE.search],
+  'FT.ALIASDEL': [2, 'free', deleteAlias, SINCE.search],
   'FT.TAGVALS': [3, 'read', tagValues, SINCE.search],
 };

@@ -33,6 +33,7 @@ import { LIST_ROWS } from './lists.ts';
 import { MEMBER_ROWS } from './members.ts';
 import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
+import { QUERY_ROWS } from './queries.ts';
 import { RANGE_ROWS } from './ranges.ts';
 import { REDELIVERY_ROWS } from './redelivery.ts';
 import { type Access, ErrorReply, fail, type Reply, type Run, upper } from './row.ts';
@@ -90,6 +91,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...LEASE_ROWS,
     ...RANGE_ROWS,
     ...SEARCH_ROWS,
+    ...QUERY_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...ETCD_AUTH_ROWS,

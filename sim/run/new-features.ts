@@ -1,0 +1,50 @@
+/**
+ * Chooses the runs that have JSON, searches and redelivery.
+ *
+ * Most seeds form at an older feature level, so a short range of seeds could miss these features by chance.
+ * One seed in every 32 therefore has them all, whatever it has drawn.
+ */
+import { SINCE } from '../../src/core/capabilities.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
+import type { Streams } from '../world/streams.ts';
+import type { RunConfig } from './config.ts';
+
+/** The keys of workloads/redis/queue-clients.ts start with it. */
+export const QUEUE_PREFIX = '{q';
+
+const PERIOD = 32n;
+/** The first such seed. It is among those that every run of CI has. */
+const FIRST_SEED = 10n;
+const REDELIVERY_PERMILLE = 500;
+const JSON_PERMILLE = 400;
+/** With this name, the seeds that were in sim/mutants/kills.json before JSON came keep their course. */
+const JSON_STREAM = 'json-3351';
+
+const hasAllFeatures = ({ seed }: Streams): boolean => BigInt(seed) % PERIOD === FIRST_SEED;
+
+/** Whether the run's clients favour JSON commands, and one of them searches. */
+export const usesJson = ({ node }: RunConfig, streams: Streams): boolean =>
+  node.settings.featureLevel >= SINCE.json &&
+  (hasAllFeatures(streams) || streams.stream(JSON_STREAM).permille(JSON_PERMILLE));
+
+export const withNewFeatures = (config: RunConfig, streams: Streams): RunConfig =>
+  withRedelivery(hasAllFeatures(streams) ? atNewestLevel(config) : config, streams);
+
+/** A small quota would leave no room for an index. */
+function atNewestLevel(config: RunConfig): RunConfig {
+  const { featureLevel, quotaBytes } = DEFAULT_SETTINGS;
+  const changed = { featureLevel, quotaBytes, scriptBudget: SCRIPT_BUDGETS[0] };
+  return { ...config, node: { ...config.node, settings: { ...config.node.settings, ...changed } } };
+}
+
+function withRedelivery(config: RunConfig, streams: Streams): RunConfig {
+  const { node } = config;
+  const { featureLevel, named } = node.settings;
+  const stream = streams.stream('redelivery');
+  const isWanted = stream.permille(REDELIVERY_PERMILLE) || hasAllFeatures(streams);
+  if (featureLevel < SINCE.redelivery || !isWanted) return config;
+  const settings = { ...node.settings, named: { ...named, redeliverPrefixes: [QUEUE_PREFIX] } };
+  const redeliverMs = stream.pick([500, 2_000, node.redeliverMs]);
+  return { ...config, node: { ...node, redeliverMs, settings } };
+}

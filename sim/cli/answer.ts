@@ -17,7 +17,7 @@ export function exitOf({ verdict }: SeedReport): number {
 
 export function seedJson(report: SeedReport): object {
   const { seed, verdict, checker, digest, simulatedMs, wallMs } = report;
-  const { events, operations, faults, probes, stall } = report;
+  const { events, operations, faults, probes, stall, gaveUp } = report;
   const fields = { verdict, checker, digest, simulatedMs, wallMs, events, operations };
-  return { seed: seedAsJson(seed), ...fields, faults, probes, stall, coreHash: coreHash() };
+  return { seed: seedAsJson(seed), ...fields, faults, probes, stall, gaveUp, coreHash: coreHash() };
 }

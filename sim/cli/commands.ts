@@ -141,6 +141,7 @@ async function manySeeds(
   const progress = new Progress();
   const coverage = new Coverage(...worldsOf(spec));
   const failed: string[] = [];
+  const gaveUp: string[] = [];
   const sums = { simulatedMs: 0, events: 0, operations: 0 };
   let passed = 0;
   let exitCode: number = EXIT.pass;
@@ -151,6 +152,7 @@ async function manySeeds(
     sums.events += report.events;
     sums.operations += report.operations;
     coverage.add(report);
+    if (report.gaveUp !== null) gaveUp.push(report.seed);
     const isPassed = report.verdict === 'pass';
     if (isPassed) passed++;
     else {
@@ -159,7 +161,7 @@ async function manySeeds(
     }
     progress.clear();
     if (!isPassed) print(failureLine(report, spec));
-    else if (task.kind === 'timed') print(passLine(report));
+    else if (task.kind === 'timed' || report.gaveUp !== null) print(passLine(report));
     progress.show(`${passed} passed, ${failed.length} failed, last seed ${report.seed}`);
     if (!isPassed && !task.isKeptGoing) break;
   }
@@ -167,17 +169,26 @@ async function manySeeds(
   const wallMs = Date.now() - startedMs;
   const size = `${inSeconds(sums.simulatedMs)} simulated in ${inSeconds(wallMs)}`;
   print(`${passed} passed, ${failed.length} failed: ${size}, ${sums.events} events`);
+  const runs = passed + failed.length;
+  if (gaveUp.length > 0) print(gaveUpLine(gaveUp.length, runs));
+  if (exitCode === EXIT.pass && gaveUp.length > gaveUpMax(runs)) exitCode = EXIT.undecided;
   for (const line of coverage.lines()) print(line);
   const covered = {
     missedProbes: coverage.missed(),
     probes: coverage.counts(),
     stalls: coverage.stalls(),
   };
-  return {
-    exitCode,
-    runs: passed + failed.length,
-    json: { passed, failed: failed.map(seedAsJson), ...sums, wallMs, ...covered },
-  };
+  const listed = { failed: failed.map(seedAsJson), gaveUp: gaveUp.map(seedAsJson) };
+  return { exitCode, runs, json: { passed, ...listed, ...sums, wallMs, ...covered } };
+}
+
+/** If the linearizability search gives up in more of the runs, they prove too little together. */
+const gaveUpMax = (runs: number): number => 1 + Math.floor(runs / 50);
+
+function gaveUpLine(count: number, runs: number): string {
+  const line = `the linearizability search gave up in ${count} of ${runs} runs`;
+  if (count <= gaveUpMax(runs)) return line;
+  return `${line}, but may in only ${gaveUpMax(runs)}: simplify their histories, or raise LIMITS in sim/run/run.ts`;
 }
 
 /** Hunts several mutants in parallel, one thread each. A single mutant gets all threads. */

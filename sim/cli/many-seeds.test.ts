@@ -5,6 +5,7 @@ import { runSim } from './testing/captured.ts';
 
 const SEED_MS = 10_000;
 const verdicts = new Map<string, SeedReport['verdict']>();
+const gaveUpIn = new Set<string>();
 
 vi.mock('./pool.ts', () => ({
   runSeeds: async function* (seeds: Iterator<string>) {
@@ -12,7 +13,8 @@ vi.mock('./pool.ts', () => ({
       vi.setSystemTime(Date.now() + SEED_MS);
       const verdict = verdicts.get(next.value) ?? 'pass';
       const report = reportWithoutRun(next.value, 'undecided', 'made up');
-      yield { ...report, verdict, checker: verdict === 'violation' ? 'liveness' : null };
+      const gaveUp = gaveUpIn.has(next.value) ? 'key k: undecided' : null;
+      yield { ...report, verdict, gaveUp, checker: verdict === 'violation' ? 'liveness' : null };
     }
   },
 }));
@@ -21,6 +23,7 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], now: 7 }));
 
 afterEach(() => {
   verdicts.clear();
+  gaveUpIn.clear();
   vi.useRealTimers();
 });
 
@@ -57,6 +60,20 @@ test('an undecided run exits with 11, unless another is a violation', async () =
   const { exitCode, json } = await sim('--keep-going');
   expect(exitCode).toBe(10);
   expect(json).toMatchObject({ passed: 3, failed: [2, 4, 6] });
+});
+
+test('a linearizability search that gives up is reported, and exits with 11 unless that is rare', async () => {
+  gaveUpIn.add('2');
+  const once = await sim();
+  expect(once).toMatchObject({ exitCode: 0, json: { passed: 6, gaveUp: [2] } });
+  expect(once.text).toContain('gave up at key k: undecided');
+  gaveUpIn.add('5');
+  const twice = await sim();
+  expect(twice.exitCode).toBe(11);
+  expect(twice.text).toContain('gave up in 2 of 6 runs, but may in only 1');
+  expect((await runSim('--seeds', '1..50')).exitCode).toBe(0);
+  verdicts.set('6', 'violation');
+  expect((await sim()).exitCode).toBe(10);
 });
 
 test('--twice is for many seeds as well, and not with --story', async () => {

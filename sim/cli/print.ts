@@ -22,10 +22,11 @@ export function failureLine(report: SeedReport, spec: RunSpec): string {
 }
 
 export function passLine(report: SeedReport): string {
-  const { seed, simulatedMs, events, operations, digest, stall } = report;
+  const { seed, simulatedMs, events, operations, digest, stall, gaveUp } = report;
   const size = `${inSeconds(simulatedMs)} simulated, ${events} events, ${operations} operations`;
   const proof = stall === null ? '' : `\n  stall   ${stall.reason}: ${stall.detail}`;
-  return `seed ${seed}  passed: ${size}, digest ${digest}${proof}`;
+  const unchecked = gaveUp === null ? '' : `\n  the linearizability search gave up at ${gaveUp}`;
+  return `seed ${seed}  passed: ${size}, digest ${digest}${proof}${unchecked}`;
 }
 
 /** Everything that is known about a failed run. */

@@ -44,6 +44,8 @@ export interface SeedReport {
   readonly probes: Readonly<Record<string, number>>;
   /** The proof that the core could not progress after the faults ended; null if it did. */
   readonly stall: Stall | null;
+  /** Where the search for a linearization ran out of its budget; null if it did not. */
+  readonly gaveUp: string | null;
   /** The nemesis' faults, in order. Empty in the SWIM world. */
   readonly strikes: readonly NemesisFault[];
   readonly shape: RunShape | null;
@@ -81,6 +83,7 @@ export function reportWithoutRun(
     faults: {},
     probes: {},
     stall: null,
+    gaveUp: null,
     strikes: [],
     shape: null,
     story: [],

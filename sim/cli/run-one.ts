@@ -31,6 +31,9 @@ export const NO_OBSERVERS: Observers = {
   raftTrace: null,
 };
 
+/** Only the world `cluster` has these parts of a report. */
+const NOT_A_CLUSTER = { stall: null, gaveUp: null, strikes: [] };
+
 const RUNS = { cluster: run, swim: runSwim, moves: runMovesOf, reads: runReadsOf };
 
 export function runOne(seed: string, spec: RunSpec, observers: Observers): SeedReport {
@@ -58,8 +61,8 @@ function run(seed: string, spec: RunSpec, observers: Observers): SeedReport {
   const { clients, keys } = config.workload;
   const shape = { nodes: config.nodes, clients, keys, safetyMs };
   const done = { simulatedMs, events, operations, wallMs: 0 };
-  const { stall } = result;
-  const met = { faults: result.faults, probes: result.probes, stall, strikes };
+  const { stall, gaveUp } = result;
+  const met = { faults: result.faults, probes: result.probes, stall, gaveUp, strikes };
   return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
 }
 
@@ -74,7 +77,7 @@ function runSwim(seed: string, spec: RunSpec, observers: Observers): SeedReport 
     const { verdict, checker, message, stack, digest, simulatedMs, events } = result;
     const fields = { verdict, checker, message, stack, digest };
     const done = { simulatedMs, events, operations: 0, wallMs: 0 };
-    const met = { faults: result.faults, probes: result.probes, stall: null, strikes: [] };
+    const met = { faults: result.faults, probes: result.probes, ...NOT_A_CLUSTER };
     const shape = { nodes: result.plan.members, clients: 0, keys: 0, safetyMs: result.chaosMs };
     return { seed, laterWorld: null, ...fields, ...done, ...met, shape, story: [] };
   } catch (error) {
@@ -88,23 +91,14 @@ function runMovesOf(seed: string, spec: RunSpec, observers: Observers): SeedRepo
   const [chaosMs, { recorder, moveStory: story }] = [spec.schedule.safetyMs ?? CHAOS_MS, observers];
   const result = runMoves(seed, { faults, chaosMs, recorder, story });
   const shape = { nodes: 0, clients: 0, keys: 0, safetyMs: chaosMs };
-  return {
-    seed,
-    laterWorld: null,
-    ...result,
-    wallMs: 0,
-    stall: null,
-    strikes: [],
-    shape,
-    story: [],
-  };
+  return { seed, laterWorld: null, ...result, ...NOT_A_CLUSTER, wallMs: 0, shape, story: [] };
 }
 
 function runReadsOf(seed: string, spec: RunSpec, { recorder, chronicle }: Observers): SeedReport {
   const [faults, chaosMs] = [faultsLeft(READ_FAULTS, spec), spec.schedule.safetyMs];
   const { nodes, ...result } = runReads(seed, { faults, chaosMs, recorder, chronicle });
   const shape = { nodes, clients: 0, keys: 0, safetyMs: chaosMs ?? result.simulatedMs };
-  const rest = { wallMs: 0, stall: null, strikes: [], shape, story: [] };
+  const rest = { ...NOT_A_CLUSTER, wallMs: 0, shape, story: [] };
   return { seed, laterWorld: null, ...result, ...rest };
 }
 

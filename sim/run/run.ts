@@ -78,6 +78,8 @@ export interface RunResult {
   readonly probes: Record<string, number>;
   /** The proof that the core could not make progress. Null: it did. */
   readonly stall: Stall | null;
+  /** Where the search for a linearization ran out of its budget. Null: it did not. */
+  readonly gaveUp: string | null;
   readonly strikes: readonly NemesisFault[];
   readonly config: RunConfig;
 }
@@ -102,7 +104,7 @@ export function runSeed(seed: string, options: RunOptions): RunResult {
   return new Run(seed, config, options).run();
 }
 
-/** A key that needs more stays undecided. The online checks and the oracle still cover it. */
+/** If a key needs more, the run passes with `gaveUp`. The online checks and the oracle still cover it. */
 const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expired: () => false };
 
 /** Mean intervals between a client's transactions. 0: the run has none. */
@@ -164,6 +166,7 @@ class Run {
   /** The nodes that must make progress after faults end. */
   #core: readonly NodeId[];
   #stall: Stall | null = null;
+  #gaveUp: string | null = null;
 
   constructor(seed: string, config: RunConfig, options: RunOptions) {
     this.#seed = seed;
@@ -426,9 +429,10 @@ class Run {
   #checkHistory(): void {
     this.#cluster.checkWhole();
     const checked = checkLinearizable(this.#scenario.history.toCheck(), storeModel, LIMITS);
-    if (checked.verdict !== 'not-linearizable') return;
+    if (checked.verdict === 'linearizable') return;
     const message = `key ${checked.key}: ${checked.detail}`;
-    this.#verdict = { checker: 'linearizable', message, stack: '' };
+    if (checked.verdict === 'unknown') this.#gaveUp = message;
+    else this.#verdict = { checker: 'linearizable', message, stack: '' };
   }
 
   #outcome(): Pick<RunResult, 'verdict' | 'checker' | 'message' | 'stack'> {
@@ -466,6 +470,7 @@ class Run {
       faults: world.faults.summary(),
       probes: this.#cluster.probes.summary(world.faults.summary()),
       stall: this.#stall,
+      gaveUp: this.#gaveUp,
       strikes: this.#nemesis.strikes,
       config: this.#config,
     };

@@ -537,7 +537,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   abandon: 'abandonPermille',
 };
 
-function withoutKinds(nemesis: NemesisConfig, off: readonly string[]): NemesisConfig {
+export function withoutKinds(nemesis: NemesisConfig, off: readonly string[]): NemesisConfig {
   const spans = NEMESIS_FAULT_KINDS.filter((kind) => off.includes(kind)).map((kind) => [
     SPAN_OF[kind],
     0,

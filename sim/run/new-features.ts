@@ -8,7 +8,7 @@ import { SINCE } from '../../src/core/capabilities.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
 import type { Streams } from '../world/streams.ts';
-import type { RunConfig } from './config.ts';
+import { type RunConfig, withoutKinds } from './config.ts';
 
 /** The keys of workloads/redis/queue-clients.ts start with it. */
 export const QUEUE_PREFIX = '{q';
@@ -31,11 +31,21 @@ export const usesJson = ({ node }: RunConfig, streams: Streams): boolean =>
 export const withNewFeatures = (config: RunConfig, streams: Streams): RunConfig =>
   withRedelivery(hasAllFeatures(streams) ? atNewestLevel(config) : config, streams);
 
-/** A small quota would leave no room for an index. */
+/** Together these can keep a cluster from serving for most of a run. */
+const LONG_OUTAGES = ['hunt', 'eclipse', 'standstill', 'clog', 'firewall', 'full-disk', 'wipe'];
+const DOWN_MS_MAX = 1_200;
+
+/** The cluster has room for indexes, and serves for long enough that the features are used. */
 function atNewestLevel(config: RunConfig): RunConfig {
   const { featureLevel, quotaBytes } = DEFAULT_SETTINGS;
   const changed = { featureLevel, quotaBytes, scriptBudget: SCRIPT_BUDGETS[0] };
-  return { ...config, node: { ...config.node, settings: { ...config.node.settings, ...changed } } };
+  const { node, nemesis } = config;
+  const downMsMax = Math.min(nemesis.downMsMax, DOWN_MS_MAX);
+  return {
+    ...config,
+    node: { ...node, settings: { ...node.settings, ...changed } },
+    nemesis: withoutKinds({ ...nemesis, downMsMax }, LONG_OUTAGES),
+  };
 }
 
 function withRedelivery(config: RunConfig, streams: Streams): RunConfig {

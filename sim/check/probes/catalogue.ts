@@ -105,6 +105,7 @@ const CLUSTER = {
   'rows-aggregated': "A client's aggregation returned groups.",
   'collection-written': 'A client added to a hash, a list, a set, a sorted set or a stream.',
   'element-awaited': 'A blocking command got an element.',
+  'held-element-taken': 'A consumer got an element from a key whose pops are redelivered.',
   'etcd-written': "A write of etcd's API was acknowledged.",
   'etcd-progress': "Watchers of etcd's API were told their progress on request.",
   'etcd-watch-compacted': "A compaction ended a watcher of etcd's API.",

@@ -15,11 +15,13 @@ export const CREATIONS = [
     '$.n AS n NUMERIC $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2',
 ];
 
-/** A word in angle brackets is drawn. */
+/** In templates, a word in angle brackets is drawn. */
+const WRITE_HASH = 'HSET <hash> tags <tags> text <text> n <number>';
+const WRITE_JSON = 'JSON.SET <json> $ <document>';
 const TEMPLATES = [
   ...CREATIONS,
-  ...new Array<string>(5).fill('HSET <hash> tags <tags> text <text> n <number>'),
-  ...new Array<string>(4).fill('JSON.SET <json> $ <document>'),
+  ...new Array<string>(5).fill(WRITE_HASH),
+  ...new Array<string>(4).fill(WRITE_JSON),
   ...new Array<string>(4).fill('FT.TAGVALS <index> tags'),
   'HSET <hash> tags <tags>',
   'HSET <hash> n no-number',
@@ -153,9 +155,16 @@ function drawQuery(stream: Stream): string[] {
   ];
 }
 
-/** The commands of one request. The last is a query, which must see the changes before it. */
-export function drawSearchCall(stream: Stream): { words: string[]; protocol: 2 | 3 }[] {
-  const changes = Array.from({ length: stream.pick([0, 0, 0, 1, 3]) }, () => drawChange(stream));
+const SETUP = [...CREATIONS, ...new Array(4).fill([WRITE_HASH, WRITE_JSON]).flat()];
+
+/**
+ * The commands of one request. The last is a query, which must see the changes before it.
+ * With `setsUp` they create the indexes, and some documents.
+ */
+export function drawSearchCall(stream: Stream, setsUp = false) {
+  const changes = setsUp
+    ? SETUP.map((template) => drawWords(stream, template))
+    : Array.from({ length: stream.pick([0, 0, 0, 1, 3]) }, () => drawChange(stream));
   const protocol = stream.pick([2, 3] as const);
   return [...changes, drawQuery(stream)].map((words) => ({ words, protocol }));
 }

@@ -10,42 +10,85 @@ import { newRequestView } from '../../../src/core/protocol/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { mayWrite } from '../../check/reference/command-list.ts';
 import { textIn } from '../../check/reference/commands.ts';
+import { hasConverged } from '../../run/liveness.ts';
+import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
+import { eventKind } from '../../world/trace.ts';
 import { drawSearchCall, SEARCH_TAG } from '../draws/random-searches.ts';
 import { checkRefusalOf } from '../replies/checked-keys.ts';
 import { type Attempt, Pipeline } from './pipeline.ts';
 
-const INTERVALS_MS = [40, 100];
+const SEARCH_EVENT = eventKind('search-client');
+const INTERVAL_MS = 40;
+const PAUSE_MS = 250;
+/** It counts only answered calls. */
+const CALLS_MAX = 300;
+const FINAL_CALLS = 40;
+const FINAL_MS_MAX = 5_000;
 const NEEDS = { level: SINCE.search, hasSeveralGroups: false };
 
 export class SearchClient {
   readonly #scenario: Scenario;
   readonly #name: string;
   readonly #stream: Stream;
-  readonly #pipeline: Pipeline;
+  #pipeline: Pipeline | null = null;
   #count = 0;
+  #served = 0;
+  #lacksIndex = true;
+  #isRefused = false;
+  #isOver = false;
 
   constructor(scenario: Scenario, name: string) {
-    const { cluster, reachable: nodes } = scenario;
     this.#scenario = scenario;
     this.#name = name;
-    this.#stream = cluster.world.streams.stream(`searches:${name}`);
-    const options = { name, cluster, nodes, mayFlush: false };
-    this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
+    this.#stream = scenario.world.streams.stream(`searches:${name}`);
   }
 
+  /** After a refusal it pauses, so that an outage does not use up its requests. */
   start(): void {
-    this.#pipeline.start(this.#stream.pick(INTERVALS_MS));
+    const { scheduler } = this.#scenario.world;
+    recur({ scheduler, kind: SEARCH_EVENT, stream: this.#stream, meanMs: PAUSE_MS }, () => {
+      if (this.#isOver) return 'over';
+      if (this.#served >= CALLS_MAX) this.end();
+      else if (this.#pipeline === null) this.#connect();
+      else if (this.#isRefused) this.#disconnect();
+      return 'again';
+    });
   }
 
   end(): void {
-    this.#pipeline.end();
+    this.#isOver = true;
+    this.#disconnect();
+  }
+
+  /** Under some faults few calls are answered. So it also queries the indexes that the faults have left. */
+  finish(isLive: boolean): void {
+    if (!isLive) return;
+    const scenario = this.#scenario;
+    const wanted = this.#served + FINAL_CALLS;
+    this.#connect();
+    scenario.wait(() => this.#served >= wanted, { ms: FINAL_MS_MAX });
+    this.#disconnect();
+    scenario.until(() => hasConverged(scenario.cluster, scenario.reachable));
+  }
+
+  #connect(): void {
+    const { cluster, reachable: nodes } = this.#scenario;
+    const options = { name: this.#name, cluster, nodes, mayFlush: false };
+    this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
+    this.#pipeline.start(INTERVAL_MS);
+    this.#isRefused = false;
+  }
+
+  #disconnect(): void {
+    this.#pipeline?.end();
+    this.#pipeline = null;
   }
 
   #next(): Attempt {
     const { cluster } = this.#scenario;
-    const commands = drawSearchCall(this.#stream);
+    const commands = drawSearchCall(this.#stream, this.#lacksIndex);
     // This option changes no result, and makes the payload unique.
     commands.at(-1)!.words.push('TIMEOUT', `${++this.#count}`);
     const value = encodeCommandList(commands);
@@ -57,9 +100,12 @@ export class SearchClient {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: (answer) => {
         results.replied(payload, answer);
+        this.#served++;
+        this.#lacksIndex = /No such index \{a\}(hashes|json)/.test(answer.value!);
         this.#noteProbes(answer.value!);
       },
       refused: (refusal, answer) => {
+        this.#isRefused = true;
         checkRefusalOf(NEEDS, refusal, cluster);
         if (answer === null && refusal.outcome !== 'not-applied') results.abandoned(payload);
         else results.replied(payload, answer ?? 'refused');

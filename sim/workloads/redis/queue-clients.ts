@@ -226,6 +226,7 @@ export class QueueClients {
     const [ids, earlier] = [elementsIn(reply), consumer.taken];
     consumer.taken = null;
     if (ids.length === 0) return;
+    scenario.cluster.probes.sometimes('held-element-taken', true);
     const named = reply.items.length > 0 ? textOf(reply.items[0]!) : null;
     const group = scenario.groupOf(named?.startsWith(QUEUE_PREFIX) ? named : sent.words[1]!);
     consumer.taken = { ids, group, sentUs: sent.sentUs };

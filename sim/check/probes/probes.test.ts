@@ -21,6 +21,7 @@ const PAGES = [
   '../../run/run.ts',
   '../../workloads/native/transaction-client.ts',
   '../../workloads/native/call-client.ts',
+  '../../workloads/native/search-client.ts',
   '../../workloads/replies/checked-keys.ts',
   '../../faults/operator.ts',
   '../../workloads/redis/queue-clients.ts',

@@ -65,7 +65,7 @@ export class Authorizer {
       if (await this.#members.isPeer(request.headers)) return null;
       return rule.needs === 'peer' ? ONLY_PEERS : await this.admitUser(request, rule);
     }
-    // A peer's first check needs a request back to it, which an open cluster can spare.
+    // A peer's first check needs a request back to it, which is needless without logins.
     const verdict = await this.admitUser(request, rule);
     if (!('status' in verdict) || !rule.isShared) return verdict;
     return (await this.#members.isPeer(request.headers)) ? null : verdict;

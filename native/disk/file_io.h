@@ -60,7 +60,8 @@ int sync_data(int fd);
 std::uint64_t orphan_bytes(int fd);
 
 // Frees a removed file's blocks in steps, with pauses for other writes. After an error the close
-// frees the rest.
+// frees the rest. On a file system that discards freed blocks, freeing a large file at once stalls
+// the log's flushes for hundreds of milliseconds.
 void shrink_gradually(int fd, std::uint64_t bytes, std::uint64_t step_bytes);
 
 }  // namespace apex::disk

@@ -61,7 +61,10 @@ export interface ScriptRun {
   args: Arguments;
   firstKey: number;
   keys: number;
-  /** `redis.REDIS_VERSION` is 7.4.0 and not 7.2.0. While a library loads, it is always the latter. */
+  /**
+   * `redis.REDIS_VERSION` is 7.4.0 and not 7.2.0. While a library loads, it is always the latter, so that
+   * raising the feature level cannot change which functions a library registers.
+   */
   isVersion74: boolean;
   /** At most FUEL_MAX. */
   fuel: number;

@@ -93,7 +93,10 @@ export class Machine {
     };
   }
 
-  /** Also erases the last run's stack and the rest of its heap. Returns the bytes of the heap. */
+  /**
+   * Also erases the last run's stack and the rest of its heap. Returns the bytes of the heap.
+   * Scripts can see the C stack too: `math.frexp(1/0)` returns what earlier calls have left there.
+   */
   restore({ variables, heap }: Image): number {
     if (this.#parked !== null) this.#parked.image = this.capture();
     this.#parked = null;

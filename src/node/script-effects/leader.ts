@@ -24,6 +24,8 @@ const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 export function mayRecord(node: EffectsView, group: Group, entry: Uint8Array): boolean {
   const { leading, currentTerm } = group.raft;
   if (leading === null || entryTerm(entry) !== currentTerm) return false;
+  // A peer's own level would not do. One that is put back to an earlier release would get records
+  // before its first frame arrives.
   if (!hasCapability(group.store, SINCE.scriptEffects)) return false;
   for (const progress of leading.progress) if (isReceiver(node, progress)) return true;
   return false;

@@ -144,7 +144,12 @@ const myId = inClusterMode(
       out.string(server.directory.topology().self.name),
 );
 
-/** Some clients send READONLY to the master too. */
+/**
+ * Socket.IO adds up the subscribers of all nodes with ioredis, which sends READONLY to replicas. Every
+ * node knows the cluster's count, so a replica reports none on such a connection. Some clients send
+ * READONLY to the master too. The role at this moment decides, because a client keeps its view of the
+ * roles until a connection fails.
+ */
 const readOnly = inClusterMode(({ server }, state) => {
   const { master, self } = server.directory.topology();
   state.isAtReplica = master?.id !== self.id;

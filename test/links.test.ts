@@ -8,15 +8,18 @@ const ROOT = join(import.meta.dirname, '..');
 const INDEX = 'docs/README.md';
 /** Released messages and deployment files name these paths. Each only says where its text is now. */
 const POINTERS = [
-  ...['api', 'backup', 'etcd', 'moving', 'production'],
+  ...['api', 'backup', 'etcd', 'moving', 'production', 'scaling'],
   ...['operate/backup-service', 'operate/helm'],
 ].map((name) => `docs/${name}.md`);
-/** Released messages name these too, so they must stay even if no current file names them. */
+/** Released messages and deployment files name these too, so they must stay even if no current file names them. */
 const RELEASED_PATHS = [
+  'docs/concepts/groups.md',
   'docs/develop/redis-failover.md',
   'docs/operate/backup.md#an-entry-stops-every-node',
+  'docs/operate/kubernetes.md',
   'docs/operate/redis-operations.md',
   'docs/operate/sizing.md#memory',
+  'docs/operate/standby.md',
   'docs/operate/systemd.md',
   'docs/operate/upgrades.md#elements-above-the-limit',
   'docs/operate/upgrades.md#keys-above-the-limit',
@@ -24,6 +27,7 @@ const RELEASED_PATHS = [
   'docs/reference/commands.md',
   'docs/reference/differences.md',
   'docs/reference/limits.md',
+  'docs/reference/settings.md',
 ];
 
 const FOLDERS = '.ci bench bin clients deploy docs native scripts sim src test ui'.split(' ');

@@ -3,6 +3,9 @@
  *
  * The group's record `restore` is `filling ATTEMPT`, and `done ATTEMPT` after the end. While it is
  * filling, the store runs only that attempt's requests (store/restore.ts).
+ *
+ * Tools of other releases send these commands, so their words, replies and error texts must not
+ * change (docs/internals/protocol/tools.md).
  */
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';

@@ -8,12 +8,12 @@
  *            32 rows: u8 kind · u8 status · u16 zero · u32 bytes · u64 revision · bytes, padded to 8
  *   question  asks for progress: a request's head with the question's number as its sequence
  *   progress  its answer, a head of the same shape: the last sequence that was accepted, the lowest
- *   one
- *             that the leader has not answered, and for the count the question's number.
+ *             one that the leader has not answered, and for the count the question's number.
  *             With nonce 0 it carries the leader's address instead (leader-address.ts); with nonce 1
  *             it asks the follower to pause its writers for `count` ms; with nonce 2 a follower tells
- *             its leader that its log may grow by `sequence` bytes in `count` ms. Older versions
- *             ignore those that they do not know
+ *             its leader that its log may grow by `sequence` bytes in `count` ms; with nonce 3 the
+ *             leader's long work has added `count` ms to the timeouts. Older versions ignore those
+ *             that they do not know
  *
  * A stream is (sender's store, nonce of its boot, group, term of the target leader); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.

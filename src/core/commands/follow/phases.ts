@@ -7,6 +7,9 @@
  * A seal's record counts its claims instead of changes.
  *
  * From feature level 7 on, a move from Redis or etcd closes only the keys of that API (ADR 0073).
+ *
+ * Tools of other releases send these commands, so their words, replies and error texts must not
+ * change (docs/internals/protocol/tools.md).
  */
 
 import { asciiBytes } from '../../../base/text.ts';

@@ -163,6 +163,18 @@ export function occurrencesIn(value: Span): Occurrences[] {
   return found;
 }
 
+/** `Postings.frequency` of such a value. A distance ends with the only one of its bytes below 0x80. */
+export function frequencyIn({ source, at, bytes }: Span, weights: readonly number[]): number {
+  let frequency = -1;
+  for (let next = at, end = at + bytes; next < end; next++) {
+    const weight = weights[source[next++]!]!;
+    let count = 0;
+    for (; next < end && source[next] !== 0; next++) if (source[next]! < 0x80) count++;
+    if (weight >= 0) frequency = Math.max(frequency, 0) + weight * count;
+  }
+  return frequency;
+}
+
 /** What the value of a DOCUMENT cell holds beside its key and terms. Each is a u32. */
 export interface DocumentSizes {
   readonly length: number;
@@ -186,6 +198,7 @@ export class DocumentCell implements IndexedDocument, DocumentSizes {
   readonly length: number;
   readonly frequencyMax: number;
   readonly vectorBytes: number;
+  steps = 0;
   readonly #value: Span;
 
   constructor({ source, at, bytes }: Span) {
@@ -220,7 +233,9 @@ export class DocumentCell implements IndexedDocument, DocumentSizes {
     for (const reader = this.#atTerms(); reader.at < reader.end; ) {
       const { source, at, bytes } = reader.counted();
       if (source[at]! >= KIND.WORD.charCodeAt(0) || source[at + 1]! > position) break;
+      this.steps++;
       if (source[at] !== kind.charCodeAt(0) || source[at + 1] !== position) continue;
+      this.steps += 2 + (bytes >>> 3);
       rests.push({ source, at: at + 2, bytes: bytes - 2 });
     }
     return rests;

@@ -1,14 +1,13 @@
 /** One index as a running command reads it: the tree with the command's overlay. */
 import { assert } from '../../../base/assert.ts';
 import { WORK } from '../../budget.ts';
-import { latin1Bytes } from '../../commands/arguments.ts';
-import { spanOf } from '../../commands/collections/collection.ts';
 import type { Attribute, Definition } from '../../commands/search/definitions/definition.ts';
 import {
   type Entries,
   FIRST_UNSTORED,
   type IndexedDocument,
   type IndexReader,
+  type Length,
   type NumberEntries,
   type NumberRange,
   type Postings,
@@ -17,21 +16,25 @@ import {
   type Vectors,
 } from '../../commands/search/definitions/reader.ts';
 import type { StoreState } from '../state.ts';
-import type { Draft } from '../transactions/draft.ts';
+import { Draft } from '../transactions/draft.ts';
+import type { DraftKey } from '../transactions/draft-key.ts';
 import {
   AFTER_DOCUMENTS,
-  DocumentCell,
   documentIn,
   KIND,
   missingTerm,
   numberTerm,
   tagsStart,
   textTerm,
-  u32,
 } from './cells.ts';
+import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
+import type { Lengths } from './lengths.ts';
 import { CellList, DocumentsByKey, TermList } from './lists.ts';
 import type { Overlay } from './overlay.ts';
+
+/** The work of making a draft with its buffer. */
+const DRAFT_WORK = 32 * WORK.KEY;
 
 export class DraftIndex implements IndexReader {
   readonly definition: Definition;
@@ -43,6 +46,13 @@ export class DraftIndex implements IndexReader {
   readonly #state: StoreState;
   readonly #draft: Draft;
   readonly #overlay: Overlay;
+  /** It stands at the document that was looked up last. */
+  #documents: CellList | null = null;
+  /** These two are null until a score needs a length. */
+  #lengths: Lengths | null = null;
+  #lengthsTree: IndexTree | null = null;
+  /** It has only the key that was peeked at last. */
+  #peeking: Draft | null = null;
 
   constructor(state: StoreState, draft: Draft, overlay: Overlay) {
     this.#state = state;
@@ -56,7 +66,7 @@ export class DraftIndex implements IndexReader {
     this.areSizesExact = overlay.hidden.size === 0;
   }
 
-  all(): Postings {
+  all(): CellList {
     return this.#postings(KIND.DOCUMENT);
   }
 
@@ -108,12 +118,17 @@ export class DraftIndex implements IndexReader {
   }
 
   document(document: number): IndexedDocument {
-    const { head, tree, values } = this.#overlay;
-    const key = head + KIND.DOCUMENT + u32(document);
-    const value = document < FIRST_UNSTORED ? tree.get(key) : spanOf(latin1Bytes(values.get(key)!));
-    assert(value !== null, 'internal', 'an index lists a document that it lacks');
-    this.#overlay.spend(WORK.CELL + value.bytes);
-    return new DocumentCell(value);
+    this.#documents ??= this.all();
+    const found = this.#documents.seek(document);
+    assert(found === document, 'internal', 'an index lists a document that it lacks');
+    return this.#documents.content();
+  }
+
+  lengthOf(document: number, kind: Length): number {
+    if (document >= FIRST_UNSTORED) return this.document(document)[kind];
+    this.#lengths ??= this.#state.search.lengthsOf(this.definition);
+    this.#lengthsTree ??= new IndexTree(this.#state);
+    return this.#lengths.of(document, kind, this.#lengthsTree);
   }
 
   documentOf(key: string): number | null {
@@ -125,16 +140,33 @@ export class DraftIndex implements IndexReader {
   }
 
   source(document: number): Source {
-    const draft = this.#draft;
-    const key = findKey(draft, this.keyOf(document));
+    const key = findKey(this.#draft, this.keyOf(document));
+    this.#draft.countLookup(key);
+    return this.#sourceOf(this.#draft, key);
+  }
+
+  /** The request has not changed the key of a stored document, so another draft can read it. */
+  peek(document: number): Source {
+    const draft = document < FIRST_UNSTORED ? this.#emptyDraft() : this.#draft;
+    return this.#sourceOf(draft, findKey(draft, this.keyOf(document)));
+  }
+
+  #emptyDraft(): Draft {
+    if (this.#peeking === null) this.#overlay.spend(DRAFT_WORK);
+    else this.#peeking.endLookup();
+    this.#peeking ??= new Draft(this.#state.budget);
+    this.#peeking.begin(this.#state);
+    return this.#peeking;
+  }
+
+  #sourceOf(draft: Draft, key: DraftKey): Source {
     const source = sourceOf(draft, key, this.definition, 'live');
     assert(source !== null, 'internal', 'an index has a key that its table lacks');
     this.#overlay.spend(WORK.KEY);
-    draft.countLookup(key);
     return source;
   }
 
-  #postings(term: string): Postings {
+  #postings(term: string): CellList {
     const low = this.#overlay.head + term;
     return new CellList(this.#state, this.#overlay, { low, high: low + AFTER_DOCUMENTS });
   }

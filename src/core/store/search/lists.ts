@@ -1,4 +1,5 @@
 /** Cursors that merge a range of the tree with the same range of an overlay. */
+import { WORK } from '../../budget.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf } from '../../commands/collections/collection.ts';
 import {
@@ -12,8 +13,10 @@ import {
 } from '../../commands/search/definitions/reader.ts';
 import type { StoreState } from '../state.ts';
 import {
+  DocumentCell,
   documentIn,
   escaped,
+  frequencyIn,
   KIND,
   numberIn,
   occurrencesIn,
@@ -27,6 +30,8 @@ import type { Overlay } from './overlay.ts';
 
 /** No rank is next to it. */
 const NOWHERE = -2;
+/** Passing so many cells costs less than a search of the tree. */
+const NEAR_CELLS = 12;
 
 /** The place of the first of the sorted keys that is at least `key`. */
 function placeOf(keys: readonly string[], key: string): number {
@@ -66,6 +71,8 @@ export class CellList implements Postings, NumberEntries {
   /** The key of the current cell, if that is the overlay's. */
   #added: string | null = null;
   #document = -1;
+  /** The list has no document from this one up to the current one. */
+  #gapFrom = 0;
 
   constructor(state: StoreState, overlay: Overlay, { low, high }: KeyRange, isDescending = false) {
     this.#overlay = overlay;
@@ -89,28 +96,51 @@ export class CellList implements Postings, NumberEntries {
 
   next(): number {
     const { hidden } = this.#overlay;
+    this.#gapFrom = this.#document + 1;
     do this.#document = this.#nextCell();
     while (hidden.size > 0 && hidden.has(this.#document));
     return this.#document;
   }
 
   seek(document: number): number {
-    if (document === this.#document) return document;
+    const distance = document - this.#document;
+    if (distance > 0 && distance * this.size <= NEAR_CELLS * this.#overlay.storedCount) {
+      for (let left = 2 * NEAR_CELLS; left > 0 && this.#document < document; left--) this.next();
+    }
+    if (document >= this.#gapFrom && document <= this.#document) return this.#document;
     const key = this.#low + u32(document);
     if (this.#from < this.#to) {
       this.#rank = this.#tree.rankOf(key);
       this.#treeRank = this.#rank < this.#to ? this.#rank : NOWHERE;
     }
     this.#addedAt = placeOf(this.#overlay.keys, key);
+    this.#document = document - 1;
     return this.next();
   }
 
   occurrences(): Occurrences[] {
-    const added = this.#added;
-    const { values } = this.#overlay;
-    const value = added === null ? this.#tree.value : spanOfText(values.get(added) ?? '');
-    this.#overlay.spend(value.bytes);
+    const value = this.#value();
+    this.#overlay.spend(4 * WORK.STEP * value.bytes);
     return occurrencesIn(value);
+  }
+
+  frequency(weights: readonly number[]): number {
+    const value = this.#value();
+    this.#overlay.spend(WORK.STEP * value.bytes);
+    return frequencyIn(value, weights);
+  }
+
+  /** For the list of all documents: the cell of the current one. */
+  content(): DocumentCell {
+    return new DocumentCell(this.#value());
+  }
+
+  #value(): Span {
+    const added = this.#added;
+    if (added === null) return this.#tree.value;
+    const text = this.#overlay.values.get(added) ?? '';
+    this.#overlay.spend(text.length);
+    return spanOfText(text);
   }
 
   #nextCell(): number {

@@ -47,6 +47,8 @@ export class Overlay implements Meter {
   readonly definition: Definition;
   readonly head: string;
   readonly tree: IndexTree;
+  /** The number of documents in the tree, with the hidden ones. */
+  readonly storedCount: number;
   readonly hidden = new Set<number>();
   /** The keys of its cells in their order, after `addChanges`, and their values. */
   readonly keys: string[] = [];
@@ -71,6 +73,9 @@ export class Overlay implements Meter {
     this.tree = new IndexTree(state);
     this.#built = state.search.builtOf(definition);
     this.length = this.tree.totalsOf(definition).length;
+    const start = this.head + KIND.DOCUMENT;
+    const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);
+    this.storedCount = to - from;
   }
 
   get builtShare(): number {
@@ -78,14 +83,15 @@ export class Overlay implements Meter {
   }
 
   get documentCount(): number {
-    const start = this.head + KIND.DOCUMENT;
-    const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);
-    return to - from - this.hidden.size + this.vectors.length;
+    return this.storedCount - this.hidden.size + this.vectors.length;
   }
 
+  /** Each search of a request builds its own overlay, so the request's limit counts this work too. */
   spend(work: number): void {
+    const charged = Math.floor(this.#work / WORK_PER_BYTE);
     this.#work += work;
     this.#draft.budget.spent += work;
+    this.#draft.workBytes += Math.floor(this.#work / WORK_PER_BYTE) - charged;
   }
 
   get isDue(): boolean {
@@ -141,7 +147,8 @@ export class Overlay implements Meter {
       const { spent } = budget;
       const name = coveredName(state, address, this.definition);
       if (name !== null) names.push(name);
-      budget.spent = spent + WORK.KEY;
+      budget.spent = spent;
+      this.spend(WORK.KEY);
       if (this.isDue) yield;
     }
     for (let name = names.pop(); name !== null; name = names.pop()) yield* this.#refresh(name);
@@ -161,7 +168,7 @@ export class Overlay implements Meter {
     const source = sourceOf(this.#draft, findKey(this.#draft, name), definition, 'live');
     const workBefore = this.#work;
     const outcome = yield* analyze(definition, source, this);
-    this.#hold(Math.floor((this.#work - workBefore) / WORK_PER_BYTE));
+    this.#bytes += Math.floor((this.#work - workBefore) / WORK_PER_BYTE);
     if (outcome !== null && typeof outcome !== 'string') yield* this.#add(name, outcome);
     if (this.isDue) yield;
   }

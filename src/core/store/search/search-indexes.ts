@@ -6,7 +6,7 @@
  * 2. A request updates the tree before its commit (draft-search.ts), so the quota can refuse both.
  * 3. Outside a request's draft, a key can be removed, become a string, or lose expired fields. Those places
  *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
- * 4. Between entries, the public fields except `meanWork` and `vectors` repeat replicated state. `load` reads them again.
+ * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
  */
 import { WORK } from '../../budget.ts';
 import { COMPLETE } from '../../commands/ranges/declared.ts';
@@ -24,6 +24,7 @@ import { readCatalog } from '../catalog.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { IndexTree } from './index-tree.ts';
+import { Lengths } from './lengths.ts';
 import { analyzeStored } from './stored-keys.ts';
 import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 import { VectorStore } from './vectors/vector-store.ts';
@@ -69,6 +70,8 @@ export class SearchIndexes implements Meter {
   meanWork = 32 * WORK.KEY;
   /** This node's packed copy of the documents' vectors. */
   readonly vectors: VectorStore;
+  /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
+  readonly lengths = new Map<Definition, Lengths>();
   readonly #state: StoreState;
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
@@ -92,6 +95,7 @@ export class SearchIndexes implements Meter {
   load(): void {
     const state = this.#state;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
+    this.lengths.clear();
     this.vectors.reset(this.catalog.indexes);
     this.bytes = 0;
     if (!this.isUsed) return;
@@ -105,6 +109,13 @@ export class SearchIndexes implements Meter {
     return (
       this.unbuilt.get(definition) ?? (this.catalog.indexes.includes(definition) ? COMPLETE : 0)
     );
+  }
+
+  lengthsOf(definition: Definition): Lengths {
+    const lengths = this.lengths.get(definition) ?? new Lengths(this.#state, definition);
+    // A definition that only the running request has may yet be undone.
+    if (this.catalog.indexes.includes(definition)) this.lengths.set(definition, lengths);
+    return lengths;
   }
 
   noteWork(work: number): void {
@@ -187,6 +198,7 @@ export class SearchIndexes implements Meter {
   }
 
   #use(catalog: SearchCatalog): void {
+    if (catalog !== this.catalog) this.lengths.clear();
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
     const tree = this.isUsed ? new IndexTree(this.#state) : null;

@@ -26,6 +26,7 @@ import {
   u32,
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
+import type { Lengths } from './lengths.ts';
 
 export interface DocumentChange {
   readonly definition: Definition;
@@ -64,6 +65,7 @@ export class IndexUpdate implements Meter {
    */
   work = 0;
   readonly #budget: Budget;
+  readonly #lengths: ReadonlyMap<Definition, Lengths>;
   readonly #treeBytesBefore: number;
   readonly #totals = new Map<Definition, Totals>();
   #addedVectorBytes = 0;
@@ -72,6 +74,7 @@ export class IndexUpdate implements Meter {
     this.catalog = catalog;
     this.tree = new IndexTree(state);
     this.#budget = state.budget;
+    this.#lengths = state.search.lengths;
     this.#treeBytesBefore = this.tree.quotaBytes;
   }
 
@@ -142,6 +145,7 @@ export class IndexUpdate implements Meter {
       if (stored === null) tree.put(head + KIND.NAME + key, number);
       tree.put(head + KIND.DOCUMENT + number, documentValue(key, analysis, analysis.terms.keys()));
     }
+    this.#lengths.get(definition)?.forget(document);
     this.#count(definition, document, old ?? NO_SIZES, analysis);
   }
 

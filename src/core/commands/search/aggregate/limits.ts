@@ -1,7 +1,7 @@
 /** The limits of one FT.AGGREGATE (docs/reference/limits.md), and what counts its work and memory. */
 import { WORK } from '../../../budget.ts';
 import type { KeySpace } from '../../key-space.ts';
-import { QueryError, shown as shortened } from '../query/limits.ts';
+import { QueryError, SEARCH_STEPS_MAX, shown as shortened } from '../query/limits.ts';
 
 export const WORDS_MAX = 8192;
 /** LOAD, GROUPBY, REDUCE, APPLY, FILTER, SORTBY and LIMIT each count as a step. */
@@ -18,8 +18,8 @@ export const SAMPLE_SIZE_MAX = 1000;
 export const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** Nothing pauses inside an expression, and a row keeps what APPLY computes, so this limits the work on the texts and lists of a row. */
 export const ROW_WORK_MAX = 32 * 1024 * 1024;
-/** The limit on the work of all steps on all rows. Other requests of the group wait for it. */
-export const TOTAL_WORK_MAX = 2 ** 33;
+/** The limit on the work of all steps on all rows. It is a little below the request's, so a lone aggregation gets this error. */
+export const TOTAL_WORK_MAX = SEARCH_STEPS_MAX * WORK.CELL;
 
 export function refuse(text: string): never {
   throw new QueryError(`ERR ${text}`);
@@ -38,10 +38,12 @@ export class Meter {
     this.keys = keys;
   }
 
-  /** Counts work for the turn's budget and for the aggregation's own limit. */
+  /** Counts work for the turn's budget, the request's limit and the aggregation's own. */
   spend(units: number): void {
     this.keys.spend(units);
+    const charged = Math.floor(this.#totalWork / WORK.CELL);
     this.#totalWork += units;
+    this.keys.charge(Math.floor(this.#totalWork / WORK.CELL) - charged);
     if (this.#totalWork > TOTAL_WORK_MAX) {
       refuse(
         'the steps do too much work on all rows together. Narrow the query, or use fewer steps',

@@ -3,7 +3,7 @@ import { WORK } from '../../../budget.ts';
 import { latin1 } from '../../arguments.ts';
 import { viewOf } from '../../collections/collection.ts';
 import type { Attribute } from '../definitions/definition.ts';
-import { DocumentFields, type Field, fieldNamed } from '../query/fields.ts';
+import { DocumentFields, type Field, fieldNamed, indexedValues } from '../query/fields.ts';
 import type { Hits } from '../query/hits.ts';
 import type { Search } from '../query/matches.ts';
 import type { Task } from '../query/meter.ts';
@@ -24,6 +24,8 @@ export class Origin {
   readonly given = new Map<string, Load>();
   readonly #search: Search;
   readonly #hits: Hits;
+  /** The documents in the order of the rows. After KNN the nearest comes first. */
+  readonly #documents: Int32Array;
   readonly #meter: Meter;
   /** The document that was opened last, so that its fields share one parse of its JSON. */
   #open: { readonly match: number; readonly content: DocumentFields } | null = null;
@@ -31,12 +33,14 @@ export class Origin {
   constructor(search: Search, hits: Hits, hasScores: boolean, meter: Meter) {
     this.#search = search;
     this.#hits = hits;
+    const documents = search.nearestFirst ?? hits.documents;
+    this.#documents = documents;
     this.#meter = meter;
     for (const name of search.distanceNames) {
-      const distance = atOnce((match) => search.distanceOf(name, hits.documents[match]!));
+      const distance = atOnce((match) => search.distanceOf(name, documents[match]!));
       this.given.set(name, distance);
     }
-    const score = atOnce((match) => hits.scoreAt(match));
+    const score = atOnce((match) => hits.scoreAt(hits.rowOf(documents[match]!)));
     if (hasScores) this.given.set('__score', score);
   }
 
@@ -50,7 +54,7 @@ export class Origin {
 
   contentOf(match: number): DocumentFields {
     if (this.#open?.match !== match) {
-      const content = new DocumentFields(this.#search, this.#hits.documents[match]!);
+      const content = new DocumentFields(this.#search, this.#documents[match]!, 'peek');
       this.#open = { match, content };
     }
     return this.#open.content;
@@ -71,11 +75,10 @@ export class Origin {
     return (match) => (isFolded ? this.#folded(field, match) : this.#value(field, match));
   }
 
-  /** The index has numbers and tags too. Unlike the key, it adds nothing to the request's memory. */
+  /** The index has numbers and tags too. Reading them there costs less than opening the key. */
   #indexed(attribute: Attribute, match: number): readonly Value[] {
     if (attribute.flags.has('NOINDEX')) return [];
-    const document = this.#search.index.document(this.#hits.documents[match]!);
-    return attribute.type === 'TAG' ? document.tags(attribute) : document.numbers(attribute);
+    return indexedValues(this.#search, attribute, this.#documents[match]!);
   }
 
   *#value(field: Field, match: number): Task<Value> {

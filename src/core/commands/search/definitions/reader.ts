@@ -29,7 +29,15 @@ export interface Postings extends Entries {
   seek(document: number): number;
   /** For a word, a stem or a sound: where the current document has it, by ascending attribute. */
   occurrences(): Occurrences[];
+  /**
+   * The sum of the weights of those occurrences. `weights` is by the attribute's position, and an
+   * attribute with a negative one does not count. −1: no occurrence counts.
+   */
+  frequency(weights: readonly number[]): number;
 }
+
+/** What a score may be divided by. */
+export type Length = 'length' | 'frequencyMax';
 
 export interface Occurrences {
   /** The attribute's position in the definition. */
@@ -66,6 +74,8 @@ export interface IndexedDocument {
   /** For NUMERIC, its different numbers. For GEO, the scores of its places (geo/grid.ts). */
   numbers(attribute: Attribute): number[];
   tags(attribute: Attribute): string[];
+  /** The work that those two have done so far, in the steps of a search. The caller counts it. */
+  readonly steps: number;
 }
 
 /** The content of a document's key. A span is valid until the next call. */
@@ -113,10 +123,14 @@ export interface IndexReader {
   tags(attribute: Attribute, prefix: string): Terms;
 
   keyOf(document: number): string;
-  /** It costs one search of the tree, and its methods none. */
+  /** It costs one search of the tree, or less soon after a lower document. */
   document(document: number): IndexedDocument;
+  /** The same as that field of `document`, at almost no cost. */
+  lengthOf(document: number, kind: Length): number;
   /** Null: the key is no document of this index. */
   documentOf(key: string): number | null;
   /** The key joins the request's draft, and counts towards its limit on work. */
   source(document: number): Source;
+  /** The same content, for any number of documents. It is valid until the next call, and is no use of the key. */
+  peek(document: number): Source;
 }

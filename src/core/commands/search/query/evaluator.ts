@@ -9,6 +9,7 @@
 import type { Attribute } from '../definitions/definition.ts';
 import { type IndexReader, NO_DOCUMENT, type Postings } from '../definitions/reader.ts';
 import { findNearest } from '../vectors/nearest.ts';
+import { indexedValues } from './fields.ts';
 import { DROPPED, Hits, rescored, scoresIn, sortedHits, sum, Union, united } from './hits.ts';
 import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
 import type { List, Plan, WordList } from './plan.ts';
@@ -21,12 +22,16 @@ type Candidates = Hits | null;
 
 type PlanOf<Kind extends Plan['kind']> = Plan & { readonly kind: Kind };
 
-/** The steps of reading where a document has a word. */
-const OCCURRENCE_STEPS = 4;
+/** Reading a list asks the meter after so many entries. */
+const ENTRY_BLOCK = 8;
+/** The memory of an entry in a map of distances. */
+const DISTANCE_BYTES = 64;
 
 export class Evaluator {
   /** For each name that a vector clause has given, the distances of that clause's matches. */
   readonly distances = new Map<string, Map<number, number>>();
+  /** The matches of the last vector clause, by distance and then by key. */
+  nearestFirst: Int32Array | null = null;
   readonly #index: IndexReader;
   readonly #meter: Meter;
   /** Null: no scores are needed. */
@@ -54,8 +59,8 @@ export class Evaluator {
         return yield* rescored(this.#meter, candidates ?? (yield* this.#all(null, 0)), 1, scoreOf);
       }
       case 'optional': {
-        const all = yield* this.#all(candidates, 0);
-        return yield* united(this.#meter, all, yield* this.matches(plan.part, candidates), sum);
+        const some = yield* this.matches(plan.part, candidates);
+        return yield* united(this.#meter, yield* this.#all(candidates, 0), some, sum);
       }
       case 'words':
         return yield* this.#union(plan.lists, (list) => this.#word(list, plan.weight, candidates));
@@ -88,13 +93,24 @@ export class Evaluator {
     const wanted = { vector, candidates: documents, ...bounds };
     const found = new Hits();
     const distances = new Map<number, number>();
-    for (const { document, distance } of yield* findNearest(meter.keys, index, attribute, wanted)) {
+    const neighbours = yield* findNearest(meter, index, attribute, wanted);
+    if (distanceName !== null) meter.hold(DISTANCE_BYTES * neighbours.length);
+    for (const { document, distance } of neighbours) {
       found.add(document, 0);
       if (distanceName !== null) distances.set(document, distance);
       if (meter.isDueAfter(LOOKUP_STEPS)) yield;
     }
     if (distanceName !== null) this.distances.set(distanceName, distances);
+    this.nearestFirst = found.documents.slice(0, found.count);
     return yield* sortedHits(meter, found);
+  }
+
+  /** Runs a part of the plan while its caller keeps sets of so many bytes. */
+  *#beside(bytes: number, part: Task<Hits>): Task<Hits> {
+    this.#meter.hold(bytes);
+    const hits = yield* part;
+    this.#meter.hold(-bytes);
+    return hits;
   }
 
   *#all(candidates: Candidates, weight: number): Task<Hits> {
@@ -111,7 +127,7 @@ export class Evaluator {
   ): Task<Hits> {
     if (parts.length === 1) return yield* matchesOf(parts[0]!);
     const union = new Union(this.#meter, combine);
-    for (const part of parts) yield* union.add(yield* matchesOf(part));
+    for (const part of parts) yield* union.add(yield* this.#beside(union.bytes, matchesOf(part)));
     return yield* union.result();
   }
 
@@ -119,7 +135,10 @@ export class Evaluator {
     const meter = this.#meter;
     let hits: Hits | null = null;
     for (const part of [...parts].sort((one, other) => one.size - other.size)) {
-      const next: Hits = yield* this.matches(part, hits ?? candidates);
+      const next: Hits = yield* this.#beside(
+        hits?.bytes ?? 0,
+        this.matches(part, hits ?? candidates),
+      );
       const earlier: ((document: number) => number) | null =
         hits !== null && this.#scorer !== null ? scoresIn(hits) : null;
       hits = earlier ? yield* rescored(meter, next, 1, (it, score) => earlier(it) + score) : next;
@@ -142,9 +161,11 @@ export class Evaluator {
     scoreOf: (document: number) => number,
   ): Task<Hits> {
     const meter = this.#meter;
-    const hits = new Hits();
+    const hits = new Hits(Math.min(list.size, candidates?.count ?? list.size));
     const skips = candidates !== null && candidates.count * LOOKUP_STEPS < list.size;
+    const steps = skips ? LOOKUP_STEPS : 1;
     let row = 0;
+    let entries = 0;
     if (meter.isDueAfter(LOOKUP_STEPS)) yield;
     for (let document = list.seek(candidates?.documents[0] ?? 0); document !== NO_DOCUMENT; ) {
       if (candidates !== null) row = candidates.rowFrom(document, row);
@@ -157,9 +178,10 @@ export class Evaluator {
         row++;
       }
       if (row === candidates?.count) break;
-      if (meter.isDueAfter(skips ? LOOKUP_STEPS : 1)) yield;
+      if (++entries % ENTRY_BLOCK === 0 && meter.isDueAfter(ENTRY_BLOCK * steps)) yield;
       document = skips ? list.seek(candidates.documents[row]!) : list.next();
     }
+    meter.count((entries % ENTRY_BLOCK) * steps);
     return hits;
   }
 
@@ -172,16 +194,11 @@ export class Evaluator {
     const count = isCounted ? postings.size : (yield* this.#read(postings, null, () => 0)).count;
     const rarity = scorer?.rarity(count) ?? 0;
     const { attributes } = index.definition;
+    const weights = attributes.map((it) => (fields?.has(it.position) === false ? -1 : it.weight));
+    this.#meter.count(weights.length >>> 2);
     return yield* this.#read(postings, candidates, (document) => {
-      let frequency = 0;
-      let occurrences = 0;
-      for (const { attribute, positions } of postings.occurrences()) {
-        this.#meter.count(OCCURRENCE_STEPS + (positions.length >>> 3));
-        if (fields !== null && !fields.has(attribute)) continue;
-        frequency += attributes[attribute]!.weight * positions.length;
-        occurrences++;
-      }
-      if (occurrences === 0) return DROPPED;
+      const frequency = postings.frequency(weights);
+      if (frequency < 0) return DROPPED;
       return weight * rarity * (scorer?.presence(document, Math.min(frequency, WEIGHT_MAX)) ?? 0);
     });
   }
@@ -192,9 +209,10 @@ export class Evaluator {
     const index = this.#index;
     // Reading an entry and sorting it takes about three steps.
     if (candidates !== null && candidates.count * LOOKUP_STEPS < 3 * plan.size) {
-      return yield* rescored(meter, candidates, LOOKUP_STEPS, (document) =>
-        index.document(document).numbers(attribute).some(accepts) ? 0 : DROPPED,
-      );
+      return yield* rescored(meter, candidates, 1, (document) => {
+        const numbers = indexedValues({ index, meter }, attribute, document) as number[];
+        return numbers.some(accepts) ? 0 : DROPPED;
+      });
     }
     const found = new Hits();
     for (const range of plan.ranges) {

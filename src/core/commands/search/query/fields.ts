@@ -11,7 +11,7 @@ import { pathOf } from '../definitions/values.ts';
 import { formatDistance } from '../vectors/distances.ts';
 import { refuse } from './limits.ts';
 import type { Search } from './matches.ts';
-import type { Task } from './meter.ts';
+import { LOOKUP_STEPS, type Task } from './meter.ts';
 
 /** Where the value of a name comes from. `attribute` is the one that the name stands for, if any. */
 export type Field = { readonly attribute: Attribute | null } & (
@@ -60,20 +60,47 @@ export function fieldNamed({ index, meter, distanceNames }: Search, name: string
   return typeof path === 'string' ? refuse(path) : { kind: 'json', path, attribute };
 }
 
-/** One matching document. It opens the key, and parses its JSON, only when a field needs that. */
+/** The document's numbers or tags, as the index has them. This passes its earlier attributes too. */
+export function indexedValues(
+  { index, meter }: Pick<Search, 'index' | 'meter'>,
+  attribute: Attribute,
+  document: number,
+): number[] | string[] {
+  const indexed = index.document(document);
+  const values = attribute.type === 'TAG' ? indexed.tags(attribute) : indexed.numbers(attribute);
+  meter.count(LOOKUP_STEPS + indexed.steps);
+  return values;
+}
+
+/** The steps of finding a key and opening it. */
+const PEEK_STEPS = 2 * LOOKUP_STEPS;
+
+/**
+ * One matching document. It opens the key, and parses its JSON, only when a field needs that.
+ *
+ * Only the results of FT.SEARCH count as uses of their keys. Sorting and aggregating peek at theirs, so
+ * they can read any number of documents, but only one at a time.
+ */
 export class DocumentFields {
   readonly #search: Search;
   readonly #document: number;
+  readonly #way: 'use' | 'peek';
   #source: Source | null = null;
   #tree: JsonTree | null = null;
 
-  constructor(search: Search, document: number) {
+  constructor(search: Search, document: number, way: 'use' | 'peek') {
     this.#search = search;
+    this.#way = way;
     this.#document = document;
   }
 
   get source(): Source {
-    this.#source ??= this.#search.index.source(this.#document);
+    const { index, meter } = this.#search;
+    if (this.#source === null && this.#way === 'peek') {
+      meter.count(PEEK_STEPS);
+      this.#source = index.peek(this.#document);
+    }
+    this.#source ??= index.source(this.#document);
     return this.#source;
   }
 

@@ -1,16 +1,21 @@
 /** Sets of documents with their scores, and the operations on whole sets. */
+import { NO_DOCUMENT } from '../definitions/reader.ts';
 import type { Meter, Task } from './meter.ts';
 
 /** A loop over arrays asks the meter after so many entries, which count as a quarter of a step each. */
 const BLOCK = 1024;
-const BLOCK_STEPS = BLOCK / 4;
 const NO_SCORES = new Float64Array(0);
 
 /** Documents in ascending order, each once. Most have no score, so that column starts empty. */
 export class Hits {
   count = 0;
-  documents = new Int32Array(16);
+  documents: Int32Array;
   #scores = NO_SCORES;
+
+  /** It grows beyond `room`, which only saves the copies. */
+  constructor(room = 16) {
+    this.documents = new Int32Array(Math.max(1, room));
+  }
 
   add(document: number, score: number): void {
     if (this.count === this.documents.length) {
@@ -20,6 +25,11 @@ export class Hits {
     }
     if (score !== 0) this.setScore(this.count, score);
     this.documents[this.count++] = document;
+  }
+
+  /** Its memory. */
+  get bytes(): number {
+    return this.documents.byteLength + this.#scores.byteLength;
   }
 
   scoreAt(row: number): number {
@@ -33,6 +43,11 @@ export class Hits {
       this.#scores = scores;
     }
     this.#scores[row] = score;
+  }
+
+  /** The scores by row, for loops that ask for many. Later rows have the score 0. */
+  get scores(): Float64Array {
+    return this.#scores;
   }
 
   /** The first row from `from` on whose document is at least this one, or `count`. Near rows cost least. */
@@ -64,20 +79,57 @@ export type Combine = (one: number, other: number) => number;
 
 export const sum: Combine = (one, other) => one + other;
 
+/** Merges two sets a block at a time. This is the inner loop of a query with many words. */
+class Merge {
+  readonly both: Hits;
+  readonly #one: Hits;
+  readonly #other: Hits;
+  #left = 0;
+  #right = 0;
+
+  constructor(one: Hits, other: Hits) {
+    this.#one = one;
+    this.#other = other;
+    this.both = new Hits(one.count + other.count);
+    if (one.scores.length + other.scores.length > 0) this.both.setScore(0, 0);
+  }
+
+  /** Returns the number of documents that it has added. Fewer than BLOCK: the merge has ended. */
+  step(combine: Combine): number {
+    const { documents: lefts, scores: leftScores, count: leftCount } = this.#one;
+    const { documents: rights, scores: rightScores, count: rightCount } = this.#other;
+    const { documents, scores, count: from } = this.both;
+    let left = this.#left;
+    let right = this.#right;
+    let row = from;
+    for (; row < from + BLOCK && (left < leftCount || right < rightCount); row++) {
+      const one = left < leftCount ? lefts[left]! : NO_DOCUMENT;
+      const other = right < rightCount ? rights[right]! : NO_DOCUMENT;
+      documents[row] = Math.min(one, other);
+      if (scores.length > 0) {
+        const leftScore = left < leftScores.length ? leftScores[left]! : 0;
+        const rightScore = right < rightScores.length ? rightScores[right]! : 0;
+        if (one === other) scores[row] = combine(leftScore, rightScore);
+        else scores[row] = one < other ? leftScore : rightScore;
+      }
+      left += Number(one <= other);
+      right += Number(other <= one);
+    }
+    this.#left = left;
+    this.#right = right;
+    this.both.count = row;
+    return row - from;
+  }
+}
+
 export function* united(meter: Meter, one: Hits, other: Hits, combine: Combine): Task<Hits> {
   if (one.count === 0 || other.count === 0) return one.count === 0 ? other : one;
-  const both = new Hits();
-  for (let left = 0, right = 0; left < one.count || right < other.count; ) {
-    const hasLeft = left < one.count;
-    const hasBoth = hasLeft && right < other.count;
-    const order = hasBoth ? one.documents[left]! - other.documents[right]! : hasLeft ? -1 : 1;
-    if (order < 0) both.add(one.documents[left]!, one.scoreAt(left++));
-    else if (order > 0) both.add(other.documents[right]!, other.scoreAt(right++));
-    else both.add(one.documents[left]!, combine(one.scoreAt(left++), other.scoreAt(right++)));
-    if (both.count % BLOCK === 0 && meter.isDueAfter(BLOCK_STEPS)) yield;
+  const merge = new Merge(one, other);
+  for (let added = BLOCK; added === BLOCK; ) {
+    added = merge.step(combine);
+    if (meter.isDueAfter(1 + (added >>> 2))) yield;
   }
-  meter.count(1 + ((both.count % BLOCK) >>> 2));
-  return both;
+  return merge.both;
 }
 
 /** Unites many sets. As in a merge sort, it merges those of similar sizes, so the cost is n log n. */
@@ -90,6 +142,11 @@ export class Union {
   constructor(meter: Meter, combine: Combine) {
     this.#meter = meter;
     this.#combine = combine;
+  }
+
+  /** The memory of the sets so far. */
+  get bytes(): number {
+    return this.#sets.reduce((total, { bytes }) => total + bytes, 0);
   }
 
   *add(hits: Hits): Task<void> {
@@ -115,7 +172,7 @@ export function* sortedHits(meter: Meter, unsorted: Hits): Task<Hits> {
   const union = new Union(meter, sum);
   for (let from = 0; from < unsorted.count; from += BLOCK) {
     const block = unsorted.documents.subarray(from, Math.min(from + BLOCK, unsorted.count)).sort();
-    const hits = new Hits();
+    const hits = new Hits(block.length);
     for (let n = 0; n < block.length; n++) {
       if (n === 0 || block[n] !== block[n - 1]) hits.add(block[n]!, 0);
     }
@@ -135,7 +192,7 @@ export function* rescored(
   steps: number,
   scoreOf: (document: number, score: number) => number,
 ): Task<Hits> {
-  const kept = new Hits();
+  const kept = new Hits(hits.count);
   for (let row = 0; row < hits.count; row++) {
     const document = hits.documents[row]!;
     const score = scoreOf(document, hits.scoreAt(row));

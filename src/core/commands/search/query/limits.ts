@@ -15,8 +15,13 @@ export const POSITIONS_MAX = 2_000_000;
 export const RESULTS_MAX = 1_000_000;
 /** Of the items after PARAMS, RETURN or INFIELDS, and of the options FILTER and GEOFILTER. */
 export const LIST_ITEMS_MAX = 4096;
-/** Of the steps of one search. A step is about the work of reading one entry of an index. */
-export const SEARCH_STEPS_MAX = 128_000_000;
+/**
+ * Of the steps of one search. A step is about the work of reading one entry of an index. Each also counts
+ * one byte towards the request's limit on work. That is a little higher, so a lone search gets this error.
+ */
+export const SEARCH_STEPS_MAX = 120_000_000;
+/** Of the sets, distances and results that one search keeps in memory at a time. */
+export const SEARCH_BYTES_MAX = 256 * 1024 * 1024;
 /** Of the name of a field or a parameter. */
 export const NAME_BYTES_MAX = 4096;
 

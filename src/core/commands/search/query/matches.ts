@@ -67,6 +67,11 @@ export class Search {
     return scorer === null ? hits : yield* scorer.finished(hits, tanhFactor);
   }
 
+  /** After `run`: the matches of KNN, by distance and then by key. Null: the query has no KNN. */
+  get nearestFirst(): Int32Array | null {
+    return this.#query.nearest === null ? null : this.#evaluator!.nearestFirst;
+  }
+
   /** Null: the document has not matched the vector clause with this name. */
   distanceOf(name: string, document: number): number | null {
     return this.#evaluator?.distances.get(name)?.get(document) ?? null;

@@ -1,7 +1,7 @@
-/** Counts the work of one search, for the turn's budget and for the search's own limit. */
+/** Counts the work of one search, for the turn's budget, the request's limit and its own, and its memory. */
 import { WORK } from '../../../budget.ts';
 import type { KeySpace } from '../../key-space.ts';
-import { refuse, SEARCH_STEPS_MAX } from './limits.ts';
+import { refuse, SEARCH_BYTES_MAX, SEARCH_STEPS_MAX } from './limits.ts';
 
 /** The steps of a search in the index's tree. */
 export const LOOKUP_STEPS = 16;
@@ -11,6 +11,7 @@ const STEP_WORK = WORK.CELL / 2;
 export class Meter {
   readonly keys: KeySpace;
   #steps = 0;
+  #heldBytes = 0;
 
   constructor(keys: KeySpace) {
     this.keys = keys;
@@ -18,11 +19,23 @@ export class Meter {
 
   count(steps: number): void {
     this.#steps += steps;
-    this.keys.spend(steps * STEP_WORK);
+    this.keys.charge(steps);
+    this.keys.spend(steps * (STEP_WORK - 1));
     if (this.#steps > SEARCH_STEPS_MAX) {
       refuse(
         `ERR The search needs more than ${SEARCH_STEPS_MAX} steps. ` +
           'Use fewer conditions, or add one that few documents meet.',
+      );
+    }
+  }
+
+  /** Counts memory that the search keeps. A negative number gives it back. */
+  hold(bytes: number): void {
+    this.#heldBytes += bytes;
+    if (this.#heldBytes > SEARCH_BYTES_MAX) {
+      refuse(
+        `ERR The search needs more than ${SEARCH_BYTES_MAX / 2 ** 20} MiB of memory. ` +
+          'Ask for fewer results, or nest fewer conditions that many documents meet.',
       );
     }
   }

@@ -11,7 +11,7 @@ import { viewOf } from '../../collections/collection.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, NO_DOCUMENT, type NumberRange } from '../definitions/reader.ts';
 import { foldCase } from '../text/folding.ts';
-import { DocumentFields, type Field } from './fields.ts';
+import { DocumentFields, type Field, indexedValues } from './fields.ts';
 import { Hits, rescored, scoresIn, sortedHits } from './hits.ts';
 import type { Search } from './matches.ts';
 import { LOOKUP_STEPS, type Task } from './meter.ts';
@@ -33,8 +33,11 @@ export interface Result {
   key: string | null;
 }
 
-/** What a kept result counts towards the request's limit on work, beside its sort value. */
+/** The memory of a kept result, beside its key and its sort value. */
 const RESULT_BYTES = 128;
+
+const bytesOf = ({ key, sortValue }: Result): number =>
+  RESULT_BYTES + (key?.length ?? 0) + (typeof sortValue === 'string' ? sortValue.length : 0);
 
 /** A walk in the wanted order gives up when it has cost as much as looking up every match. */
 const walkLimit = (hits: Hits | null): number =>
@@ -62,25 +65,22 @@ function compareValues(one: SortValue, other: SortValue, isDescending: boolean):
 
 function* sortValueOf(search: Search, sorting: Sorting, document: number): Task<SortValue> {
   const { field, isDescending } = sorting;
-  const { index, meter } = search;
   if (field.kind === 'distance') return orMissing(search.distanceOf(field.name, document));
-  meter.count(LOOKUP_STEPS);
   const numeric = indexedAs('NUMERIC', field);
   if (numeric !== null) {
-    const numbers = index.document(document).numbers(numeric);
-    meter.count(numbers.length);
+    const numbers = indexedValues(search, numeric, document) as number[];
     const pick = isDescending ? Math.max : Math.min;
     return numbers.length === 0 ? null : numbers.reduce((one, other) => pick(one, other));
   }
   const flags = field.attribute?.flags;
   const tagged = flags?.has('UNF') ? null : indexedAs('TAG', field);
-  const tags = tagged === null ? [] : index.document(document).tags(tagged);
+  const tags = tagged === null ? [] : indexedValues(search, tagged, document);
   if (tags.length === 1) return tags[0]!;
-  const value = yield* new DocumentFields(search, document).value(field);
+  const value = yield* new DocumentFields(search, document, 'peek').value(field);
   if (value.kind === 'number' && tagged === null) return value.number;
   if (!('text' in value)) return null;
   const text = latin1(viewOf(value.text));
-  meter.count(text.length >>> 3);
+  search.meter.count(text.length >>> 3);
   const isFolded = tagged
     ? !flags!.has('CASESENSITIVE')
     : flags?.has('SORTABLE') && !flags.has('UNF');
@@ -153,6 +153,7 @@ function* firstOf(search: Search, hits: Hits, sorting: Sorting | null, count: nu
     if (result.key === null) {
       result.key = index.keyOf(result.document);
       meter.count(LOOKUP_STEPS + (result.key.length >>> 5));
+      meter.hold(result.key.length);
     }
     return result.key;
   };
@@ -171,19 +172,18 @@ function* firstOf(search: Search, hits: Hits, sorting: Sorting | null, count: nu
   // The last of the kept results is on top.
   const kept = new Heap<Result>((one, other) => compare(other, one));
   for (let row = 0; row < hits.count; row++) {
+    if (meter.isDueAfter(1)) yield;
+    const isFull = kept.size === count;
+    if (isFull && sorting === null && hits.scoreAt(row) < kept.peek()!.score) continue;
     const document = hits.documents[row]!;
     const sortValue = sorting === null ? null : yield* sortValueOf(search, sorting, document);
     const distance =
       nearestName === null ? null : orMissing(search.distanceOf(nearestName, document));
     const result = { document, score: hits.scoreAt(row), sortValue, distance, key: null };
-    if (kept.size < count) {
-      meter.keys.charge(RESULT_BYTES + (typeof sortValue === 'string' ? sortValue.length : 0));
-      kept.push(result);
-    } else if (compare(result, kept.peek()!) < 0) {
-      kept.pop();
-      kept.push(result);
-    }
-    if (meter.isDueAfter(1)) yield;
+    meter.hold(bytesOf(result));
+    const isKept = !isFull || compare(result, kept.peek()!) < 0;
+    if (isFull) meter.hold(-bytesOf(isKept ? kept.pop()! : result));
+    if (isKept) kept.push(result);
   }
   const results: Result[] = [];
   while (kept.size > 0) {

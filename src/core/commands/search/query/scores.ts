@@ -3,9 +3,9 @@
  * every machine.
  */
 import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base/logarithm.ts';
-import type { IndexReader } from '../definitions/reader.ts';
+import type { IndexReader, Length } from '../definitions/reader.ts';
 import { type Combine, type Hits, rescored, sum } from './hits.ts';
-import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+import type { Meter, Task } from './meter.ts';
 
 // biome-ignore format: a list
 export const SCORERS = [
@@ -21,8 +21,6 @@ const K1 = 1.2;
 const B = 0.75;
 /** Weights and frequencies are cut to this, so that no score is infinite. */
 export const WEIGHT_MAX = 1e30;
-/** From this many lookups on, the lengths of documents are kept for the query's other words. */
-const UNCACHED_LOOKUPS = 256;
 
 export class Scorer {
   /** The score of a document that matches several alternatives. */
@@ -35,9 +33,8 @@ export class Scorer {
    * rarity of a word would tell how many of them have it.
    */
   readonly #seesAll: boolean;
-  /** By document: its divisor, or 0 if that is not known yet. */
-  #divisors: Float64Array | null = null;
-  #lookups = 0;
+  /** A frequency is divided by the document's length, or for TFIDF by that of its most frequent word. */
+  readonly #divisor: Length;
 
   constructor(name: ScorerName, index: IndexReader, meter: Meter, seesAll: boolean) {
     this.combine = name === 'DISMAX' ? Math.max : sum;
@@ -45,6 +42,7 @@ export class Scorer {
     this.#index = index;
     this.#meter = meter;
     this.#seesAll = seesAll;
+    this.#divisor = name === 'TFIDF' ? 'frequencyMax' : 'length';
   }
 
   /** The inverse document frequency of a word that `count` documents have. */
@@ -59,7 +57,7 @@ export class Scorer {
   presence(document: number, frequency: number): number {
     const name = this.#name;
     if (name === 'DISMAX' || frequency === 0) return frequency;
-    const divisor = this.#divisorOf(document);
+    const divisor = this.#index.lengthOf(document, this.#divisor) || 1;
     if (isTfIdf(name)) return frequency / divisor;
     const { totalLength, documentCount } = this.#index;
     const relativeLength = this.#seesAll ? (divisor * documentCount) / Math.max(totalLength, 1) : 1;
@@ -90,20 +88,5 @@ export class Scorer {
       return best === 0 ? hits : yield* rescored(meter, hits, 1, (_, score) => score / best);
     }
     return factor === 1 ? hits : yield* rescored(meter, hits, 1, (_, score) => factor * score);
-  }
-
-  /** The document's length, or for TFIDF the frequency of its most frequent word. */
-  #divisorOf(document: number): number {
-    const divisors = this.#divisors;
-    const isCached = divisors !== null && document < divisors.length;
-    if (isCached && divisors[document] !== 0) return divisors[document]!;
-    this.#meter.count(LOOKUP_STEPS);
-    const indexed = this.#index.document(document);
-    const divisor = (this.#name === 'TFIDF' ? indexed.frequencyMax : indexed.length) || 1;
-    if (isCached) divisors[document] = divisor;
-    if (++this.#lookups === UNCACHED_LOOKUPS) {
-      this.#divisors = new Float64Array(this.#index.documentCount);
-    }
-    return divisor;
   }
 }

@@ -96,7 +96,7 @@ class ResultWriter {
     if (!hasContent) return;
     const out = this.#label('extra_attributes');
     const { mark } = out;
-    const content = new DocumentFields(this.#search, document);
+    const content = new DocumentFields(this.#search, document, 'use');
     const named = yield* this.#namedValues(content);
     const others = this.#request.returned === null ? yield* this.#wholeDocument(content) : 0;
     out.insertHeader(mark, 'map', named + others);

@@ -11,6 +11,7 @@ import { WORK } from '../../../budget.ts';
 import type { KeySpace } from '../../key-space.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type IndexReader } from '../definitions/reader.ts';
+import { LOOKUP_STEPS, type Meter } from '../query/meter.ts';
 import { Distances, vectorWork } from './distances.ts';
 
 export interface VectorQuery {
@@ -51,21 +52,25 @@ const BLOCK = 256;
 const COMPARE_WORK = 2;
 /** Putting one document into a heap, or taking it out. */
 const HEAP_WORK = 2 * WORK.CELL;
+/** The memory of a document in a band, and what it takes more once its key is known, beside that key. */
+const ENTRY_BYTES = 64;
+const NEIGHBOUR_BYTES = 96;
 
 /**
  * The store may drop a lone read at any of its yields, and run the command again later. So the caller
  * must write no reply before this has returned.
  */
 export function* findNearest(
-  keys: KeySpace,
+  meter: Meter,
   index: IndexReader,
   attribute: Attribute,
   query: VectorQuery,
 ): Generator<void, Neighbour[], void> {
   if (query.count === 0) return [];
+  const { keys } = meter;
   const stored = yield* keys.vectors.measure(keys, index, attribute, query);
   const unstored = yield* measureUnstored(keys, index, attribute, query);
-  const selection = new Selection(keys, index, [stored, unstored], query.count);
+  const selection = new Selection(meter, index, [stored, unstored], query.count);
   // Few documents are usually left out, so the first round is usually the only one.
   let above = Number.NaN;
   for (let wanted = query.count; !selection.isFull; wanted *= 4) {
@@ -75,6 +80,7 @@ export function* findNearest(
     above = upTo;
   }
   if (!selection.isFull && Number.isFinite(query.count)) yield* selection.take(null);
+  meter.hold(-selection.heldBytes);
   return selection.found;
 }
 
@@ -114,14 +120,17 @@ type Entry = Omit<Neighbour, 'key'>;
 /** Takes documents band by band, so that it looks up only the keys of the nearest. */
 class Selection {
   readonly found: Neighbour[] = [];
+  heldBytes = 0;
+  readonly #meter: Meter;
   readonly #seen = new Set<number>();
   readonly #keys: KeySpace;
   readonly #index: IndexReader;
   readonly #parts: readonly Measured[];
   readonly #count: number;
 
-  constructor(keys: KeySpace, index: IndexReader, parts: readonly Measured[], count: number) {
-    this.#keys = keys;
+  constructor(meter: Meter, index: IndexReader, parts: readonly Measured[], count: number) {
+    this.#meter = meter;
+    this.#keys = meter.keys;
     this.#index = index;
     this.#parts = parts;
     this.#count = count;
@@ -157,6 +166,7 @@ class Selection {
         const distance = distances[at]!;
         if (band === null ? !Number.isNaN(distance) : !isIn(distance, band)) continue;
         entries.push({ document: documents[at]!, distance });
+        this.#hold(ENTRY_BYTES);
         this.#keys.spend(HEAP_WORK);
       }
     });
@@ -173,6 +183,8 @@ class Selection {
       if (!this.#seen.has(document) && !this.#index.hidden.has(document)) {
         this.#seen.add(document);
         const key = this.#index.keyOf(document);
+        this.#meter.count(LOOKUP_STEPS);
+        this.#hold(NEIGHBOUR_BYTES + key.length);
         if (keys.mayRead(key)) tied.push({ document, key, distance });
       }
       keys.spend(HEAP_WORK);
@@ -183,6 +195,11 @@ class Selection {
       keys.spend(HEAP_WORK);
       if (keys.isDue) yield;
     }
+  }
+
+  #hold(bytes: number): void {
+    this.heldBytes += bytes;
+    this.#meter.hold(bytes);
   }
 
   *#inBlocks(

@@ -12,9 +12,10 @@ import { HOST } from '../../../src/runtime/testing/ports.ts';
 import { untilCurrent } from '../backup/moments.ts';
 import { finish, timeText } from '../backup/sites.ts';
 import type { Cluster } from '../harness/cluster.ts';
-import { systemTest } from '../harness/fixture.ts';
+import { type Fixture, sideBySide, systemTest } from '../harness/fixture.ts';
 import { output, REPOSITORY } from '../harness/programs.ts';
 import { Agent, type Checkpoint, installLangGraph, WITH_LANGGRAPH } from './agent.ts';
+import { searchThroughKill } from './long-searches.ts';
 
 const KILLS = 5;
 /** The restore goes back to the pause after this kill. */
@@ -57,7 +58,7 @@ function assertNoneLost(saved: readonly Checkpoint[], history: readonly Checkpoi
   }
 }
 
-systemTest('LangGraph keeps its threads through kills, and in a restore', async (fixture) => {
+async function keepThreads(fixture: Fixture): Promise<string> {
   const [source, target] = await Promise.all([
     fixture.site({ name: 'source' }),
     fixture.site({ name: 'target', size: 1 }),
@@ -113,4 +114,9 @@ systemTest('LangGraph keeps its threads through kills, and in a restore', async 
   });
   const resumed = agent.all('failed', 'sentinel').length;
   return `${counts.join(' and ')} checkpoints through ${KILLS} kills, with ${resumed} errors through Sentinel; the restore has ${then.map((it) => it.length).join(' and ')}`;
-});
+}
+
+sideBySide(
+  () => systemTest('LangGraph keeps its threads through kills, and in a restore', keepThreads),
+  () => systemTest('long vector searches at followers outlive their leader', searchThroughKill),
+);

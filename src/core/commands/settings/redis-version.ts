@@ -1,6 +1,6 @@
 /**
  * The version of Redis that a cluster says it is. Programs choose commands by it, so it must promise
- * none that are missing here. From 8 on they would assume JSON and search.
+ * none that are missing here. From 8 on they would assume vector sets and approximate indexes.
  */
 import { SINCE } from '../../capabilities.ts';
 

@@ -134,7 +134,7 @@ export class ReferenceSearch {
     if (!isCovered(index, key, value)) return 0;
     const outcome = this.#outcomeOf(index, value as Model);
     const terms = typeof outcome === 'string' ? 0 : outcome!.terms.size;
-    return 8 + terms + Math.floor(quotaOf(key, value, LEVEL) / 256);
+    return 16 + 2 * terms + Math.floor(quotaOf(key, value, LEVEL) / 128);
   }
 
   #indexes(): readonly Definition[] {

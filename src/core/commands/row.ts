@@ -20,7 +20,7 @@ import type { Payload } from './steps.ts';
 import type { RespWriter } from './writer.ts';
 
 /**
- * The bits of a row's `flags`. There are 31, of which 12, 23 and 25 are free. A bit is for what many rows
+ * The bits of a row's `flags`. There are 31, of which 12 and 23 are free. A bit is for what many rows
  * have, or what is asked of a whole request at once. Anything else is a column of `Traits`.
  */
 export const COMMAND = {
@@ -90,6 +90,8 @@ export const COMMAND = {
   NATIVE: 128,
   /** It lists all keys at once. That needs the right `keys`. Outside MULTI the node reads pages. */
   PAGED: 1 << 24,
+  /** With DD it deletes the keys of a search index. Outside MULTI the node has that done in steps. */
+  DROPS: 1 << 25,
   /** The node answers it, and the store never sees it. */
   LOCAL: 256,
   /** With LOCAL: it uses the state of a Redis connection, so a native client cannot send it. */

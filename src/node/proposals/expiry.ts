@@ -6,7 +6,8 @@
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
  * 3. Only an entry frees the pages of deleted collections or etcd's history, trims old pages, or builds
- *    an index. An idle leader proposes one at a time until that is done, or a few for an index.
+ *    an index. An idle leader proposes one at a time until that is done, or a few for an index of names.
+ *    A step of a search index takes longer, and a client's write would wait behind all of them.
  * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
@@ -41,7 +42,7 @@ const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 export function tickExpiry(node: ProposalsView, group: Group): void {
   if (!mayExpire(group)) return;
   if (isPageWorkDue(node, group)) {
-    proposeEmpty(node, group, isBuilding(group.store) ? BUILD_ENTRIES : 1);
+    proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
     if (!mayExpire(group)) return;
   }
   const due = entryDueAt(node, group);

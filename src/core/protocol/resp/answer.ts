@@ -10,6 +10,7 @@ import { RespWriter } from '../../commands/writer.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
 import { isCall, REQUEST } from '../wire.ts';
+import { KEYS_LEFT } from './commands/drop-in-steps.ts';
 import { RESP_FLAG, type RespState } from './state.ts';
 
 const NOTHING_TO_EVICT =
@@ -80,11 +81,14 @@ export class RespAnswers {
   failure(code: ErrorCode, detail: string | null = null, isLoading = false): void {
     const isFollowed = (this.#flags & RESP_FLAG.WRITES_FOLLOW) !== 0;
     const text = isFollowed ? refusalText(code) : isLoading ? loadingText(code) : failureText(code);
-    this.out.error(detail === null ? text : `${text} (${detail})`);
-    if ((this.#flags & RESP_FLAG.BLOCKS) === 0) return;
+    const isBlocking = (this.#flags & RESP_FLAG.BLOCKS) !== 0;
+    if (isBlocking && this.#state!.dropping !== null) this.out.error(`${KEYS_LEFT} (${code})`);
+    else this.out.error(detail === null ? text : `${text} (${detail})`);
+    if (!isBlocking) return;
     const state = this.#state!;
     // The watch may lack a revision or a check now. A pipelined EXEC must not run unguarded.
     if (state.watch !== null) state.watch.isBroken = true;
+    state.dropping = null;
     state.listing = null;
     this.#unblock();
   }

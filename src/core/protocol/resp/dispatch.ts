@@ -29,6 +29,7 @@ import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
 import { firstPage } from './commands/cursor.ts';
+import { startDropping } from './commands/drop-in-steps.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue, isExec } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
@@ -54,6 +55,7 @@ const NOT_PLAIN =
   COMMAND.PUBLISHES |
   COMMAND.LOCAL |
   COMMAND.PAGED |
+  COMMAND.DROPS |
   COMMAND.AUDITED;
 const MAY_USE_KEYS = COMMAND.READS | COMMAND.SCRIPT;
 const WRITING_SCRIPT = COMMAND.SCRIPT | COMMAND.WRITES;
@@ -176,6 +178,8 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (args.count > STEPS_MAX && hasTooManyKeys(command, args))
     return refusal('TRANSACTION_TOO_LARGE');
   const watch = (state.watch?.missingIn ?? 0) !== 0 ? state.watch : null;
+  const deletesKeys = hasFlag(command, COMMAND.DROPS) && args.count === 3 && args.is(2, 'DD');
+  if (deletesKeys && watch === null) return startDropping(call, state, command);
   // Only words can tell the store that a read is no use.
   const isUntouched = state.isNoTouch && command.isUse;
   const isNative =

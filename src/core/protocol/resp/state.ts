@@ -81,6 +81,14 @@ export interface Listing {
   bytes: number;
 }
 
+/** An FT.DROPINDEX DD that waits until its keys are deleted. */
+export interface Dropping {
+  /** The command's name and the index's, and the flags of its row. */
+  readonly words: readonly Uint8Array[];
+  readonly flags: number;
+  readonly id: number;
+}
+
 export interface RespState {
   readonly connection: number;
   readonly login: Login;
@@ -116,6 +124,7 @@ export interface RespState {
   queue: Queue | null;
   watch: Watch | null;
   listing: Listing | null;
+  dropping: Dropping | null;
   /** The flow stays blocked until the node has built this reply. */
   longExec: LongExec | null;
   /** The node keeps it current (pubsub.ts). */
@@ -154,6 +163,7 @@ export function newRespState(login: Login, now: number): RespState {
     queue: null,
     watch: null,
     listing: null,
+    dropping: null,
     longExec: null,
     subscriptions: null,
     wait: null,

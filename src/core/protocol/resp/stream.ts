@@ -13,6 +13,7 @@ import { error, refusal } from '../../commands/replies.ts';
 import { appendGather, dropGathered, takeGathered } from '../gather.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from '../state.ts';
+import { continueDropping } from './commands/drop-in-steps.ts';
 import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
 import { answer, dispatch, runCommand, submit } from './dispatch.ts';
@@ -44,9 +45,11 @@ export function resumeResp(state: ProtocolState, out: ProtocolOut): void {
     repeatResp(state, postponed, out);
     return;
   }
-  if (resp.listing === null) return;
+  const { listing, dropping } = resp;
+  if (listing === null && dropping === null) return;
   out.call.begin(resp);
-  submit(resp, out, continueListing(out.call, resp, resp.listing));
+  if (listing !== null) submit(resp, out, continueListing(out.call, resp, listing));
+  else submit(resp, out, continueDropping(out.call, resp, dropping!));
   out.charge();
 }
 
@@ -90,6 +93,7 @@ function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut, isAske
   const resp = state.resp!;
   endTransaction(resp);
   resp.listing = null;
+  resp.dropping = null;
   resp.postponed = null;
   closeProtocol(state, reason, out, isAsked);
 }

@@ -29,9 +29,12 @@ import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 
 /**
  * A step of the build has 16 points for each key that an entry may expire. A key costs 1 point. A
- * covered one costs 8 more, 1 for each term, and 1 for each 256 bytes of its value.
+ * covered one costs 16 more, 2 for each term, and 1 for each 128 bytes of its value.
  */
-const POINTS = { STEP: 16, COVERED: 8, BYTES: 256 } as const;
+const POINTS = { STEP: 16, COVERED: 16, TERM: 2, BYTES: 128 } as const;
+
+/** An entry deletes so many keys of a dropped index for each key that it may expire. */
+const DELETED_SHARE = 4;
 
 /** Whether the build must wait for room. */
 export const isQuotaFull = (state: StoreState): boolean =>
@@ -74,7 +77,7 @@ function* buildSome(state: StoreState, definition: Definition): Job {
       // The next key's draft would undo these pages when it ends.
       state.pages.commit();
       const terms = outcome === null || typeof outcome === 'string' ? 0 : outcome.terms.size;
-      pointsLeft -= POINTS.COVERED + terms + Math.floor(bytes / POINTS.BYTES);
+      pointsLeft -= POINTS.COVERED + POINTS.TERM * terms + Math.floor(bytes / POINTS.BYTES);
     }
     budget.spent += WORK.KEY / 2;
     if (budget.isSpent) yield;
@@ -90,7 +93,11 @@ function* deleteSome(state: StoreState, definition: Definition): Job {
   const head = headOf(definition);
   const revision = nextRevision(state);
   search.beginStep();
-  for (let left = config.expiredPerEntryMax; left > 0 && !search.isStepFull; left--) {
+  for (
+    let left = DELETED_SHARE * config.expiredPerEntryMax;
+    left > 0 && !search.isStepFull;
+    left--
+  ) {
     const tree = new IndexTree(state);
     const { from, to } = tree.ranksOf(head + KIND.NAME, head + KIND.FAILURE);
     if (from === to) return endDropping(state, definition, revision);

@@ -256,7 +256,7 @@ test('a search refuses while much is unbuilt, and a snapshot during the build le
   const { appliedIndex } = replica.state;
   const parts: Uint8Array[] = [];
   replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
-  for (let entry = 0; entry < 4; entry++) {
+  for (let entry = 0; entry < 8; entry++) {
     replica.run([]);
     parts.push(replica.step({ kind: 'snapshot-slice', bytesMax: 4096 }).snapshot!);
   }

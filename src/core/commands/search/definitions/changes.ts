@@ -23,12 +23,15 @@ import {
 } from './definition.ts';
 import { findDefinition, noSuchIndex, openIndex } from './open.ts';
 import { FIRST_UNSTORED, NO_DOCUMENT } from './reader.ts';
+import { DROP_STEP } from './rows.ts';
 import { DEFINITION_TOO_LONG, readDefinition, withAttributes } from './schema.ts';
 
 /** The work of reading one byte of a definition. */
 const SCHEMA_BYTE_WORK = 16 * WORK.STEP;
 /** Longer commands are refused before their words are copied. */
 const SENT_BYTES_MAX = 16 * DEFINITION_BYTES_MAX;
+/** If the reply waits for later entries, FT.DROPINDEX DD deletes at most so many keys in its own request. */
+const AWAITED_AT_ONCE_MAX = 4096;
 
 export const NOT_ALL_KEYS = 'NOPERM No permissions to access all the keys that the index covers';
 
@@ -126,26 +129,38 @@ export const alter: Run = (args, keys, out) => {
 };
 
 export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const { indexes, dropping, aliases } = keys.search.catalog;
+  if (args.count === 4 && args.is(2, DROP_STEP.AWAIT)) {
+    const id = args.integer(3);
+    return dropping.some((index) => index.id === id) ? out.integer(id!) : out.raw('+OK\r\n');
+  }
   const dropped = definitionAt(keys, args);
   if (dropped === null) return out.error(missingIndex(keys, args));
-  const deletes = args.is(2, 'DD');
+  const isAwaited = args.is(2, DROP_STEP.BEGIN);
+  const deletes = isAwaited || args.is(2, 'DD');
   if (args.count > (deletes ? 3 : 2)) return out.error('Unknown argument');
   if (!mayAccess(keys, ACCESS.BOTH, dropped)) return out.error(NOT_ALL_KEYS);
-  const { indexes, dropping, aliases } = keys.search.catalog;
-  const hasKeysLeft = deletes ? yield* deleteKeys(keys, dropped) : false;
+  const most = Math.min(keys.search.deletedAtOnceMax, isAwaited ? AWAITED_AT_ONCE_MAX : Infinity);
+  const hasKeysLeft = deletes ? yield* deleteKeys(keys, dropped, most) : false;
   if (typeof hasKeysLeft === 'string') return out.error(hasKeysLeft);
-  change(keys, out, {
+  keys.search.change({
     indexes: indexes.filter((index) => index !== dropped),
     dropping: hasKeysLeft ? [...dropping, dropped] : dropping,
     aliases: new Map([...aliases].filter(([, name]) => name !== dropped.name)),
   });
+  if (hasKeysLeft && isAwaited) out.integer(dropped.id);
+  else out.raw('+OK\r\n');
 }
 
 /** Returns whether the stored documents are left to later entries, or the text of an error. */
-function* deleteKeys(keys: KeySpace, dropped: Definition): Generator<void, boolean | string, void> {
+function* deleteKeys(
+  keys: KeySpace,
+  dropped: Definition,
+  atOnceMax: number,
+): Generator<void, boolean | string, void> {
   const index = yield* openIndex(keys, dropped);
   if (typeof index === 'string') return index;
-  const isLarge = index.documentCount > keys.search.deletedAtOnceMax;
+  const isLarge = index.documentCount > atOnceMax;
   const all = index.all();
   let document = all.seek(isLarge ? FIRST_UNSTORED : 0);
   // Deleting a key changes pages, so the names are collected first.

@@ -9,3 +9,9 @@ export const BY_INDEX = { split: 'by-index', scope: 'index' } as const;
 /** The name or alias by which such a command is routed. It follows the command's own name. */
 export const indexNameIn = ({ name }: Command<unknown>, args: Arguments): Uint8Array =>
   args.view(name.includes('|') ? 2 : 1).subarray(0, NAME_BYTES_MAX);
+
+/**
+ * The words that a node sends in place of the DD of FT.DROPINDEX. BEGIN drops the index, and AWAIT with an
+ * id changes nothing. Both answer with the id while the index has keys left to delete, and otherwise with OK.
+ */
+export const DROP_STEP = { BEGIN: '_BEGIN', AWAIT: '_AWAIT' } as const;

@@ -32,7 +32,7 @@ export interface SearchSpace {
   readonly freeId: number;
   /** FT.DROPINDEX DD deletes up to so many keys in its own request. Later entries delete a larger index. */
   readonly deletedAtOnceMax: number;
-  /** False: the record would be too large, and nothing has changed. */
+  /** False: the record would be too large, and nothing has changed. Dropping an index never fails. */
   change(catalog: SearchCatalog): boolean;
   /** A number is the `builtShare` of an index whose build is too far from its end. */
   open(definition: Definition): Generator<void, IndexReader | number, void>;

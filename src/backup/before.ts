@@ -34,7 +34,8 @@ export function planBefore(archive: Archive, revisions: readonly GroupRevision[]
     const newest = earlier.at(-1);
     if (newest === undefined) {
       const cause = `the archive has no backup from before revision ${before} of group ${group}`;
-      throw new BackupError('BACKUP_NOT_FOUND', cause);
+      const hint = 'For a revision of etcd, add --etcd';
+      throw new BackupError('BACKUP_NOT_FOUND', `${cause}. ${hint}`);
     }
     const run = runsOf(archive, group).find(({ bases }) => bases.includes(newest));
     const bases = earlier.filter((full) => run?.bases.includes(full) ?? full === newest).reverse();

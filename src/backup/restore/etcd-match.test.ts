@@ -206,6 +206,13 @@ test('--before names --etcd if only etcd has reached that revision', async () =>
   expect(await adviceAt(99)).not.toContain('--etcd');
 });
 
+test('--before names --etcd if the archive begins after that revision', async () => {
+  const { node, restore, backUp } = await start();
+  await node.run('SET job 1');
+  await backUp();
+  expect((await restore('--prefix /c/ --before 1')).said).toMatch(/no backup from .* add --etcd/);
+});
+
 test("another tool's file is named with the command that loads it, and is not called damaged", async () => {
   const { node } = await start();
   const gzipped = readFileSync(

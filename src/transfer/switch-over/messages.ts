@@ -25,9 +25,9 @@ function textsOf(wording: Wording): Record<Reason, string> {
       ? 'Name a new cluster with --to'
       : `To make it a standby of ${source}, run ${rejoin}`;
   return {
-    'follows-nothing': `${target} follows nothing. Check that --to names the cluster to open. To copy ${source} into it, start with ${follow}.`,
+    'follows-nothing': `${target} follows nothing. Check that --to names the cluster that is to take over. To copy ${source} into it, start with ${follow}.`,
     'follows-other':
-      `${target} has the data of another source than the cluster that answers at ${source}. Check both addresses. ` +
+      `${target} has the data of another source than the cluster that answers at ${source}. Check both addresses, and swap them if ${source} is the standby. ` +
       `If ${source} was formed again and the old cluster is gone, keep clients away from it and run ${promote}.`,
     'follows-cluster': `${target} follows another cluster, not ${source}. Use that cluster's apex:// URL.`,
     'holds-keys':
@@ -46,14 +46,14 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${target} has taken over from its source, and may have clients. To make ${source} its standby, run ${goBackText(wording)}. ` +
       `If that was a rehearsal and the clients still use ${source}, run ${commandText('go-back', wording, '--save FILE --force')}, ` +
       `or empty ${target} and add --force.`,
-    'no-whole-copy': `${target} has no whole copy of ${source}. To open it as it is, run ${promote}.`,
+    'no-whole-copy': `${target} has no whole copy of ${source}. To let it take writes as it is, run ${promote}.`,
     'not-copied':
-      `${target} was opened earlier, and has no record of a whole copy of the data that ${source} has now. This command copies nothing. ` +
+      `${target} takes writes already, and has no record of a whole copy of the data that ${source} has now. This command copies nothing. ` +
       `To copy ${source}, start with ${follow}.`,
-    'half-open': `a cut-over from ${source} has opened a part of ${target}. Repeat that cut-over to end it.`,
+    'half-open': `a cut-over from ${source} has begun, and some groups of ${target} take writes. Repeat that cut-over to end it.`,
     'target-open':
       `${target} already takes writes, which ${source} does not have. To bring them along, end the move with ${switchOver} ` +
-      `if it was interrupted, and run ${goBackText(wording)}. To open ${source} without them, add --force.`,
+      `if it was interrupted, and run ${goBackText(wording)}. To let ${source} take writes without them, add --force.`,
     'target-sealed':
       `${target} is sealed, because its clients have moved away. ${insteadOfSealed}. ` +
       `To let it take writes as it is, run ${reopenTarget}.`,
@@ -77,7 +77,7 @@ function textsOf(wording: Wording): Record<Reason, string> {
     'source-follows': `${source} follows another server, so it takes no writes. If it is the standby of ${target}, swap the two addresses.`,
     'source-closed': `${source} does not take writes, so ${target} cannot become its standby. Put the active cluster into the URL, or end its switch-over or promotion first.`,
     'source-writes': `${source} still takes writes. Stop them, so that ${target} can take over.`,
-    'source-wrote': `${target} is open, but ${source} took a write during the cut-over. Stop that writer, and find its keys with --compare.`,
+    'source-wrote': `${target} takes writes now, but ${source} took a write during the cut-over. Stop that writer, and find its keys with --compare.`,
     'source-went-on': `${target} was cut over earlier, and ${source} may have taken writes since, which this command does not copy. Stop its writers, and find their keys with --compare.`,
     'source-serves': `${source} still answers, so ${target} was not promoted. Run ${switchOver}, which loses nothing, or add --force.`,
     'source-serves-partly': `some groups of ${source} still answer, so ${target} was not promoted. Stop the nodes of ${source} and repeat this command, or add --force.`,
@@ -88,9 +88,9 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${source} does not serve this command, but the importer still reaches its source, so ${target} was not promoted. ` +
       `${statusText(wording.target)} names that source. Check the URL and this machine's network, or add --force.`,
     'source-elects': `nodes of ${source} answer, and may still elect a leader`,
-    'not-sealed': `${source} is not sealed, so nothing has changed. This command opens the cluster in the URL. To open ${target}, run ${reopenTarget}.`,
+    'not-sealed': `${source} is not sealed, so nothing has changed. This command lifts the seal of the cluster in the URL. To let ${target} take writes, run ${reopenTarget}.`,
     'both-open':
-      `${source} takes writes although ${target} was opened, so each may lack writes of the other. ` +
+      `${source} takes writes although ${target} has taken over, so each may lack writes of the other. ` +
       `To go on with ${target}, run ${promote} and then ${goBackText(wording)}.`,
     reopened: `a seal was lifted meanwhile, because ${source} or ${target} was reopened or another command gave up. Repeat this command.`,
     'sealed-for-other': `${source} is sealed for a move to another cluster than ${target}, and that one may take writes. Name it with --to.`,

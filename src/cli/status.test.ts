@@ -1,5 +1,6 @@
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { Command } from 'commander';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
@@ -7,8 +8,15 @@ import { httpGet, readinessIn, readMetric, readReadiness } from '../client/http.
 import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { coloured, tableText } from '../terminal/output.ts';
 import * as healthcheck from './healthcheck.ts';
+import { withNodeFlags } from './options/http-nodes.ts';
 import { newProgram, runProgram } from './program.ts';
-import { levelNote, type NodeStatus, releasesNote, statusText } from './status.ts';
+import {
+  levelNote,
+  type NodeStatus,
+  releasesNote,
+  statusText,
+  withoutSpareDefaults,
+} from './status.ts';
 
 const servers: http.Server[] = [];
 afterEach(() => {
@@ -141,6 +149,24 @@ test('a cluster that runs two releases gets a note, and a silent node does not c
   );
   expect(releasesNote([UP, DOWN, UP])).toBeNull();
 });
+
+test.each([
+  [[], [UP]],
+  [
+    ['--nodes', 'kv1:7001,kv2:7001'],
+    [UP, DOWN],
+  ],
+  [
+    ['--http', 'kv1:9001,kv2:9001'],
+    [UP, DOWN],
+  ],
+])(
+  'a silent address that is no member counts only if the user has named it: %j',
+  (words, shown) => {
+    const command = withNodeFlags(new Command()).parse(words, { from: 'user' });
+    expect(withoutSpareDefaults([UP, DOWN], command)).toEqual(shown);
+  },
+);
 
 describe('printing', () => {
   test('a table has a header, and colours only on a terminal', () => {

@@ -96,10 +96,12 @@ export function register(program: Command): void {
       const timeout = mayBeSlow ? LOGIN_TIMEOUT_MS : flags.timeout;
       exitOnClosedStdout();
       const found = await askGivenNodes(command, (address) => statusOf(address, timeout, access));
-      const nodes = found.map(({ status }) => status);
       const denial = found.find((each) => each.denial !== null)?.denial ?? null;
       const form = formOf(output);
-      const others = await otherMembers(found, timeout, access);
+      const members = await otherMembers(found, timeout, access);
+      const others = members?.rows ?? [];
+      const given = found.map(({ status }) => status);
+      const nodes = members?.areAllGiven ? withoutSpareDefaults(given, command) : given;
       // Scripts read one line for each node from the raw form, and JSON has the name as a field.
       if (form === 'table') process.stdout.write(namesText(nodes));
       if (form === 'raw') process.stderr.write(namesText(nodes));
@@ -126,6 +128,17 @@ export function register(program: Command): void {
       }
       if (denial !== null) process.exitCode = printFailure(denial);
     });
+}
+
+/**
+ * For a cluster whose members have all answered. The default addresses are the three of
+ * `npm start`, so a silent one is no failure of a smaller cluster. One that the user named is.
+ */
+export function withoutSpareDefaults(nodes: NodeStatus[], command: Command): NodeStatus[] {
+  const areDefault =
+    command.getOptionValueSource('nodes') === 'default' &&
+    command.getOptionValue('http') === undefined;
+  return areDefault ? nodes.filter(({ state }) => state !== 'unreachable') : nodes;
 }
 
 /** The given nodes may belong to several clusters. */

@@ -22,14 +22,14 @@ export interface GivenNode {
   readonly status: NodeStatus;
 }
 
-/** Empty if no given node tells its view. */
+/** Null if no given node tells its view. */
 export async function otherMembers(
   given: readonly GivenNode[],
   timeoutMs: number,
   access: Access,
-): Promise<NodeStatus[]> {
+): Promise<{ rows: NodeStatus[]; areAllGiven: boolean } | null> {
   const view = await firstView(given, timeoutMs + GATHER_MS, access);
-  if (view === null) return [];
+  if (view === null) return null;
   // A node that has not told its id is known only by its address.
   const nameless = given.filter(({ status }) => status.node === null);
   const taken = new Set((await Promise.all(nameless.map(({ http }) => spellingsOf(http)))).flat());
@@ -40,7 +40,7 @@ export async function otherMembers(
     if (spellings.some((it) => taken.has(it))) return [];
     return [rowOf(member, http === undefined ? member.address : addressText(http), view)];
   });
-  return (await Promise.all(rows)).flat();
+  return { rows: (await Promise.all(rows)).flat(), areAllGiven: rest.length === 0 };
 }
 
 /** A ready node is asked first: a removed or new one may not know the members. */

@@ -61,16 +61,14 @@ export function levelKnownBy(node: ReplicationView, member: Member): number | nu
 
 /**
  * The highest level that each member knows, by ascending id. Members that run different releases
- * differ here. One that has sent no frame since this node started is left out.
+ * differ here. Null: the member has sent no frame since this node started, which is usual between
+ * two followers.
  */
-export function memberLevels(node: ReplicationView): [member: NodeId, level: number][] {
+export function memberLevels(node: ReplicationView): [member: NodeId, level: number | null][] {
   const catalog = node.routes[CATALOG_GROUP]?.replica;
   if (!catalog) return [];
   const members = allMembers(currentConfiguration(catalog.raft)).toSorted((a, b) => a.id - b.id);
-  return members.flatMap((member) => {
-    const level = levelKnownBy(node, member);
-    return level === null ? [] : [[member.id, level]];
-  });
+  return members.map((member) => [member.id, levelKnownBy(node, member)]);
 }
 
 /** Why the group may not go to `level` now, or null. */

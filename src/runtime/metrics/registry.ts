@@ -452,7 +452,10 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
   gauge(
     'apex_member_feature_level_max',
     'The highest feature level that the member knows. It differs among members that run different releases.',
-    () => memberLevels(node).map(([member, value]) => ({ labels: { member }, value })),
+    () =>
+      memberLevels(node).flatMap(([member, value]) =>
+        value === null ? [] : [{ labels: { member }, value }],
+      ),
   );
   gauge(
     'apex_port_info',

@@ -114,8 +114,8 @@ export interface ServerStatus {
   readonly leaderSilenceMs: number | null;
   /** Why a copy of the databases would lack keys, or `no`. Null: this node lacks a group, and cannot tell. */
   readonly incompleteness: () => string | null;
-  /** The highest feature level that each member knows, as far as this node has heard. */
-  readonly memberLevels: () => readonly (readonly [member: number, level: number])[];
+  /** The highest feature level that each member knows. Null: this node has not heard from it. */
+  readonly memberLevels: () => readonly (readonly [member: number, level: number | null])[];
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;
   /** It asks a port too. Null: the node is simulated. */

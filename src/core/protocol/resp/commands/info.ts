@@ -44,6 +44,16 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
   };
 }
 
+/** A follower may never hear from another follower. It then says -1, because 0 could be wrong. */
+export function releaseFields(levels: ReturnType<ServerStatus['memberLevels']>): Fields {
+  const differ = levels.some(([, known]) => known !== null && known !== FEATURE_LEVEL_MAX);
+  const knowsAll = levels.length > 0 && levels.every(([, known]) => known !== null);
+  return {
+    apex_member_levels: levels.map(([id, known]) => `node${id}=${known ?? 'unknown'}`).join(','),
+    apex_releases_differ: differ || knowsAll ? Number(differ) : -1,
+  };
+}
+
 /** A section has fields, or whole lines. */
 function sectionsOf(
   { server, activity }: Call,
@@ -54,7 +64,6 @@ function sectionsOf(
   const level = certainLevel(server);
   const { storeBytes, peakBytes } = status;
   const incomplete = status.incompleteness();
-  const levels = status.memberLevels();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
   const Modules = moduleLines(server.offeredLevel());
@@ -71,8 +80,7 @@ function sectionsOf(
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
       apex_feature_level: level,
-      apex_member_levels: levels.map(([member, known]) => `node${member}=${known}`).join(','),
-      apex_releases_differ: Number(levels.some(([, known]) => known !== FEATURE_LEVEL_MAX)),
+      ...releaseFields(status.memberLevels()),
       apex_users_revision: status.usersRevision,
       apex_revocations_revision: status.revocationsRevision,
       apex_peers_protected: Number(status.arePeersProtected()),

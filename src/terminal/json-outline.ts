@@ -5,7 +5,9 @@
 
 /** Deeper values are indented no further, so that the output stays proportional to the text. */
 const INDENT_MAX = 30;
-const WORD = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
+/** Any word but a string. A pattern for strings would overflow the stack on millions of escapes. */
+const WORD = /\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]*/y;
+const BLANKS = /\s*/y;
 
 export function isJson(text: string): boolean {
   try {
@@ -16,8 +18,32 @@ export function isJson(text: string): boolean {
   }
 }
 
+function endOfMatch(pattern: RegExp, json: string, from: number): number {
+  pattern.lastIndex = from;
+  return pattern.test(json) ? pattern.lastIndex : from;
+}
+
+const skipBlanks = (json: string, from: number): number => endOfMatch(BLANKS, json, from);
+
+function endOfString(json: string, from: number): number {
+  let at = from + 1;
+  while (at < json.length && json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
+  return at + 1;
+}
+
+const endOfWord = (json: string, from: number): number =>
+  json[from] === '"' ? endOfString(json, from) : endOfMatch(WORD, json, from);
+
 /** Strings, literals, marks, and empty objects and arrays. */
-export const jsonWords = (text: string): string[] => text.match(WORD) ?? [];
+export function jsonWords(json: string): string[] {
+  const words: string[] = [];
+  for (let at = skipBlanks(json, 0); at < json.length; ) {
+    const end = endOfWord(json, at);
+    words.push(json.slice(at, end));
+    at = skipBlanks(json, end);
+  }
+  return words;
+}
 
 export interface JsonToken {
   readonly kind: 'name' | 'string' | 'literal' | 'mark';
@@ -41,30 +67,49 @@ export function indentedTokens(words: readonly string[]): JsonToken[] {
   });
 }
 
+/** A value within a text. A tree is read only as far as it is shown, so a node does not hold its children. */
 export interface JsonNode {
   /** A member's name in its quotes, or an element's index. The root has `$`. */
   readonly name: string;
-  /** The value. An object or an array with children has only its opening mark. */
+  /** The value's first word. An object or an array with children has only its opening mark. */
   readonly text: string;
-  /** Null: it has none. */
-  readonly children: JsonNode[] | null;
+  /** The offset after that word. */
+  readonly end: number;
 }
 
-export function jsonTree(words: readonly string[]): JsonNode {
-  const top: JsonNode = { name: '', text: '{', children: [] };
-  const open = [top];
-  let member = '$';
-  for (const [at, text] of words.entries()) {
-    if (text === ',' || text === ':') continue;
-    if (text === '}' || text === ']') open.pop();
-    else if (words[at + 1] === ':') member = text;
-    else {
-      const parent = open.at(-1)!;
-      const name = parent.text === '{' ? member : `${parent.children!.length}`;
-      const node = { name, text, children: text === '{' || text === '[' ? [] : null };
-      parent.children!.push(node);
-      if (node.children !== null) open.push(node);
-    }
+const isOpening = (mark: string | undefined): boolean => mark === '{' || mark === '[';
+
+export const hasChildren = ({ text }: JsonNode): boolean => isOpening(text);
+
+function nodeAt(json: string, name: string, from: number): JsonNode {
+  const at = skipBlanks(json, from);
+  const end = endOfWord(json, at);
+  return { name, text: json.slice(at, end), end };
+}
+
+export const jsonRoot = (json: string): JsonNode => nodeAt(json, '$', 0);
+
+/** Returns the first `limit` children, and the number of all. It reads the node's text once. */
+export function jsonChildren(json: string, parent: JsonNode, limit: number) {
+  const children: JsonNode[] = [];
+  let count = 0;
+  for (let at = parent.end - 1; count === 0 || json[at] === ','; at = endOfChild(json, at + 1)) {
+    if (count++ >= limit) continue;
+    const first = nodeAt(json, `${count - 1}`, at + 1);
+    const isMember = parent.text === '{';
+    children.push(isMember ? nodeAt(json, first.text, skipBlanks(json, first.end) + 1) : first);
   }
-  return top.children![0]!;
+  return { children, count };
+}
+
+/** Returns the offset of the comma or the closing mark after an element or a member. */
+function endOfChild(json: string, from: number): number {
+  let [at, depth] = [from, 0];
+  for (; at < json.length; at++) {
+    const mark = json[at];
+    if (mark === '"') at = endOfString(json, at) - 1;
+    else if (isOpening(mark)) depth++;
+    else if (mark === '}' || mark === ']' ? depth-- === 0 : mark === ',' && depth === 0) break;
+  }
+  return at;
 }

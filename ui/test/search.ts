@@ -29,6 +29,17 @@ export function searchTests(site: Site): void {
     await call('DEL', 'agent:1');
   });
 
+  test('a document of 8 MiB is a tree too', async () => {
+    const text = `{"log":"${'\\n'.repeat(2_000_000)}","rows":[${'[0],'.repeat(1_000_000)}1]}`;
+    await call('JSON.SET', 'large', '$', text);
+    await site.visit(async (page) => {
+      await page.goto(site.url(1, 'keys?key=large'));
+      await button(page, 'Show more of the other 999,901').click();
+      await button(page, 'Show more of the other 999,801').waitFor();
+    });
+    await call('DEL', 'large');
+  });
+
   test('a Bloom filter shows its size, and has no editor', async () => {
     await call('BF.MADD', 'seen', 'a', 'b');
     await site.visit(async (page) => {

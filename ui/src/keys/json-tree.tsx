@@ -1,10 +1,15 @@
-/** A JSON document as a tree. A branch shows its children only while it is open, and 100 at a time. */
+/** A JSON document as a tree. A branch reads and shows its children only while it is open, and 100 at a time. */
 import { useMemo, useState } from 'preact/hooks';
-import { type JsonNode, jsonTree, jsonWords } from '../../../src/terminal/json-outline.ts';
+import {
+  hasChildren,
+  type JsonNode,
+  jsonChildren,
+  jsonRoot,
+} from '../../../src/terminal/json-outline.ts';
 import { count, plural, visible } from '../format.ts';
 import { Empty, Scroll } from '../parts/basics.tsx';
 import type { Bytes } from './store.ts';
-import { jsonTextOf } from './value-text.ts';
+import { documentTextOf } from './value-text.ts';
 
 const CHILDREN_PER_STEP = 100;
 /** Branches are open at first down to this depth, if they and their siblings are few. */
@@ -13,16 +18,14 @@ const OPEN_CHILDREN_MAX = 12;
 const TEXT_LENGTH_MAX = 1000;
 
 export function JsonTree({ value }: { value: Bytes }) {
-  const root = useMemo(() => {
-    const text = jsonTextOf(value);
-    return text === null ? null : jsonTree(jsonWords(text));
-  }, [value]);
+  const json = useMemo(() => documentTextOf(value), [value]);
+  const root = useMemo(() => (json === null ? null : jsonRoot(json)), [json]);
   return (
     <Scroll title="Value as a tree" class="value json tree-of-json mono">
-      {root === null ? (
+      {json === null || root === null ? (
         <Empty title="This text is not JSON" />
       ) : (
-        <Branch node={root} openLevels={OPEN_DEPTH} />
+        <Node json={json} node={root} openLevels={OPEN_DEPTH} />
       )}
     </Scroll>
   );
@@ -31,31 +34,43 @@ export function JsonTree({ value }: { value: Bytes }) {
 const shown = (text: string): string =>
   visible(text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}…` : text);
 
-function Branch({ node, openLevels }: { node: JsonNode; openLevels: number }) {
-  const { text, children } = node;
+interface NodeProps {
+  readonly json: string;
+  readonly node: JsonNode;
+  readonly openLevels: number;
+}
+
+function Node(props: NodeProps) {
+  const { name, text } = props.node;
+  if (hasChildren(props.node)) return <Branch {...props} />;
+  return (
+    <p>
+      <span class="name">{shown(name)}</span>:{' '}
+      <span class={text.startsWith('"') ? 'string' : 'literal'}>{shown(text)}</span>
+    </p>
+  );
+}
+
+function Branch({ json, node, openLevels }: NodeProps) {
   const [isOpen, setOpen] = useState(openLevels > 0);
   const [limit, setLimit] = useState(CHILDREN_PER_STEP);
-  const name = <span class="name">{shown(node.name)}</span>;
-  if (children === null) {
-    return (
-      <p>
-        {name}: <span class={text.startsWith('"') ? 'string' : 'literal'}>{shown(text)}</span>
-      </p>
-    );
-  }
-  const levelsBelow = children.length > OPEN_CHILDREN_MAX ? 0 : openLevels - 1;
+  const { children, count: all } = useMemo(
+    () => jsonChildren(json, node, isOpen ? limit : 0),
+    [json, node, isOpen, limit],
+  );
+  const levelsBelow = all > OPEN_CHILDREN_MAX ? 0 : openLevels - 1;
   return (
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
-        {name} <small>{plural(children.length, text === '{' ? 'member' : 'element')}</small>
+        <span class="name">{shown(node.name)}</span>{' '}
+        <small>{plural(all, node.text === '{' ? 'member' : 'element')}</small>
       </summary>
-      {isOpen &&
-        children
-          .slice(0, limit)
-          .map((child) => <Branch key={child.name} node={child} openLevels={levelsBelow} />)}
-      {isOpen && limit < children.length && (
+      {children.map((child) => (
+        <Node key={child.name} json={json} node={child} openLevels={levelsBelow} />
+      ))}
+      {isOpen && limit < all && (
         <button type="button" onClick={() => setLimit(limit + CHILDREN_PER_STEP)}>
-          Show more of the other {count(children.length - limit)}
+          Show more of the other {count(all - limit)}
         </button>
       )}
     </details>

@@ -22,7 +22,7 @@ export function editableText(bytes: Uint8Array): string | null {
 }
 
 /** Null: the bytes are not JSON. */
-export function jsonTextOf(bytes: Uint8Array): string | null {
+function jsonTextOf(bytes: Uint8Array): string | null {
   if (!isUtf8(bytes)) return null;
   const text = decode(bytes).replace(/^\ufeff/, '');
   try {
@@ -32,6 +32,10 @@ export function jsonTextOf(bytes: Uint8Array): string | null {
     return null;
   }
 }
+
+/** Null: not JSON. Parsing a large text would freeze the page, so only the cluster checks such a one. */
+export const documentTextOf = (bytes: Uint8Array): string | null =>
+  bytes.length > EDITED_BYTES_MAX ? decode(bytes) : jsonTextOf(bytes);
 
 /** Null: not JSON, or large. */
 export function jsonTokens(bytes: Uint8Array): JsonToken[] | null {

@@ -122,3 +122,13 @@ test('the bits of a filter never change, because replicas and backups store them
   const bytes = latin1Bytes(`${scan(store, 'b')}`);
   expect(crc32c(bytes, 0, bytes.length)).toMatchInlineSnapshot(`3604606498`);
 });
+
+test.each([1024, 2000])('a chunk that claims %d layers is charged for counting them', (layers) => {
+  const store = newStore();
+  reply(store, 'BF.RESERVE b 0.01 1 EXPANSION 1');
+  const head = Buffer.from(scan(store, 'b')[0]![1], 'latin1');
+  head.writeDoubleLE(layers, 20);
+  store.state.budget.spent = 0;
+  reply(store, ['BF.LOADCHUNK', 'c', '1', latin1(head)]);
+  expect(store.state.budget.spent).toBeGreaterThan(16 * 1024);
+});

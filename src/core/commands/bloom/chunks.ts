@@ -6,8 +6,11 @@
  * Every chunk repeats the metadata. So each can be checked alone, and a scan during additions still
  * gives a valid filter, with all items that were there when it began.
  */
+
 import { equalRanges } from '../../../base/copy.ts';
 import { asciiBytes } from '../../../base/text.ts';
+import { WORK } from '../../budget.ts';
+import type { Meter } from '../../rdb/format.ts';
 import { type Collection, viewOf } from '../collections/collection.ts';
 import { BLOOM } from '../collections/types.ts';
 import {
@@ -20,13 +23,15 @@ import {
   layersIn,
   placeIn,
 } from './filter.ts';
-import { BLOCK_BYTES, CAPACITY_MAX, EXPANSION_MAX, type Layers } from './layers.ts';
+import { BLOCK_BYTES, CAPACITY_MAX, EXPANSION_MAX, LAYERS_MAX, type Layers } from './layers.ts';
 
 const MAGIC = asciiBytes('ABF1');
 export const CHUNK_HEAD_BYTES = MAGIC.length + BLOOM.metaBytes;
 export const KEYED_BLOCK_BYTES = BLOCK_KEY_BYTES + BLOCK_BYTES;
 /** About 120 KiB. That is little enough to read or store without a pause. */
 export const CHUNK_BLOCKS_MAX = 512;
+
+const LAYER_COUNTING_WORK = 4 * WORK.STEP;
 
 /** The iterator of the first chunk. Any other is the place after its last block, plus this. */
 export const FIRST_ITERATOR = 1;
@@ -41,8 +46,8 @@ export interface Chunk {
 const isWholeIn = (value: number, least: number, most: number): boolean =>
   Number.isInteger(value) && value >= least && value <= most;
 
-/** Null: the bytes are no chunk, or describe what no filter can be. */
-export function readChunk(bytes: Uint8Array): Chunk | null {
+/** Null: the bytes are no chunk, or describe what no filter can be. A command must pass its `meter`. */
+export function readChunk(bytes: Uint8Array, meter?: Pick<Meter, 'spend'>): Chunk | null {
   const blocks = (bytes.length - CHUNK_HEAD_BYTES) / KEYED_BLOCK_BYTES;
   if (!isWholeIn(blocks, 0, CHUNK_BLOCKS_MAX)) return null;
   if (!equalRanges(bytes, 0, MAGIC, 0, MAGIC.length)) return null;
@@ -52,6 +57,8 @@ export function readChunk(bytes: Uint8Array): Chunk | null {
   if (!(rate > 0 && rate < 1) || !isWholeIn(capacity, 1, CAPACITY_MAX)) return null;
   if (expansion > EXPANSION_MAX || !isWholeIn(items, 0, Number.MAX_SAFE_INTEGER)) return null;
   const count = layers.countFor(items);
+  // A few bytes can describe many layers. Only those with a block have their sizes computed.
+  meter?.spend(LAYER_COUNTING_WORK * (count || LAYERS_MAX) + WORK.KEY * Math.min(count, blocks));
   for (let at = CHUNK_HEAD_BYTES; at < bytes.length; at += KEYED_BLOCK_BYTES) {
     const place = placeIn(bytes, at);
     const layer = layerOfPlace(place);

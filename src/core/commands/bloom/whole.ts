@@ -103,7 +103,7 @@ export const load: Run = (args, keys, out) => {
   if (iterator === null || iterator === 0) return out.error(BAD_ITERATOR);
   const filter = keys.collection(args, 1, BLOOM);
   if (filter === null) return out.error(WRONG_TYPE_TEXT);
-  const chunk = readChunk(args.view(3));
+  const chunk = readChunk(args.view(3), keys);
   if (chunk === null) return out.error(BAD_CHUNK);
   if (iterator === FIRST_ITERATOR) {
     filter.cells.removeRange(0, filter.cells.count);

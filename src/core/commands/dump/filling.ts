@@ -55,7 +55,7 @@ export class Filling {
   };
 
   #addChunk(bytes: Uint8Array): void {
-    const chunk = readChunk(bytes);
+    const chunk = readChunk(bytes, this.#keys);
     expect(chunk !== null, 'a Bloom filter has a damaged chunk');
     this.#shape ??= chunk.layers;
     expect(isSameShape(this.#shape, chunk.layers), 'the chunks are of several Bloom filters');

@@ -120,12 +120,16 @@ describe('spread keys', () => {
         'MGET a cache:{u}:a',
         `MSET ${one} 1 ${other} 2`,
         'MSET {u} 1 session:{u} 2',
+        'MSET session:{user1}.name 1 session:{user1}.mail 2',
       ),
     ).toEqual([
       OK,
       `*2\r\n$-1\r\n${bulk('1')}`,
-      expect.stringMatching(/^-CROSSSLOT .* start with cache: are spread\)/),
-      expect.stringMatching(/^-CROSSSLOT .* start with session: are spread, and no tag puts/),
+      expect.stringMatching(/^-CROSSSLOT .* start with cache: are spread; give them a common tag/),
+      expect.stringMatching(
+        /^-CROSSSLOT [^.]* session: are spread, and no tag puts.* as in session:{user1}.name/,
+      ),
+      OK,
     ]);
     for (const command of ['KEYS ca*', 'DBSIZE', 'FLUSHDB']) {
       expect(client.ask('MULTI', command, 'EXEC')[2]).toMatch(/^-CROSSSLOT .* cache: session:/);

@@ -32,6 +32,16 @@ test('the home group indexes every key that is not spread, also in transactions 
   );
 });
 
+test('the index that a refusal proposes for spread keys can be created', () => {
+  const named = { ...USUAL_NAMED, spreadPrefixes: 'cache: session:' };
+  const client = new SpreadCluster({}, { named }).connect();
+  const [refusal] = client.ask('FT.CREATE {app}i PREFIX 1 session:{app} SCHEMA g TAG');
+  const [, name, prefix] = /as in (session:\S+) and (\S+)\./.exec(refusal!)!;
+  const create = `FT.CREATE ${name} PREFIX 1 ${prefix} SCHEMA g TAG`;
+  const replies = client.ask(create, `HSET ${prefix}1 g one`, `FT.TAGVALS ${name} g`);
+  expect(replies).toEqual([OK, ':1\r\n', tags('one')]);
+});
+
 test('without a home group, the name and the prefixes need one tag', () => {
   const cluster = new SpreadCluster();
   const client = cluster.connect();

@@ -9,6 +9,8 @@ import { assert } from '../../base/assert.ts';
 import { ERROR_CODES, type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
 import { STATUS } from '../types.ts';
 
+const CROSSSLOT_TEXT = "CROSSSLOT Keys in request don't hash to the same slot";
+
 /** Errors that Redis has too. */
 const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
   NOT_AN_INTEGER: 'ERR value is not an integer or out of range',
@@ -16,8 +18,7 @@ const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
   WRONG_TYPE: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   OUT_OF_RANGE: 'ERR increment or decrement would overflow',
   VALUE_TOO_LARGE: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
-  CROSSSLOT:
-    "CROSSSLOT Keys in request don't hash to the same slot. Give them a common tag, as in {user1}.name",
+  CROSSSLOT: `${CROSSSLOT_TEXT}. Give them a common tag, as in {user1}.name`,
   AUTH_REQUIRED: 'NOAUTH Authentication required.',
   AUTH_FAILED: 'WRONGPASS invalid username-password pair or user is disabled.',
   QUOTA_EXCEEDED: "OOM command not allowed when used memory > 'maxmemory'.",
@@ -47,6 +48,12 @@ function describe(code: ErrorCode): string {
 const TEXTS = new Map(ERROR_CODES.map((code) => [code, describe(code)]));
 
 export const failureText = (code: ErrorCode): string => TEXTS.get(code)!;
+
+/** Adds a detail to an error's text. That of CROSSSLOT has advice of its own, because a tag may not help. */
+export function withDetail(text: string, detail: string | null): string {
+  if (detail === null) return text;
+  return `${text.startsWith(CROSSSLOT_TEXT) ? CROSSSLOT_TEXT : text} (${detail})`;
+}
 
 export const isRetriedByClients = (code: ErrorCode): boolean =>
   WORDS[code] === 'CLUSTERDOWN' || WORDS[code] === 'TRYAGAIN';

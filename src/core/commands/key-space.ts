@@ -61,6 +61,8 @@ export interface KeySpace {
   readonly isOnlyGroup: boolean;
   /** This group is the only one, or the home group. So it has all keys that are not spread. */
   readonly isHome: boolean;
+  /** The cluster's spread prefixes, with spaces between them. Without a home group it is empty. */
+  readonly spreadPrefixes: string;
   /** Whether the key belongs to this group. */
   holdsKey(key: Uint8Array): boolean;
   /** Whether all keys that start with these bytes belong to this group. */

@@ -68,18 +68,23 @@ export function mustStayTogether(summary: Summary, operation: number, isExec: bo
   return commands !== 1 || (command!.split === null && command!.scope !== 'libraries');
 }
 
-/** For a request that `plan` has just refused: the spread prefix that is the cause, as an error's detail. */
+/** For a request that `plan` has just refused: the spread prefix that is the cause, and what to do, as an error's detail. */
 export function crossingDetail({ ring, summary }: SpreadingView, { source }: RoutedRequest) {
   const { homeGroup, spreadPrefixes } = ring!;
   if (homeGroup === null) return null;
   const { at, bytes, count } = summary.keys;
   let prefix: string | null = null;
-  let isMixed = summary.spanning > 0;
+  let isMixed = false;
   for (let key = 0; key < count; key++) {
     const [from, to] = [at[key]!, at[key]! + bytes[key]!];
     if (ring!.ownerOf(source, from, to) === homeGroup) isMixed = true;
     else prefix ??= ring!.spreadPrefixOf(source.subarray(from, to));
   }
   const cause = `the keys that start with ${prefix ?? spreadPrefixes} are spread`;
-  return isMixed ? `${cause}, and no tag puts them into the home group with the other keys` : cause;
+  if (summary.spanning > 0)
+    return `${cause}; send the command that covers all keys alone, outside any transaction`;
+  const example = `${prefix}{user1}.name`;
+  return isMixed
+    ? `${cause}, and no tag puts them into the home group with the other keys; send one command for each key, or start all keys with ${prefix} and a common tag, as in ${example}`
+    : `${cause}; give them a common tag, as in ${example}`;
 }

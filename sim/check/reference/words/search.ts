@@ -68,7 +68,11 @@ function checkPlacement(draft: Draft, index: Definition): void {
   const holdsPrefix = (bytes: Uint8Array): boolean =>
     !ring.isSplit || ring.groupOfPrefix(bytes) === group;
   const fault = placementFault(
-    { holdsPrefix, isHome: !ring.isSplit || ring.homeGroup === group },
+    {
+      holdsPrefix,
+      isHome: !ring.isSplit || ring.homeGroup === group,
+      spreadPrefixes: ring.spreadPrefixes,
+    },
     index,
   );
   if (fault !== null) refuse(fault);

@@ -3,7 +3,13 @@
  * to a blocking request may change the connection's state, and lets it resume.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
-import { failureText, loadingText, refusalText, statusCode } from '../../commands/failures.ts';
+import {
+  failureText,
+  loadingText,
+  refusalText,
+  statusCode,
+  withDetail,
+} from '../../commands/failures.ts';
 import { OK, REPLIES, type Reply } from '../../commands/replies.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';
@@ -83,7 +89,7 @@ export class RespAnswers {
     const text = isFollowed ? refusalText(code) : isLoading ? loadingText(code) : failureText(code);
     const isBlocking = (this.#flags & RESP_FLAG.BLOCKS) !== 0;
     if (isBlocking && this.#state!.dropping !== null) this.out.error(`${KEYS_LEFT} (${code})`);
-    else this.out.error(detail === null ? text : `${text} (${detail})`);
+    else this.out.error(withDetail(text, detail));
     if (!isBlocking) return;
     const state = this.#state!;
     // The watch may lack a revision or a check now. A pipelined EXEC must not run unguarded.

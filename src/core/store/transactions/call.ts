@@ -154,6 +154,10 @@ export class StoreCall implements ScriptCall, KeySpace {
     return settings!.named.spreadPrefixes !== '' && config.group === HOME_GROUP;
   }
 
+  get spreadPrefixes(): string {
+    return this.isOnlyGroup ? '' : this.state.settings!.named.spreadPrefixes;
+  }
+
   holdsKey(key: Uint8Array): boolean {
     return this.isOnlyGroup || this.ring.ownerOf(key, 0, key.length) === this.state.config.group;
   }

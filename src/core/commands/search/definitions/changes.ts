@@ -59,17 +59,34 @@ function change(keys: KeySpace, out: RespWriter, changed: Partial<SearchCatalog>
 
 /** Null: this group, to which the index's name has led, has all keys that the index covers. */
 export function placementFault(
-  keys: Pick<KeySpace, 'holdsPrefix' | 'isHome'>,
+  keys: Pick<KeySpace, 'holdsPrefix' | 'isHome' | 'spreadPrefixes'>,
   { name, prefixes }: Definition,
 ): string | null {
   const isHeld = (prefix: string): boolean =>
     keys.holdsPrefix(latin1Bytes(prefix)) || (prefix === '' && keys.isHome);
   const outside = prefixes.find((prefix) => !isHeld(prefix));
   if (outside === undefined && (keys.isHome || isHeld(name))) return null;
+  const prefix = outside ?? prefixes[0]!;
   return (
     `ERR An index and its keys must lie in one group, but '${name}' and the keys with the prefix ` +
-    `'${outside ?? prefixes[0]}' do not. Give the index's name and its prefixes the same hash tag, ` +
-    'as in {app}index and {app}doc:, or form the cluster with --spread-prefixes for its other keys.'
+    `'${prefix}' do not. ${placementAdvice(keys.spreadPrefixes, prefix)}`
+  );
+}
+
+/** With a home group, a tag places only a name that starts with a spread prefix. */
+function placementAdvice(spreadPrefixes: string, prefix: string): string {
+  if (spreadPrefixes === '') {
+    return (
+      "Give the index's name and its prefixes the same hash tag, as in {app}index and {app}doc:, " +
+      'or form the cluster with --spread-prefixes for its other keys.'
+    );
+  }
+  const all = spreadPrefixes.split(' ');
+  const spread = all.find((it) => prefix.startsWith(it) || it.startsWith(prefix)) ?? all[0];
+  return (
+    `The keys that start with ${spread} are spread. To index such keys, start the index's name and its ` +
+    `prefixes with ${spread} and the same hash tag, as in ${spread}{app}index and ${spread}{app}doc:. ` +
+    'To index other keys, use a name and prefixes that no spread key can start with.'
   );
 }
 

@@ -2,6 +2,7 @@
  * The values of Redis' modules. Such a value is the id of its type, then items, then an end mark.
  * Each item starts with its form, so a reader can pass over a value of any type.
  */
+import { jsonOfCbor } from './cbor.ts';
 import { expect, type Job } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import type { RdbOutput } from './output.ts';
@@ -49,17 +50,25 @@ export function* skipModuleItems(input: RdbInput): Job<number> {
 /** In this version, a JSON value is one string with the document's text. */
 const JSON_ID = moduleIdOf(JSON_TYPE, 3);
 
-const JSON_READER: ValueReader = {
-  type: JSON_TYPE,
-  *read(input, sink) {
-    expect((yield* input.length()) === MODULE_ITEM.STRING, 'a JSON value has no text');
-    const value = yield* input.string();
-    expect((yield* input.length()) === MODULE_ITEM.END, 'items follow the text of a JSON value');
-    sink(value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value });
-  },
-};
+function jsonReader(textOf: (stored: Uint8Array) => Uint8Array): ValueReader {
+  return {
+    type: JSON_TYPE,
+    *read(input, sink) {
+      expect((yield* input.length()) === MODULE_ITEM.STRING, 'a JSON value has no text');
+      const stored = yield* input.string();
+      const value = stored === TOO_LONG ? stored : textOf(stored);
+      expect((yield* input.length()) === MODULE_ITEM.END, 'items follow the text of a JSON value');
+      sink(value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value });
+    },
+  };
+}
 
-const READERS: ReadonlyMap<bigint, ValueReader> = new Map([[JSON_ID, JSON_READER]]);
+const JSON_READER = jsonReader((text) => text);
+
+const READERS: ReadonlyMap<bigint, ValueReader> = new Map([
+  [JSON_ID, JSON_READER],
+  [moduleIdOf(JSON_TYPE, 4), jsonReader(jsonOfCbor)],
+]);
 
 /** It reads what follows the id. Null: the type, or this version of it, does not exist here. */
 export const moduleReaderOf = (id: bigint): ValueReader | null => READERS.get(id) ?? null;
@@ -87,9 +96,9 @@ const FILTER_READER: ValueReader = {
   },
 };
 
-/** Like `moduleReaderOf`, for a payload. Files are for Redis, so they never have our filters. */
+/** Like `moduleReaderOf`, for a payload. Files are for Redis, so they never have our filters. A payload may not be in CBOR. */
 export const payloadReaderOf = (id: bigint): ValueReader | null =>
-  id === FILTER_ID ? FILTER_READER : moduleReaderOf(id);
+  id === FILTER_ID ? FILTER_READER : id === JSON_ID ? JSON_READER : null;
 
 export function* writeFilterValue(output: RdbOutput, chunks: Iterable<Uint8Array>): Job {
   output.u64(FILTER_ID);

@@ -13,6 +13,7 @@ import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
+import { typeName } from '../core/rdb/type-names.ts';
 import type { Value } from '../core/rdb/writer.ts';
 import { type Incompleteness, incompletenessIn } from '../core/store/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -147,7 +148,7 @@ export class RdbExport {
         ? { type: 'string', value: stored }
         : storedValueOf(stored, state);
     if (value.type === BLOOM_TYPE)
-      return this.#list(database, printable(name), BLOOM_TYPE, NO_FILTERS);
+      return this.#list(database, printable(name), typeName(BLOOM_TYPE), NO_FILTERS);
     if (value.type === JSON_TYPE && this.#documents++ === 0) this.#taking.progress.say(NEEDS_JSON);
     if (returned !== null) value = valueWith(returned, { value, collection: stored as Collection });
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {

@@ -19,6 +19,7 @@ import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { JSON_TYPE } from '../core/rdb/parts.ts';
+import { typeName } from '../core/rdb/type-names.ts';
 import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
@@ -314,9 +315,14 @@ function changeText({ time, event, state }: KeyEvent): string {
       : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
         (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
   const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];
-  return [timeText(time), event, type, shown, ...expiry, ...(isLeased ? ['leased'] : [])].join(
-    '\t',
-  );
+  return [
+    timeText(time),
+    event,
+    typeName(type),
+    shown,
+    ...expiry,
+    ...(isLeased ? ['leased'] : []),
+  ].join('\t');
 }
 
 function eventJson({ time, event, state, etcdRevision }: KeyEvent): string {

@@ -146,10 +146,10 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH, sentinelPassword };
   const to = flags.nodes ?? flags.to;
   if (step !== null) {
-    const { isTargetNamed, force } = flags;
+    const { isTargetNamed, force, skipModuleData: skipsModuleData = false } = flags;
     return await runStep(
       step,
-      { redis, to, access, isTargetNamed, isForced: force === true },
+      { redis: { ...redis, skipsModuleData }, to, access, isTargetNamed, isForced: force === true },
       progress,
     );
   }

@@ -1,7 +1,9 @@
 /** `kv memory`: what fills the store, by prefix and type. */
+
 import type { Command } from 'commander';
 import type { Failure } from '../base/errors.ts';
 import { encodeUtf8 } from '../base/text.ts';
+import { typeName } from '../core/rdb/type-names.ts';
 import { decodeKey, encodeKey } from '../runtime/api/key-text.ts';
 import { type Branch, typesOf } from '../runtime/usage/sums.ts';
 import { percentText, queryOf, rowsOf, type Survey, surveys } from '../runtime/usage/survey.ts';
@@ -86,7 +88,7 @@ function prefixesOf(survey: Survey, form: OutputForm): Listing {
     `${branch.keys}`,
     percentText(branch.lastingBytes, branch.bytes),
     typesOf(branch)
-      .map(([type, bytes]) => `${type} ${percentText(bytes, branch.bytes)}`)
+      .map(([type, bytes]) => `${typeName(type)} ${percentText(bytes, branch.bytes)}`)
       .join(', '),
   ];
   const raw = ([{ db, prefix, bytes, keys, lastingBytes }]: [Branch, number]): string[] =>
@@ -105,7 +107,7 @@ function largestOf({ largest }: Survey, form: OutputForm): Listing {
     `${db}`,
     `${shown(key)}${isCut ? '…' : ''}`,
     form === 'raw' ? `${bytes}` : sizeText(bytes),
-    type,
+    typeName(type),
     isLasting ? 'no' : 'yes',
   ]);
   const columns = [column('DB', true), column('LARGEST KEYS'), column('MEMORY', true)];

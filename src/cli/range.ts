@@ -1,8 +1,10 @@
 /** `kv range PREFIX`: prints the keys of an index in order, page after page. */
+
 import { type Command, Option } from 'commander';
 import type { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { parseAddresses } from '../client/address.ts';
 import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
+import { typeName } from '../core/rdb/type-names.ts';
 import { exitOnClosedStdout, note, writeStdout } from '../terminal/output.ts';
 import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
@@ -105,7 +107,7 @@ const NEWLINE = Buffer.from('\n');
 
 const LINES = {
   text({ key, value, type }: RangeRow, hasValues: boolean): string {
-    const shown = value === null ? `(${type})` : printable(value);
+    const shown = value === null ? `(${typeName(type!)})` : printable(value);
     return `${printable(key)}${hasValues ? `\t${shown}` : ''}\n`;
   },
   jsonl: (row: RangeRow, hasValues: boolean): string => `${jsonOf(row, hasValues)}\n`,

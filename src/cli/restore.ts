@@ -68,6 +68,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly dryRun?: true;
   readonly keepUsers?: true;
   readonly keepEtcdLeases?: true;
+  readonly skipRefusedIndexes?: true;
   readonly trustClock?: true;
   readonly allowIncomplete?: true;
 }
@@ -142,6 +143,12 @@ export function register(program: Command): void {
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
+    .addOption(
+      new Option(
+        '--skip-refused-indexes',
+        'leave out the search indexes that the cluster cannot hold, such as those that would span its groups',
+      ).conflicts(['match', 'prefix']),
+    )
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
     .addOption(incompleteOption('restore a backup or a moment that lacks keys'))
     .addOption(identityOption())
@@ -246,6 +253,7 @@ async function restore(
         trustsClock: flags.trustClock === true,
         keepsUsers: flags.keepUsers === true,
         keepsEtcdLeases: flags.keepEtcdLeases === true,
+        skipsRefusedIndexes: flags.skipRefusedIndexes === true,
       };
       reportWhole(
         await restoreWhole({ ...job, ...choices, changeSettings }),

@@ -20,17 +20,22 @@ export async function featureLevelOf(cluster: Cluster): Promise<number> {
 
 /**
  * The releases up to level 5 tell their level only over HTTP, at a port that the user has not named.
- * But level 4 brought databases, and level 5 brought HTTL. Here 3 also stands for the lower levels.
+ * And a user may lack the right to INFO. But level 4 brought databases, level 5 HTTL, and level 7 JSON.
+ * Here 3 also stands for the lower levels, and 5 for 6.
  */
 async function levelByCommands(cluster: Cluster): Promise<number> {
-  const [selected, , expiry] = await cluster.send([
+  const [selected, , expiry, json] = await cluster.send([
     ['SELECT', '1'],
     ['SELECT', `${cluster.database}`],
     ['HTTL', '', 'FIELDS', '1', ''],
+    ['JSON.TYPE', ''],
   ]);
   if (selected!.kind === '-' && codeOf(selected!) !== 'FORBIDDEN') return SINCE.transactions;
-  const code = codeOf(expiry!);
-  return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW'
-    ? SINCE.databases
-    : SINCE.expiringFields;
+  if (isUnknown(expiry!)) return SINCE.databases;
+  return isUnknown(json!) ? SINCE.expiringFields : SINCE.json;
+}
+
+function isUnknown(reply: RespReply): boolean {
+  const code = codeOf(reply);
+  return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW';
 }

@@ -65,9 +65,9 @@ test('a faulty document and too low a feature level are named before anything is
   };
   expect(await importing(node, '"[1,"')).toContain('invalid JSON at offset 3');
   expect(await importing(node, '{}')).toContain('must be quoted');
-  expect(await importing(old, '"{}"')).toContain('needs feature level 7');
+  expect(await importing(old, '"{}"')).toContain('need feature level 7');
   const { listed } = await kv(old, `import redis://${node.hostPort}`);
-  expect(listed).toContain('small\tReJSON-RL\tneeds feature level 7\n');
+  expect(listed).toContain('small\tJSON document\tneeds feature level 7\n');
   await expect(old.restore(await node.backUp())).rejects.toThrow('JSON documents');
   expect(await old.run('DBSIZE')).toBe(0);
 });
@@ -79,7 +79,7 @@ test('too low a feature level for Bloom filters is named, and leaves the cluster
   await expect(old.restore(await node.backUp())).rejects.toThrow('Bloom filters, which need');
   const { listed } = await kv(old, `import redis://${node.hostPort}`);
   for (const key of ['small', 'large']) {
-    expect(listed).toContain(`${key}\tMBbloom--\tneeds feature level 7\n`);
+    expect(listed).toContain(`${key}\tBloom filter\tneeds feature level 7\n`);
   }
   expect(await old.run('KEYS *')).toEqual(['s']);
 });

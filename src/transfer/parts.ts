@@ -1,6 +1,5 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
 
-import { SINCE } from '../core/capabilities.ts';
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { BLOOM_TYPE, JSON_TYPE, type Produced, type Window } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
@@ -21,12 +20,6 @@ export type Part =
   | StreamPart
   /** The chunk is one of BF.SCANDUMP, and has been checked. */
   | { readonly type: typeof BLOOM_TYPE; readonly chunk: Bytes };
-
-/** The types that a cluster may lack although it has collections, and the feature level of each. */
-export const LATER_TYPES: ReadonlyMap<string, { noun: string; level: number }> = new Map([
-  [JSON_TYPE, { noun: 'JSON document', level: SINCE.json }],
-  [BLOOM_TYPE, { noun: 'Bloom filter', level: SINCE.bloomFilters }],
-]);
 
 /** Whether a key of this type has one part with a `value`, and never pages. */
 export const isOneValue = (type: string): type is 'string' | typeof JSON_TYPE =>

@@ -71,7 +71,7 @@ export function fitsRing(ring: Ring, declaration: Declaration): boolean {
 }
 
 export const SPANS_GROUPS =
-  'it would span several groups. Use a cluster with one group, or one whose --spread-prefixes leave its keys in the home group';
+  "an index cannot span several groups. Use a cluster with one group, or one whose --spread-prefixes leave the index's keys in the home group";
 
 export const ONLY_DATABASE_0 = 'indexes cover only database 0';
 

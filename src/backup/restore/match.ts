@@ -17,6 +17,7 @@ import { BackupError, expecting } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
+import { laterTypeAmong, refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
@@ -104,15 +105,23 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
 
-/** Looks at all groups before the first write. */
-async function warnOfQueues(job: MatchJob, only: Matches | null): Promise<void> {
+/** A user without the right `admin` cannot ask for the level. Both types came with the same one. */
+async function demandLevel(target: Target, items: Iterable<Item>): Promise<void> {
+  const later = laterTypeAmong(items, 0);
+  if (later !== null && !(await target.hasCommand('JSON.SET'))) refuseLaterData(later);
+}
+
+/** Looks at all groups before the first write. It checks the feature level, and warns of queues. */
+async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
   const { plan, target, progress, move } = job;
   const [changed, used] = [new ChangedQueues(), new Set<number>()];
   const window = new Window(BYTES_AT_ONCE);
   const looking = { ...job, isDryRun: true, overwrites: false };
   let seen = 0;
   for (const group of plan.groups) {
-    for (const stored of (only ?? (await matchesIn(job, group))).items()) {
+    const { items } = only ?? (await matchesIn(job, group));
+    await demandLevel(target, items());
+    for (const stored of items()) {
       used.add(stored.database);
       const item = move === null ? stored : moved(stored, move);
       if (!mayBeQueue(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
@@ -133,7 +142,7 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const { plan, progress, isDryRun } = job;
   // Only one group is in memory at a time, so several are replayed twice.
   const only = plan.groups.length === 1 ? await matchesIn(job, plan.groups[0]!) : null;
-  await warnOfQueues(job, only);
+  await checkAll(job, only);
   const window = new Window(BYTES_AT_ONCE);
   // Group 0 comes last, so that a refusal of etcd's API does not keep the other keys from coming back.
   for (const group of plan.groups.toSorted((left, right) => right.group - left.group)) {

@@ -20,7 +20,7 @@ const found = async (node: LoneNode, index: string) =>
     'total_results',
   );
 
-test('a restore declares the search indexes that fit its groups, and names the others', async () => {
+test('a restore declares the search indexes that fit its groups, and leaves out others only if told to', async () => {
   const source = await LoneNode.boot();
   await source.run(...LINES);
   const [plan, progress] = [await source.backUp(), new Transcript()];
@@ -32,7 +32,11 @@ test('a restore declares the search indexes that fit its groups, and names the o
   expect(await home.restore(plan)).toMatchObject({ searchIndexes: 2, undeclared: 0 });
   expect([await found(home, 'shelf'), await found(home, '{a}i')]).toEqual([1, 1]);
   const spread = await LoneNode.boot({ groupCount: 3 });
-  expect(await spread.restore(plan, { progress })).toMatchObject({
+  await expect(spread.restore(plan)).rejects.toThrow(
+    /cannot hold the search index books, the alias/,
+  );
+  expect(await spread.run('DBSIZE')).toBe(0);
+  expect(await spread.restore(plan, { progress, skipsRefusedIndexes: true })).toMatchObject({
     searchIndexes: 1,
     undeclared: 2,
   });
@@ -40,6 +44,15 @@ test('a restore declares the search indexes that fit its groups, and names the o
   expect(await found(spread, '{a}i')).toBe(1);
   const older = await LoneNode.boot({ featureLevel: 6 });
   await expect(older.restore(plan)).rejects.toThrow(/search indexes, which need level 7/);
+});
+
+test('an index of a later group is refused before the cluster is closed', async () => {
+  const named = { ...USUAL_NAMED, spreadPrefixes: 'cache:' };
+  const source = await LoneNode.boot({ groupCount: 3, named });
+  await source.run(...LINES);
+  const spread = await LoneNode.boot({ groupCount: 3 });
+  await expect(spread.restore(await source.backUp())).rejects.toThrow('RESTORE_INDEX_REFUSED');
+  expect(await spread.run('SET k v')).toBe('OK');
 });
 
 test('a restore to a moment has the indexes as the log had left them', async () => {

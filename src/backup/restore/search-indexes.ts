@@ -24,6 +24,19 @@ export function fittingDeclarations({ search }: StoreState, ring: Ring): Declara
   return fitting.filter((it) => !isAlias(it) || fitting.some(([, name]) => name === it[2]));
 }
 
+/** The group's other declarations. */
+export function spanningDeclarations(state: StoreState, ring: Ring): Declaration[] {
+  const fitting = new Set(fittingDeclarations(state, ring).map(([, name]) => name));
+  return commandsOfCatalog(state.search.catalog).filter(([, name]) => !fitting.has(name));
+}
+
+/** True only if every index that fits the ring `source` also fits `target`. */
+export const keepsTogether = (target: Ring, source: Ring): boolean =>
+  !target.isSplit ||
+  (target.groups === source.groups &&
+    target.tagPatterns === source.tagPatterns &&
+    target.spreadPrefixes === source.spreadPrefixes);
+
 /**
  * Adds what the group's indexes count towards the quota to `bytes`, which is by group of the target.
  * The store knows only their sum, so each index is taken to have an equal share.

@@ -60,6 +60,12 @@ export class Target {
     return Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
   }
 
+  /** Whether the cluster's feature level has the command. */
+  async hasCommand(name: string): Promise<boolean> {
+    const reply = await this.ask(0, [['COMMAND', 'INFO', name]]);
+    return Array.isArray(reply?.[0]) && reply[0][0] !== null;
+  }
+
   /** Adds a record to the audit trail. False: the user may not. A cluster below level 5 has no trail. */
   async note(words: Words): Promise<boolean> {
     const reply = await this.#client

@@ -3,17 +3,17 @@
  *
  *   replay → close the groups → settings, indexes, libraries → scripts, keys → count → users, and open the groups
  *
- * Only one group of the backup is in memory at a time. Nothing is written before the first is.
+ * Besides group 0, only one group of the backup is in memory at a time. Nothing is written before the
+ * first is. If the cluster might not hold the data of a later group, all groups are replayed twice.
  */
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
-import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
+import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { GRANT_BYTES, leasesOf } from '../../core/store/etcd/leases.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -23,7 +23,7 @@ import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
-import { LATER_TYPES } from '../../transfer/parts.ts';
+import { LEVEL_FOR_ALL_DATA } from '../../transfer/later-data.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
 import {
   type Declaration,
@@ -47,13 +47,19 @@ import { BackupError } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
+import { laterDataIn, refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { lostRules } from '../lost-rules.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { bytesBesideKeys, chooseQuota, enlargeQuota, isQuotaFree } from './quota.ts';
-import { addSearchBytes, fittingDeclarations } from './search-indexes.ts';
+import {
+  addSearchBytes,
+  fittingDeclarations,
+  keepsTogether,
+  spanningDeclarations,
+} from './search-indexes.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
 import {
@@ -71,6 +77,8 @@ export interface WholeJob extends Job {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
   readonly keepsEtcdLeases: boolean;
+  /** Whether to go on without the search indexes that the cluster cannot hold. */
+  readonly skipsRefusedIndexes?: boolean;
   readonly changeSettings: (change: SettingsChange) => Promise<void>;
 }
 
@@ -155,6 +163,13 @@ const inCatalog =
 
 function* filtered<Key>(keys: Iterable<Key>, isKept: (key: Key) => boolean): Generator<Key> {
   for (const key of keys) if (isKept(key)) yield key;
+}
+
+/** Returns the figure of the report that counts the key. Only `keys` are restored. */
+function fateOf({ key, endsAt, isLeased }: Item, now: number) {
+  if (isLeased) return 'leased';
+  if (endsAt !== null && endsAt <= now) return 'expired';
+  return isTooLong(key) ? 'tooLong' : 'keys';
 }
 
 class WholeRestore {
@@ -255,6 +270,8 @@ class WholeRestore {
     const state = withPopsReturned(await replicaAt(plan.archive, group, progress));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
+    this.#demandFit({ state, time: group.time, now });
+    if (group === plan.groups[0] && !isDryRun) await this.#checkLaterGroups(state, now);
     const writes = [];
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
@@ -264,6 +281,26 @@ class WholeRestore {
     if (!this.isClosed) await this.#begin(state, now);
     for (const write of writes) await write?.();
     await this.#filler.flush();
+  }
+
+  /** Throws if the cluster's feature level or its groups cannot hold the data. */
+  #demandFit({ state, time, now }: Loaded): void {
+    const items = itemsOf(state, time, () => true);
+    const kept = filtered(items, (item) => fateOf(item, now) === 'keys');
+    refuseLaterData(laterDataIn(state, kept, this.#status.level ?? 0));
+    this.#demandNone(spanningDeclarations(state, this.#filler.ring), SPANS_GROUPS);
+  }
+
+  /** `first` is the backup's first group, whose settings tell what the others may have. */
+  async #checkLaterGroups(first: StoreState, now: number): Promise<void> {
+    const { plan, progress, skipsRefusedIndexes } = this.#job;
+    if (first.settings!.featureLevel < SINCE.search) return;
+    const fits = skipsRefusedIndexes || keepsTogether(this.#filler.ring, ringOf(first.settings!));
+    if (fits && (this.#status.level ?? 0) >= LEVEL_FOR_ALL_DATA) return;
+    for (const group of plan.groups.slice(1)) {
+      const { state } = await replicaAt(plan.archive, group, progress);
+      this.#demandFit({ state, time: group.time, now });
+    }
   }
 
   /** They are written before the groups are closed, or after the keys are counted. */
@@ -298,9 +335,8 @@ class WholeRestore {
     const libraries = librariesOf(state);
     this.report.libraries = libraries.length;
     if (libraries.length === 0) return null;
-    const reply = await this.#job.target.ask(0, [['COMMAND', 'INFO', 'FCALL']]);
-    const hasFunctions = Array.isArray(reply?.[0]) && reply[0][0] !== null;
-    if (hasFunctions) return () => this.#filler.addLibraries(libraries);
+    if (await this.#job.target.hasCommand('FCALL'))
+      return () => this.#filler.addLibraries(libraries);
     throw new BackupError('FEATURE_LEVEL_TOO_LOW', 'the backup has functions, which need level 5');
   }
 
@@ -330,14 +366,9 @@ class WholeRestore {
       this.#job.progress.say(`note: the keys of ${index} were being deleted; the rest is restored`);
     }
     if (catalog.indexes.length === 0) return null;
-    if ((this.#status.level ?? 0) < SINCE.search) {
-      const detail = `the backup has search indexes, which need level ${SINCE.search}`;
-      throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
-    }
     const fitting = fittingDeclarations(state, this.#filler.ring);
-    for (const it of commandsOfCatalog(catalog)) {
-      if (!fitting.some(([, name]) => name === it[1])) this.#leaveOut(it, SPANS_GROUPS);
-    }
+    for (const it of spanningDeclarations(state, this.#filler.ring))
+      this.#leaveOut(it, SPANS_GROUPS);
     const { spreadPrefixes, isSplit } = this.#filler.ring;
     for (const it of isSplit ? fitting.filter((each) => prefixesOf(each).includes('')) : []) {
       this.#job.progress.say(
@@ -350,10 +381,17 @@ class WholeRestore {
       for (const declaration of fitting) {
         const refusal = await this.#filler.declare(declaration);
         if (refusal === null) continue;
+        this.#demandNone([declaration], refusal);
         if (!isAlias(declaration)) this.report.searchIndexes--;
         this.#leaveOut(declaration, refusal);
       }
     };
+  }
+
+  #demandNone(refused: readonly Declaration[], reason: string): void {
+    if (refused.length === 0 || this.#job.skipsRefusedIndexes) return;
+    const names = refused.map(declarationText).join(', ');
+    throw new BackupError('RESTORE_INDEX_REFUSED', `the cluster cannot hold ${names}: ${reason}`);
   }
 
   #leaveOut(declaration: Declaration, reason: string): void {
@@ -384,31 +422,18 @@ class WholeRestore {
     this.#bytes[CATALOG_GROUP]! += GRANT_BYTES * leases.length;
   }
 
-  #demandTypeOf({ value }: Item): void {
-    const later = value instanceof Uint8Array ? undefined : LATER_TYPES.get(value.type.name);
-    if (later === undefined || (this.#status.level ?? 0) >= later.level) return;
-    const detail = `the backup has ${later.noun}s, which need level ${later.level}`;
-    throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
-  }
-
   #takeKeys({ state, time, now }: Loaded) {
     const items = () => itemsOf(state, time, () => true, this.#status.level);
-    const fateOf = ({ key, endsAt, isLeased }: Item) => {
-      if (isLeased) return 'leased';
-      if (endsAt !== null && endsAt <= now) return 'expired';
-      return isTooLong(key) ? 'tooLong' : 'keys';
-    };
     let total = 0;
     for (const item of items()) {
-      const [{ key, database, bytes }, fate] = [item, fateOf(item)] as const;
+      const [{ key, database, bytes }, fate] = [item, fateOf(item, now)] as const;
       this.report[fate]++;
       if (fate === 'tooLong') this.#job.progress.say(`note: ${longKeyText(key, database)}`);
       if (fate !== 'keys') continue;
-      this.#demandTypeOf(item);
       this.#bytes[this.#filler.ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }
-    const kept = filtered(items(), (item) => fateOf(item) === 'keys');
+    const kept = filtered(items(), (item) => fateOf(item, now) === 'keys');
     return () => this.#write(kept, total, (item) => this.#filler.add(item));
   }
 

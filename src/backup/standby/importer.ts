@@ -8,6 +8,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { incompletenessOf } from '../../core/store/completeness.ts';
 import { followRecordOf } from '../../core/store/fence.ts';
@@ -31,13 +32,16 @@ import {
   type Occasion,
   type Setback,
 } from '../../transfer/follow/loop.ts';
+import { groupFor } from '../../transfer/follow/search-commands.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
+import { levelFailure } from '../../transfer/later-data.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
-import { usersOf } from '../contents.ts';
+import { itemsOf, usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { demandComplete } from '../incomplete.ts';
+import { laterDataIn } from '../later-data.ts';
 import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
@@ -148,6 +152,7 @@ export class ClusterImporter {
     // The source may have gone back between two snapshots.
     if (tails.length > 1) await this.#origin.tips(isFirst ? undefined : 0, lastEntries());
     if (isFirst) {
+      await this.#demandFit();
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
       this.#explain();
@@ -230,6 +235,21 @@ export class ClusterImporter {
     const replica = await Replica.load(contentOf(bytes, from, show), group, 'the source');
     if (!mayBeOld) demandComplete(incompletenessOf(replica.state));
     return replica;
+  }
+
+  /** Throws if the target's feature level or its groups cannot hold what the source has now. */
+  async #demandFit(): Promise<void> {
+    const fence = this.#fence;
+    const level = await this.#connection.level();
+    for (const { state } of this.#tails.map(({ replica }) => replica)) {
+      const later = laterDataIn(
+        state,
+        itemsOf(state, state.logTime, () => true),
+        level,
+      );
+      if (later !== null) throw levelFailure(this.#origin.name, later, fence);
+      for (const words of commandsOfCatalog(state.search.catalog)) groupFor(fence.ring, words);
+    }
   }
 
   /** Prints notes on what the standby will lack. Call it before the target is closed. */

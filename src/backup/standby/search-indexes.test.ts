@@ -42,7 +42,8 @@ test.each([
 });
 
 test('a standby stops at an index that would span its groups, and names it', async () => {
-  const { source, follow } = await start(await LoneNode.boot(), 3);
+  const { source, target, follow } = await start(await LoneNode.boot(), 3);
   await source.run('FT.CREATE books PREFIX 1 book: SCHEMA t TAG');
   await expect(follow()).rejects.toThrow(/cannot hold the search index books .* several groups/);
+  expect(await target.run('SET k v')).toBe('OK');
 });

@@ -117,7 +117,7 @@ export const REQUESTS = {
   CROSSSLOT: notApplied(
     EXIT.ERROR,
     'The keys of one command belong to different groups.',
-    'Give the keys a common tag in braces, as in `{user1}.name`, or send one command for each key.',
+    'Send one command for each key, or give the keys a common tag in braces, as in `{user1}.name`. With `--spread-prefixes`, a tag joins only keys that are all spread.',
   ),
   MALFORMED: notApplied(
     EXIT.ERROR,

@@ -287,6 +287,11 @@ export const BACKUPS = {
     'Lists, sorted sets or streams were written again after the flush or delete. If they are queues, an undo in place loses jobs.',
     'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, leave out `--stop-at-queues`, and answer yes if the command asks.',
   ),
+  RESTORE_INDEX_REFUSED: notApplied(
+    EXIT.ERROR,
+    'The cluster cannot hold a search index of the backup.',
+    'Restore into a cluster with the same groups as the backed-up one, or with one group. To restore the keys without such indexes, add `--skip-refused-indexes`.',
+  ),
   RESTORE_CONFLICT: applied(
     EXIT.PRECONDITION_FAILED,
     'Some keys exist with other values than in the backup, and were left as they are.',

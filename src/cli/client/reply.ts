@@ -1,8 +1,10 @@
 /** What a command answers, before it is rendered. */
+
 import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import type { Outcome } from '../../base/error-rows/row.ts';
 import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import type { RawReply, Row } from './connect.ts';
 
 export const ABSENT_TEXT = '(nil)';
@@ -95,7 +97,7 @@ export function mistake(code: Mistake['code'], message: string): Mistake {
 /** The row as it is: OK, its value, (nil) or its error. */
 export function replyOf({ status, value, revision, type }: Row): Result | Refused {
   if (status === 'WRONG_TYPE')
-    return refused('WRONG_TYPE', `the key holds a ${type}, not a string`);
+    return refused('WRONG_TYPE', `the key holds a ${typeName(type!)}, not a string`);
   const isResult = status === 'NOT_FOUND' || status === 'CONDITION_FAILED';
   if (isErrorCode(status) && !isResult) return refused(status, errorRow(status).meaning);
   const shown = status === 'VALUE' ? value : null;

@@ -2,6 +2,7 @@
  * The steps of a move from a live Redis: check, follow, compare and cut over
  * (docs/migrate/from-redis.md). Other sources share their flags and their reports.
  */
+
 import { type Command, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
@@ -12,6 +13,7 @@ import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
+import { SKIP_FLAG } from '../../transfer/follow/module-data.ts';
 import type { Unsealed } from '../../transfer/follow/origin.ts';
 import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
@@ -43,7 +45,9 @@ const STEPS = {
 
 export type Step = keyof typeof STEPS;
 
-export type LiveFlags = { readonly [Name in Step | 'force' | 'acceptSettings']?: true };
+export type LiveFlags = {
+  readonly [Name in Step | 'force' | 'acceptSettings' | 'skipModuleData']?: true;
+};
 
 export interface TargetFlags {
   /** False: the target has its default address, which a check does not ask. */
@@ -67,6 +71,10 @@ export function addLiveFlags(command: Command): Command {
     command.addOption(new Option(flag, text).conflicts([...others, ...OF_COPIES]));
   }
   command.option('--accept-settings', `with --cut-over from a cluster: ${ACCEPT_SETTINGS_HELP}`);
+  command.option(
+    SKIP_FLAG,
+    'with --follow, --compare and --cut-over from Redis: leave out Bloom filters and the data of other modules',
+  );
   return command.option(
     '--force',
     'with --cut-over from Redis or etcd, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys; with a plain import: overwrite values that were written after a cut-over',
@@ -89,6 +97,9 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
     throw usage('--force is only for --cut-over, --follow and a plain import from Redis.');
   if (flags.acceptSettings && (step !== 'cutOver' || !isClusterUrl(source)))
     throw usage('--accept-settings is only for --cut-over with an apex:// URL.');
+  const isOfMove = step !== null && step !== 'check' && /^rediss?:/i.test(source);
+  if (flags.skipModuleData && !isOfMove)
+    throw usage(`${SKIP_FLAG} is only for --follow, --compare and --cut-over with a redis:// URL.`);
   if (step !== null && !source.includes('://'))
     throw usage(`${STEPS[step][0]} needs a URL, not a file.`);
   return step;
@@ -127,6 +138,8 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     await demandNoStandby({ origin, fence });
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
+    if (origin.skipsModuleData)
+      progress.say('note: the cluster lacks the data of modules. --compare lists those keys');
     return await open(move.isForced ? null : unsealed(origin), fence, options, progress);
   } finally {
     origin.close();
@@ -175,14 +188,15 @@ export async function untilCutOver(
 }
 
 export async function compare(
-  comparison: Pick<Comparison, 'run' | 'keys' | 'differing' | 'undecided'>,
+  comparison: Pick<Comparison, 'run' | 'keys' | 'differing' | 'undecided'> & { skipped?: number },
   progress: Progress,
 ): Promise<number> {
   await comparison.run();
-  const { keys, differing, undecided } = comparison;
+  const { keys, differing, undecided, skipped = 0 } = comparison;
+  const left = skipped === 0 ? '' : `; left out ${countText(skipped, 'key')} of modules`;
   const busy = undecided === 0 ? '' : `; ${undecided} kept changing, and could not be compared`;
   progress.say(
-    `compared ${countText(keys, 'key')}; ${differing} differ${differing === 1 ? 's' : ''}${busy}`,
+    `compared ${countText(keys, 'key')}; ${differing} differ${differing === 1 ? 's' : ''}${busy}${left}`,
   );
   return differing === 0 ? EXIT.OK : EXIT.ERROR;
 }

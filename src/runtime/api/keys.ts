@@ -6,6 +6,7 @@
  * 2. A key's revision is its ETag, which makes If-Match a compare-and-swap.
  * 3. A value is always sent as plain bytes, so that no browser renders it.
  */
+
 import type { IncomingHttpHeaders } from 'node:http';
 import {
   ApexError,
@@ -17,9 +18,11 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
+import { readRefusal } from '../../client/refusals.ts';
 import type { Rights } from '../../core/access/rights.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
@@ -135,7 +138,7 @@ async function read(
   if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
   const { results } = await connector.client.transaction([], reads, { db });
   const [entry, ttl] = results;
-  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
+  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${typeName(entry.type)}`);
   if (!entry?.value) return MISSING;
   return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
 }
@@ -212,6 +215,9 @@ function refusalOf({ code, detail }: ApexError | AccessError): Answer {
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
   if (code === 'COMMAND_FAILED') {
+    // The routes send only commands that this version knows.
+    if (readRefusal(detail).code === 'UNKNOWN_COMMAND')
+      return refusal(409, 'FEATURE_LEVEL_TOO_LOW', detail.replace(/^ERR |, with args.*/gs, ''));
     // Many errors of the search commands start with no code.
     const [, word, text = detail] = /^([A-Z]+) (.*)/s.exec(detail) ?? [];
     if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');

@@ -2,11 +2,12 @@
 
 import { Glob } from '../../base/glob.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
 import {
   hasExpiringFields,
   hasRedis8State,
-  LATER_TYPES,
   type Part,
   REDIS_8_STATE_LOST,
   whyTooLarge,
@@ -28,6 +29,9 @@ export function formatOfName(path: string): Format | null {
   if (/\.[ct]sv$/i.test(path)) return 'csv';
   return /\.(jsonl?|ndjson)$/i.test(path) ? 'jsonl' : null;
 }
+
+const needsText = ({ name, level }: LaterData): string =>
+  `${name} need feature level ${level}. ${raiseText(level)}`;
 
 const isPast = (ms: number | null): boolean => ms !== null && ms <= Date.now();
 
@@ -122,14 +126,11 @@ export class FileImport {
       }
       const db = this.#wish.db ?? record.db;
       if (level < SINCE.collections && (db !== 0 || part.type !== 'string')) {
-        const what = db === 0 ? `a ${part.type}` : `database ${db}`;
+        const what = db === 0 ? `a ${typeName(part.type)}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
       }
       const later = LATER_TYPES.get(part.type);
-      if (later !== undefined && level < later.level) {
-        const remedy = `kv config set feature-level ${later.level}`;
-        throw new FileFault(`a ${later.noun} needs feature level ${later.level} (${remedy})`, line);
-      }
+      if (later !== undefined && level < later.level) throw new FileFault(needsText(later), line);
       if (level < SINCE.expiringFields && hasExpiringFields(part)) {
         const remedy = 'kv config set feature-level 5';
         throw new FileFault(`a field that expires needs feature level 5 (${remedy})`, line);
@@ -137,6 +138,9 @@ export class FileImport {
       if (level < SINCE.redis8 && hasRedis8State(part)) note('level 6', REDIS_8_STATE_LOST);
       if (end === 'last') this.keys++;
     }
+    const { pattern, db } = this.#wish;
+    const declares = pattern === '*' && (db ?? 0) === 0 && this.#file.declarations?.length;
+    if (declares && level < SEARCH_INDEXES.level) throw new FileFault(needsText(SEARCH_INDEXES));
   }
 
   async write(writer: KeyWriter, written: WrittenKeys): Promise<void> {

@@ -3,6 +3,7 @@
 import { latin1 } from '../../core/commands/arguments.ts';
 import { readChunk } from '../../core/commands/bloom/chunks.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { whyNoDocument } from '../documents.ts';
 import { isOneValue, type KeyType, type Part } from '../parts.ts';
 import { type Declaration, whyInvalid } from '../search-indexes.ts';
@@ -139,7 +140,7 @@ class LineParser {
       return this.#stream.read(fields);
     }
     const value = fields.required('value');
-    const what = `the value of a ${type}`;
+    const what = `the value of a ${typeName(type)}`;
     switch (type) {
       case 'string':
         return { type, value: stringOf(value) };

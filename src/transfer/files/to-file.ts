@@ -7,6 +7,7 @@ import { accessErrorOf } from '../../client/resp-login.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { HeldPop } from '../../core/commands/redelivery/held-pop.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -208,7 +209,7 @@ export class FileExport {
         isOpen = last !== null;
         last = part;
         if (part.type === 'list') elements += part.elements.length;
-        this.#show(` (at the large ${type} ${nameOf(key)})`);
+        this.#show(` (at the large ${typeName(type)} ${nameOf(key)})`);
       }
     } catch (error) {
       if (!(error instanceof KeyChanged)) throw error;
@@ -239,7 +240,9 @@ export class FileExport {
     if (type === 'lease') this.leased++;
     if (type === 'lease' || ++this.skipped > SKIPPED_SHOWN_MAX) return;
     const { database } = this.#connection;
-    this.#progress.say(`skipped the ${type} ${nameOf(key)} in database ${database}: ${reason}`);
+    this.#progress.say(
+      `skipped the ${typeName(type)} ${nameOf(key)} in database ${database}: ${reason}`,
+    );
   }
 }
 

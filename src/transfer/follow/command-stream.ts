@@ -2,7 +2,8 @@
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { route } from './routing.ts';
 import type { CommandSink } from './sink.ts';
-import { type Unit, UnitReader } from './units.ts';
+import { hasRenaming, withoutModuleKeys } from './skipped-keys.ts';
+import { type OnSkipped, type Unit, UnitReader } from './units.ts';
 
 /** Sees the units of a chunk before they are written. It may replace them, or throw. */
 export type Filter = (units: Iterable<Unit>) => Iterable<Unit> | Promise<Iterable<Unit>>;
@@ -11,11 +12,18 @@ export class CommandStream {
   readonly #sink: CommandSink | null;
   readonly #reader: UnitReader;
   readonly #filter: Filter;
+  readonly #skipsModuleData: boolean;
 
-  /** Without a sink, the commands are only checked. */
-  constructor(sink: CommandSink | null, start: Mark, filter: Filter = (units) => units) {
+  /** Without a sink, the commands are only checked. With `onSkipped`, the data of modules is left out. */
+  constructor(
+    sink: CommandSink | null,
+    start: Mark,
+    filter: Filter = (units) => units,
+    onSkipped: OnSkipped | null = null,
+  ) {
+    this.#skipsModuleData = onSkipped !== null;
     this.#sink = sink;
-    this.#reader = new UnitReader(start);
+    this.#reader = new UnitReader(start, onSkipped);
     this.#filter = filter;
     sink?.reach(start);
   }
@@ -29,7 +37,9 @@ export class CommandStream {
   async feed(chunk: Uint8Array): Promise<void> {
     const sink = this.#sink;
     for (const unit of await this.#filter(this.#reader.units(chunk))) {
-      const routing = sink === null ? null : route(sink, unit);
+      if (sink === null) continue;
+      const mayLackKey = this.#skipsModuleData && hasRenaming(unit);
+      const routing = route(sink, mayLackKey ? await withoutModuleKeys(sink, unit) : unit);
       if (routing !== null) await routing;
     }
     sink?.flush();

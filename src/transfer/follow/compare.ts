@@ -10,6 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -20,9 +21,10 @@ import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
 import { type Batch, KeyReader } from '../reader.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import { catchUp } from './cut-over.ts';
-import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
+import { addDigests, type Digest, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
 import { type Ask, indexesIn, type Listing, librariesIn, searchIndexesIn } from './listings.ts';
+import { isModuleType, SKIP_ADVICE } from './module-data.ts';
 import type { Origin, OriginKeys } from './origin.ts';
 import {
   demand,
@@ -66,8 +68,11 @@ export class Comparison {
   differing = 0;
   /** The number of keys that never matched, but kept changing. */
   undecided = 0;
+  /** The number of keys of modules, which the move leaves out. They are not among `keys`. */
+  skipped = 0;
   readonly #sides: Sides;
   readonly #progress: Progress;
+  readonly #note: ReturnType<typeof notesOn>;
   readonly #timeoutMs: number;
   readonly #reader: KeyReader;
   readonly #suspects = new Set<string>();
@@ -75,6 +80,7 @@ export class Comparison {
   constructor(sides: Sides, progress: Progress, timeoutMs: number) {
     this.#sides = sides;
     this.#progress = progress;
+    this.#note = notesOn(progress);
     this.#timeoutMs = timeoutMs;
     this.#reader = readerOf(sides.connection, progress);
   }
@@ -178,7 +184,10 @@ export class Comparison {
     await source.select(database);
     return {
       name: database === 0 ? null : `database ${database}`,
-      inSource: (keys) => digestsOf(source.reader, keys),
+      inSource: async (keys) => {
+        const digests = await digestsOf(source.reader, keys);
+        return new Map([...digests].filter(([, digest]) => !this.#skips(digest)));
+      },
       inCluster: (keys) => digestsOf(this.#reader, keys),
     };
   }
@@ -190,11 +199,16 @@ export class Comparison {
       const wanted = batch.value;
       const [next, got] = await Promise.all([batches.next(), space.inCluster(wanted.keys())]);
       for (const [key, digest] of wanted) {
+        if (this.#skips(digest)) {
+          this.#listSkipped(key, digest, space.name);
+          if (got.has(key)) this.#suspects.add(key);
+          continue;
+        }
+        this.keys++;
         if (key.length > KEY_BYTES_MAX) {
           this.#report(`${key.slice(0, LONG_KEY_BYTES_SHOWN)}...`, 'key over 64 KiB', space.name);
         } else if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
       }
-      this.keys += wanted.size;
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
       this.#progress.show('comparing', this.keys - before, total);
       batch = next;
@@ -255,8 +269,23 @@ export class Comparison {
     for (const key of suspects) {
       if (changing.has(key)) this.undecided++;
       else this.#report(key, differenceOf(wanted.get(key), got!.get(key))!, name);
+      const type = this.#sides.origin.skipsModuleData === false ? wanted.get(key)?.type : undefined;
+      if (type !== undefined && isModuleType(type))
+        this.#note(SKIP_ADVICE, `Redis has keys of modules. ${SKIP_ADVICE}`);
     }
     suspects.clear();
+  }
+
+  #skips({ type }: Digest): boolean {
+    return this.#sides.origin.skipsModuleData === true && isModuleType(type);
+  }
+
+  #listSkipped(key: string, { type }: Digest, place: string | null): void {
+    const [name, kind] = [key, typeName(type)].map((it) => printable(latin1Bytes(it)));
+    this.skipped++;
+    this.#progress.print(
+      [name, `left out: ${kind}`, ...(place === null ? [] : [place])].join('\t'),
+    );
   }
 
   #report(key: string, difference: string, place: string | null): void {

@@ -7,6 +7,7 @@ import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
 import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { MovedApi } from '../../core/commands/follow/phases.ts';
 import { type FollowReport, readFollowReport } from '../../core/commands/follow/standby.ts';
@@ -22,6 +23,7 @@ import {
 } from '../../core/switch-over/status.ts';
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
+import { raiseText } from '../later-data.ts';
 import { type Declaration, declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
@@ -32,6 +34,7 @@ const REPEATED_AFTER = ['SESSION_EXPIRED', 'APPLIED_RESULT_DROPPED'];
 const ATTEMPTS_MAX = 3;
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
 const NEEDS_LEVEL = 'needs feature level 5. Upgrade, and run `kv config set feature-level 5`.';
+const NEEDS_HIGHER_LEVEL = `needs a higher feature level for this step. ${raiseText(FEATURE_LEVEL_MAX)}.`;
 
 /** A request exceeds a limit of one transaction. Its halves may fit. */
 export class TooLarge extends TransferFailure {
@@ -73,6 +76,8 @@ export class Fence {
   readonly #connect: () => ClusterConnection;
   /** The importers that have begun through this fence, since it last opened the cluster. */
   readonly #importers = new Set<string>();
+  /** Whether the cluster has answered FOLLOW, so that it has at least feature level 5. */
+  #canFollow = false;
 
   private constructor(
     client: ApexClient,
@@ -105,6 +110,7 @@ export class Fence {
     );
     try {
       const fields = await fence.#fieldsOf(0);
+      fence.#canFollow = true;
       fence.ring = keyRing(Number(fields.get('groups')), {
         tagPatterns: fields.get('tagPatterns'),
         spreadPrefixes: fields.get('spreadPrefixes'),
@@ -196,8 +202,7 @@ export class Fence {
     if (reply!.kind !== '-') return reply!;
     const text = textOf(reply!)!;
     const { code } = readRefusal(text);
-    if (code === 'UNKNOWN_COMMAND')
-      throw new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_LEVEL}`));
+    if (code === 'UNKNOWN_COMMAND') throw this.#levelFailure();
     const message = `${this.name} refused ${words[0]}: ${text}`;
     throw accessErrorOf(reply!) ?? new Refused(code, message);
   }
@@ -212,8 +217,7 @@ export class Fence {
       } catch (error) {
         const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
         if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
-        if (code === 'FEATURE_LEVEL_TOO_LOW')
-          throw new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_LEVEL}`));
+        if (code === 'FEATURE_LEVEL_TOO_LOW') throw this.#levelFailure();
         if (code === 'RESTORING') {
           throw new TransferFailure(EXIT.UNAVAILABLE, `cannot use ${this.name}: ${code} ${detail}`);
         }
@@ -237,6 +241,11 @@ export class Fence {
     return (await connection.send([['INFO']]).finally(() => connection.close()))[0]!;
   }
 
+  async level(): Promise<number> {
+    const connection = this.#connect();
+    return await connection.level().finally(() => connection.close());
+  }
+
   /** Returns no declarations if the user may not list them. */
   async searchIndexes(): Promise<Declaration[]> {
     const connection = this.#connect();
@@ -245,6 +254,11 @@ export class Fence {
 
   close(): Promise<void> {
     return this.#client.close();
+  }
+
+  #levelFailure(): TransferFailure {
+    const text = this.#canFollow ? NEEDS_HIGHER_LEVEL : NEEDS_LEVEL;
+    return new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${text}`));
   }
 
   async #fieldsOf(group: number): Promise<Map<string, string>> {

@@ -8,15 +8,18 @@
  * 3. The group runs a batch only if its numbers follow those of the last one. So a few batches may be
  *    in flight, and any of them may be sent again.
  */
+
 import { assert } from '../../base/assert.ts';
 import { EXIT } from '../../base/exit.ts';
 import { readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import { type Mark, type Marks, positionOf } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
+import { raiseText } from '../later-data.ts';
 import type { Fence } from './fence.ts';
 import { commandText } from './units.ts';
 
@@ -107,7 +110,16 @@ export class GroupWriter implements BatchSender {
 }
 
 export function failureOf({ command, reply, text }: Refusal): Error {
-  if (readRefusal(text).code === 'OTHER_ATTEMPT') return new Overtaken();
+  const { code } = readRefusal(text);
+  if (code === 'OTHER_ATTEMPT') return new Overtaken();
+  // The importer sends only commands that this version knows.
+  if (code === 'UNKNOWN_COMMAND') {
+    const cause = `the cluster's feature level is too low for a change of the source (${text.split(',')[0]})`;
+    return new TransferFailure(
+      EXIT.ERROR,
+      `${cause}. ${raiseText(FEATURE_LEVEL_MAX)}, and start again.`,
+    );
+  }
   const message = `the cluster refused a change of the source, ${commandText(command)}: ${text}`;
   return accessErrorOf(reply) ?? new TransferFailure(EXIT.ERROR, message);
 }

@@ -43,6 +43,8 @@ export interface Unsealed extends Followed {
 
 /** A source with Redis' types of keys. */
 export interface Origin extends Followed {
+  /** Only a Redis has this. If it is true, the keys of modules are not counted, and are no differences. */
+  readonly skipsModuleData?: boolean;
   /** Yields the keys of each of the source's servers. Each item is closed when the next is asked for. */
   keys(): AsyncIterable<OriginKeys>;
 }

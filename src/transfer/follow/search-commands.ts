@@ -15,7 +15,7 @@ import {
   whyInvalid,
 } from '../search-indexes.ts';
 
-/** Redis replicates these commands under internal names. In a Redis Cluster they start with `_FT.`. */
+/** Redis replicates these commands under internal names. Most builds start them with `_FT.`. */
 const INTERNAL = /^_?(FT\.)_?(CREATE|ALTER|DROPINDEX|DROP|ALIASADD|ALIASUPDATE|ALIASDEL)(IFN?X)?$/;
 const NAME_BYTES_MAX = 32;
 
@@ -45,6 +45,6 @@ export function groupFor(ring: Ring, words: Declaration): GroupId {
     ? null
     : (whyInvalid(words) ?? (fitsRing(ring, words) ? null : SPANS_GROUPS));
   if (reason === null) return groupOfIndex(ring, words[1]!)!;
-  const message = `the cluster cannot hold ${declarationText(words)} of the source: ${reason}.`;
+  const message = `the cluster cannot hold ${declarationText(words)} of the source: ${reason}. To go on without it, remove it from the source.`;
   throw new TransferFailure(EXIT.ERROR, message);
 }

@@ -1,4 +1,5 @@
 /** Writes an RDB file to a cluster that follows. Later commands may still need its overdue keys. */
+
 import { EXIT } from '../../base/exit.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { CollectionCommands, type Template } from '../commands.ts';
@@ -6,6 +7,7 @@ import { TransferFailure } from '../failure.ts';
 import type { KeyRecord } from '../files/records.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import type { RdbFile } from '../rdb/rdb-file.ts';
+import { SKIP_ADVICE } from './module-data.ts';
 import type { CommandSink } from './sink.ts';
 
 /** Returns the number of keys. It lists those that a cluster cannot hold, and then throws. */
@@ -13,7 +15,7 @@ export async function loadSnapshot(
   sink: CommandSink,
   file: RdbFile,
   progress: Progress,
-  { withLibraries = true, knowsIndexes = false } = {},
+  { withLibraries = true, knowsIndexes = false, skipsModuleData = false } = {},
 ): Promise<number> {
   const records = new RdbRecords(file, progress, knowsIndexes);
   const pass = { label: 'copying the snapshot', note: () => {}, wants: null, isLast: true };
@@ -33,11 +35,15 @@ export async function loadSnapshot(
     if (end !== 'more') collection = new CollectionCommands();
     if (end === 'last') keys++;
   }
-  if (records.skipped > 0) {
-    const remedy = 'Later commands would need them. Remove them from the source, and start again.';
-    const message = `a cluster cannot hold ${countText(records.skipped, 'item')} of the snapshot.`;
+  const { skipped, skippedOfModules } = records;
+  const refused = skipped - (skipsModuleData ? skippedOfModules : 0);
+  if (refused > 0) {
+    const other = skipsModuleData || skippedOfModules === 0 ? '' : ` ${SKIP_ADVICE}.`;
+    const remedy = `Later commands would need them. Remove them from the source, and start again.${other}`;
+    const message = `a cluster cannot hold ${countText(refused, 'item')} of the snapshot.`;
     throw new TransferFailure(EXIT.ERROR, `${message} ${remedy}`);
   }
+  if (skipped > 0) progress.say(`note: left out ${countText(skipped, 'item')} of modules`);
   for (const source of withLibraries ? records.libraries : []) {
     for (const group of sink.fence.groups)
       sink.write(group, ['FUNCTION', 'LOAD', 'REPLACE', source], 0);

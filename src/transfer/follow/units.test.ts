@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { wordsOf } from '../../core/commands/replayed/stream-words.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
-import { UnitReader } from './units.ts';
+import { ModuleCommand, UnitReader } from './units.ts';
 
 const START = { source: 's', history: 'h', offset: 100, database: 3 };
 
@@ -87,4 +87,21 @@ test.each([
   ['*1\r\n$-1\r\n', /no command in Redis' protocol/],
 ])('it stops at %j', (stream, message) => {
   expect(() => unitsOf(stream)).toThrow(message);
+});
+
+test.each(['BF.ADD f x', 'cf.add f x', 'TS.ADD t 1 1', 'VREM v e', 'FT.SYNUPDATE i g a'])(
+  '%s is a fault, unless the reader skips the data of modules',
+  (line) => {
+    const stream = streamOf(line, 'MULTI', line, 'INCR n', 'EXEC');
+    expect(() => unitsOf(stream)).toThrow(ModuleCommand);
+    const skipped: string[] = [];
+    const reader = new UnitReader(START, (args) => skipped.push(args.text(0)));
+    const counts = Array.from(reader.units(latin1Bytes(stream)), (it) => it.changes.length);
+    expect([counts, skipped.length]).toEqual([[0, 1], 2]);
+  },
+);
+
+test.each(['JSON.NEW j', 'NEWSET k v'])('the unknown command %s is never skipped', (line) => {
+  const reader = new UnitReader(START, () => {});
+  expect(() => [...reader.units(latin1Bytes(streamOf(line)))]).toThrow('cannot carry out');
 });

@@ -18,6 +18,7 @@ import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { FOREIGN_FILTER } from '../filters.ts';
 import { whyInvalid } from '../search-indexes.ts';
+import { isModuleCommand, removalOf, restoresModuleKey } from './module-data.ts';
 import { asPublicSearchCommand, textsOf } from './search-commands.ts';
 
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
@@ -48,12 +49,21 @@ export class StreamFault extends Error {
 /** The commands of one master do not tell what a move of slots has done to the keys. A new snapshot does. */
 export class SlotsChanged extends StreamFault {}
 
+/** The command is a module's, or brings a key of a module. A reader may be told to skip such commands. */
+export class ModuleCommand extends StreamFault {}
+
+/** It is told of each command of a module that a reader skips. */
+export type OnSkipped = (args: Arguments) => void;
+
 /** Returns a command's name and first argument, for a message. */
 export const commandText = (args: Arguments): string =>
   [0, 1]
     .slice(0, args.count)
     .map((word) => printable(args.view(word).subarray(0, WORD_BYTES_SHOWN)))
     .join(' ');
+
+const cannotRunText = (args: Arguments): string =>
+  `a cluster cannot carry out the command ${commandText(args)}`;
 
 export class UnitReader {
   /** The end of the last whole unit. */
@@ -76,7 +86,11 @@ export class UnitReader {
   /** The bytes of such messages in the current unit. They take no memory. */
   #skippedBytes = 0;
 
-  constructor(start: Mark) {
+  /** Null: a command of a module is a fault. */
+  readonly #onSkipped: OnSkipped | null;
+
+  constructor(start: Mark, onSkipped: OnSkipped | null = null) {
+    this.#onSkipped = onSkipped;
     this.mark = start;
     this.#offset = start.offset;
     this.#database = start.database;
@@ -198,13 +212,22 @@ export class UnitReader {
       args = asPublicSearchCommand(args) ?? args;
       if (args !== this.#args) command = storeCommand(args);
     }
-    if (command !== null) {
+    // A Bloom filter would have other false positives here, or would lack the earlier items.
+    if (command?.group === 'bloom')
+      this.#skip(args, `${commandText(args)} is for ${FOREIGN_FILTER}`);
+    else if (command !== null && restoresModuleKey({ command, args })) {
+      this.#skip(args, `${commandText(args)} brings a key of a module`);
+      const removal = removalOf(args, 1, this.#database);
+      if (queued === null) return [removal];
+      queued.push(removal);
+    } else if (command !== null) {
       const isChange = hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.PUBLISHES);
       if (isChange && queued === null) return [this.#changeOf(args, command)];
       if (isChange) queued!.push(this.#changeOf(args.copy(), command));
     } else if (args.count > 0) {
       const control = controlOf(args);
-      if (control === null) throw this.#unknown();
+      if (control === null && !isModuleCommand(args)) throw this.#unknown();
+      if (control === null) this.#skip(args, cannotRunText(args));
       if (control === 'MULTI' && queued !== null) throw this.#fault('MULTI is out of place');
       if (control === 'SELECT') this.#database = (args.count === 2 ? args.integer(1) : null) ?? -1;
       else if (control === 'MULTI') this.#queued = [];
@@ -217,12 +240,14 @@ export class UnitReader {
     return this.#queued === null ? [] : null;
   }
 
+  #skip(args: Arguments, fault: string): void {
+    if (this.#onSkipped === null) throw new ModuleCommand(fault, this.#offset);
+    this.#onSkipped(args);
+  }
+
   #changeOf(args: Arguments, command: Command): Change {
     const database = this.#database;
     if (hasFlag(command, REFUSED)) throw this.#unknown();
-    // Here the command would have other false positives, or start a filter that lacks the earlier items.
-    if (command.group === 'bloom')
-      throw this.#fault(`${commandText(args)} is for ${FOREIGN_FILTER}`);
     const invalid = command.name === 'ft.create' ? whyInvalid(textsOf(args)) : null;
     if (invalid !== null) throw this.#fault(`${commandText(args)} is refused: ${invalid}`);
     if (hasLongKey(command, args)) throw this.#fault(`${commandText(args)} has a key over 64 KiB`);
@@ -238,7 +263,7 @@ export class UnitReader {
       const remedy = 'Run BGREWRITEAOF in Redis once no slot is moving, and import the new files';
       return new SlotsChanged(`${cause}. ${remedy}`, this.#offset);
     }
-    return this.#fault(`a cluster cannot carry out the command ${commandText(this.#args)}`);
+    return this.#fault(cannotRunText(this.#args));
   }
 
   #damage(): StreamFault {

@@ -6,6 +6,7 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
 import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
@@ -13,6 +14,7 @@ import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import type { ReadRecord } from '../files/records.ts';
 import { FOREIGN_FILTER, isFilterType } from '../filters.ts';
+import { isModuleType } from '../follow/module-data.ts';
 import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
 import type { RdbFile } from './rdb-file.ts';
@@ -28,6 +30,8 @@ export class RdbRecords implements RecordSource {
   readonly unit = 'byte';
   position = 0;
   skipped = 0;
+  /** How many of the skipped items are keys or other data of modules. */
+  skippedOfModules = 0;
   /** The sources of the function libraries. The last pass collects them, unless it takes only some keys. */
   readonly libraries: Uint8Array[] = [];
   readonly #file: RdbFile;
@@ -113,8 +117,10 @@ export class RdbRecords implements RecordSource {
       const isSearch = SEARCH_MODULE.test(event.name);
       if (isSearch && this.#knowsIndexes) return;
       const reason = isSearch ? UNREAD_INDEXES : 'data outside its keys';
-      if (!this.#modules.has(event.name)) this.#list(event.name, 'module', reason);
+      if (this.#modules.has(event.name)) return;
+      this.#list(event.name, 'module', reason);
       this.#modules.add(event.name);
+      this.skippedOfModules++;
     } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
       this.#list(nameOf(event.source), 'library', 'source over 8 MiB');
     } else this.libraries.push(new Uint8Array(event.source));
@@ -126,7 +132,8 @@ export class RdbRecords implements RecordSource {
     const shown = printable(
       name.length > KEY_BYTES_MAX ? name.subarray(0, NAME_BYTES_SHOWN) : name,
     );
-    this.#list(shown, type, reason, ...(database === 0 ? [] : [`database ${database}`]));
+    if (isModuleType(type)) this.skippedOfModules++;
+    this.#list(shown, typeName(type), reason, ...(database === 0 ? [] : [`database ${database}`]));
   }
 
   #list(...cells: string[]): void {

@@ -70,7 +70,7 @@ test('an export lists what a server cannot hold or read', async () => {
       'numbers\tlibrary\tit says server for redis, so only Valkey may start on this file',
       'h\thash\tits fields no longer expire',
       'x\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2',
-      'seen\tMBbloom--\tleft out, because the Bloom filters of Redis have another hash function\tdatabase 3\n',
+      'seen\tBloom filter\tleft out, because the Bloom filters of Redis have another hash function\tdatabase 3\n',
     ].join('\n'),
     said: `${LEFT_OUT}exported 2 keys; listed 4 problems\n`,
   });
@@ -168,9 +168,9 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
   store(node, Buffer.concat([file, Buffer.from('0f'.repeat(20))]));
   const listed = [
     'ReJSON-RL\tmodule\tdata outside its keys',
-    'm\tReJSON-RL\tanother format of the JSON module',
+    'm\tJSON document\tanother format of the JSON module',
     'r\tarray\ttype of Redis 8.8',
-    'f\tMBbloom--\ta Bloom filter with another hash function; add its items again',
+    'f\tBloom filter\ta Bloom filter with another hash function; add its items again',
     'l\tlist\telement over 8 MiB',
     'b\tstring\tdatabase over 15\tdatabase 16\n',
   ].join('\n');
@@ -182,4 +182,12 @@ test('what a cluster cannot hold is listed, and the rest is imported', async () 
   });
   expect(Object.keys(await dump(node.client))).toEqual(['0 a']);
   expect(await kv(node, 'import a.rdb --match a')).toMatchObject({ exit: 0, listed: '' });
+});
+
+test("a JSON document in Redis 8.8's form is imported", async () => {
+  const node = await LoneNode.boot();
+  const id = moduleIdOf('ReJSON-RL', 4).toString(16);
+  store(node, fileOf('REDIS0014', `07 016a 81 ${id} 05 0a a1 6176 d855 44 cdcccc3d 00`));
+  expect(await kv(node, 'import a.rdb')).toMatchObject({ exit: 0, listed: '' });
+  expect(await node.run('JSON.GET j')).toBe('{"v":[0.1]}');
 });

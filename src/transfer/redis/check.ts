@@ -6,6 +6,7 @@ import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import { neededMemoryText } from '../../runtime/memory/rule.ts';
@@ -13,6 +14,7 @@ import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { EVICTS_AT_QUOTA, limitsForRedis, SETTINGS_OF_REDIS } from '../carried-settings.ts';
 import { TransferFailure } from '../failure.ts';
+import { isModuleType, SKIP_ADVICE } from '../follow/module-data.ts';
 import { KeyChanged } from '../pages.ts';
 import { type Part, whyTooLarge } from '../parts.ts';
 import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
@@ -83,7 +85,7 @@ export class RedisCheck {
   }
 
   async #checkSlots(): Promise<void> {
-    await this.#origin.counts().catch((error) => {
+    await this.#origin.settledMasters().catch((error) => {
       if (!(error instanceof TransferFailure) || error.exit !== EXIT.NOT_AUTHORISED) throw error;
       this.#add('unknown', `whether slots are moving: ${error.message}`, true);
     });
@@ -256,9 +258,10 @@ export class RedisCheck {
     for (const { key, type, reason } of left) {
       const place = database === 0 ? '' : ` in database ${database}`;
       this.#progress.print(
-        `${'stays'.padEnd(10)}the ${type} ${printable(key.subarray(0, 256))}${place}: ${reason}`,
+        `${'stays'.padEnd(10)}the ${typeName(type)} ${printable(key.subarray(0, 256))}${place}: ${reason}`,
       );
       this.obstacles++;
+      if (isModuleType(type)) this.#add('follow', SKIP_ADVICE);
     }
   }
 
@@ -284,7 +287,10 @@ export class RedisCheck {
   #summarize(target: KnownQuota): void {
     const types = [...this.#types].sort(([, left], [, right]) => right.bytes - left.bytes);
     for (const [type, { keys, bytes }] of types) {
-      this.#add('moves', `${countText(keys, 'key')} of the type ${type}, ${sizeText(bytes)}`);
+      this.#add(
+        'moves',
+        `${countText(keys, 'key')} of the type ${typeName(type)}, ${sizeText(bytes)}`,
+      );
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);

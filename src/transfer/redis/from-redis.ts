@@ -2,13 +2,15 @@
 
 import { encodeUtf8 } from '../../base/text.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { notesOn } from '../failure.ts';
+import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
 import { KeyChanged } from '../pages.ts';
 import {
   hasExpiringFields,
   hasRedis8State,
-  LATER_TYPES,
   type Part,
   REDIS_8_STATE_LOST,
   whyTooLarge,
@@ -45,6 +47,7 @@ export class RedisImport {
   readonly #target: Target;
   readonly #progress: Progress;
   readonly #reader: KeyReader;
+  readonly #note: ReturnType<typeof notesOn>;
   #total = 0;
   /** Redis' database that is being copied, or null during the first one. */
   #database: number | null = null;
@@ -61,6 +64,7 @@ export class RedisImport {
     this.#source = source;
     this.#target = target;
     this.#progress = progress;
+    this.#note = notesOn(progress);
     this.#reader = source.reader({
       whyNoCollections: () => (this.#whyNoCollections ??= this.#checkLevel()),
       note: (text) => progress.say(`note: ${text}`),
@@ -95,6 +99,9 @@ export class RedisImport {
     const { declarations, gap } = await indexesOfRedis(sendingTo(this.#source));
     if (gap !== null) this.#progress.say(`note: ${gap}`);
     if (database !== 0) return noteUndeclared(declarations, ONLY_DATABASE_0, this.#progress);
+    this.#level ??= await this.#target.connection.level();
+    if (declarations.length > 0 && this.#level < SEARCH_INDEXES.level)
+      this.#adviseLevel(SEARCH_INDEXES);
     this.undeclared = await declareAll(
       sendingTo(this.#target.connection),
       declarations,
@@ -153,8 +160,14 @@ export class RedisImport {
     if (later === undefined) return false;
     this.#level ??= await this.#target.connection.level();
     if (this.#level >= later.level) return false;
+    this.#adviseLevel(later);
     this.#skip({ key, type, reason: `needs feature level ${later.level}` });
     return true;
+  }
+
+  #adviseLevel({ name, level }: LaterData): void {
+    const text = `${name} need feature level ${level}. ${raiseText(level)}, and import again`;
+    this.#note(name, text);
   }
 
   /** Skips the hashes that the cluster cannot take. */
@@ -287,7 +300,7 @@ export class RedisImport {
 
   #skip({ key, type, reason }: Skipped): void {
     this.skipped++;
-    const cells = [printable(key), printable(Buffer.from(type)), reason];
+    const cells = [printable(key), printable(Buffer.from(typeName(type))), reason];
     if (this.#database !== null) cells.push(`database ${this.#database}`);
     this.#progress.print(cells.join('\t'));
   }

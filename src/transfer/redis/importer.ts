@@ -13,20 +13,29 @@ import { type Change, isMigration } from '../../core/commands/replayed/stream-wo
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
 import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { isPassing, TransferFailure } from '../failure.ts';
+import { isPassing, notesOn, TransferFailure } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
 import { CommandStream, type Filter } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
 import { type Attempt, type Feed, follow, type Occasion } from '../follow/loop.ts';
+import { SKIP_ADVICE } from '../follow/module-data.ts';
 import { groupFor } from '../follow/search-commands.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { loadSnapshot } from '../follow/snapshot.ts';
-import { SlotsChanged, StreamFault, type Unit } from '../follow/units.ts';
+import {
+  commandText,
+  ModuleCommand,
+  type OnSkipped,
+  SlotsChanged,
+  StreamFault,
+  type Unit,
+} from '../follow/units.ts';
 import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
 import { demandKeys } from '../safety/second-check.ts';
 import { bytesOfWords, commandsBetween, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
+import { demandFit } from './fit.ts';
 import { indexesOfRedis, type RedisIndexes } from './index-definitions.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
@@ -55,13 +64,13 @@ export interface Following {
 /** Follows Redis until the cut-over. It outlasts outages of either side, once it has begun. */
 export async function followRedis({ origin, fence, isForced }: Following, progress: Progress) {
   await checkSource(origin, fence, progress);
+  await demandFit(origin, fence);
   const feed: Feed = {
     origin,
     retryMs: RETRY_MS,
     async open({ signal, isFirst, needsSnapshot }) {
-      // Counting throws for a Redis Cluster whose slots are moving.
-      await origin.counts();
-      const masters = await origin.masters();
+      // This throws for a Redis Cluster whose slots are moving.
+      const masters = await origin.settledMasters();
       const terms = { masters, signal, needsSnapshot, isForced: isForced && isFirst };
       return (sink) => new RedisAttempt(origin, sink, progress, terms);
     },
@@ -98,6 +107,7 @@ class RedisAttempt implements Attempt {
   readonly #origin: RedisOrigin;
   readonly #sink: CommandSink;
   readonly #progress: Progress;
+  readonly #note: ReturnType<typeof notesOn>;
   readonly #isForced: boolean;
   /** The link to each master, by the name of its source. */
   readonly #links = new Map<string, ReplicaLink>();
@@ -113,6 +123,7 @@ class RedisAttempt implements Attempt {
     this.#origin = origin;
     this.#sink = sink;
     this.#progress = progress;
+    this.#note = notesOn(progress);
     terms.signal.addEventListener('abort', () => this.close());
   }
 
@@ -215,7 +226,8 @@ class RedisAttempt implements Attempt {
       const file = await RdbFile.of(handle);
       if (file === null) throw new TransferFailure(EXIT.ERROR, "Redis' snapshot is no RDB file.");
       mark.database = await file.selectedDatabase().catch(throwFault);
-      const parts = { withLibraries: at === 0, knowsIndexes: indexes.length > 0 };
+      const { skipsModuleData } = this.#origin;
+      const parts = { withLibraries: at === 0, knowsIndexes: indexes.length > 0, skipsModuleData };
       keys += await loadSnapshot(this.#sink, file, progress, parts).catch(throwFault);
       await handle.close();
     }
@@ -229,7 +241,7 @@ class RedisAttempt implements Attempt {
     for (let [master, mark] = [first, start]; ; ) {
       const link = this.#links.get(master.source)!;
       const from = { ...mark, history: link.history };
-      const stream = new CommandStream(this.#sink, from, this.#filterFor(master));
+      const stream = new CommandStream(this.#sink, from, this.#filterFor(master), this.#onSkipped);
       try {
         for await (const chunk of link.commands()) await stream.feed(chunk);
       } catch (error) {
@@ -239,6 +251,15 @@ class RedisAttempt implements Attempt {
       mark = stream.mark;
       master = await this.#redial(mark);
     }
+  }
+
+  /** A stream may name any number of keys, so each command is named only once. */
+  get #onSkipped(): OnSkipped | null {
+    if (!this.#origin.skipsModuleData) return null;
+    return (args) => {
+      const text = `left out ${commandText(args)}, and every later such command. --compare lists the keys`;
+      this.#note(args.text(0).toUpperCase(), text);
+    };
   }
 
   async #redial(mark: Mark): Promise<Master> {
@@ -340,5 +361,9 @@ function throwFault(error: unknown): never {
   if (!(error instanceof StreamFault || error instanceof FileFault)) throw error;
   const place =
     error instanceof FileFault ? `byte ${error.line} of its snapshot` : `offset ${error.offset}`;
-  throw new TransferFailure(EXIT.ERROR, `cannot follow Redis at ${place}: ${error.message}.`);
+  const advice = error instanceof ModuleCommand ? ` ${SKIP_ADVICE}.` : '';
+  throw new TransferFailure(
+    EXIT.ERROR,
+    `cannot follow Redis at ${place}: ${error.message}.${advice}`,
+  );
 }

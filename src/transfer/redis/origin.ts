@@ -12,6 +12,7 @@ import type { Commands } from '../connection.ts';
 import { isPassing, TransferFailure } from '../failure.ts';
 import type { Origin, OriginKeys } from '../follow/origin.ts';
 import type { Counts } from '../safety/counts.ts';
+import { countModuleKeys } from './module-keys.ts';
 import { masterBySentinel } from './sentinel.ts';
 import {
   CLUSTER_NODES,
@@ -23,7 +24,7 @@ import {
   SlotsMoving,
 } from './slots.ts';
 import { Source } from './source.ts';
-import { databasesIn, infoIn } from './survey.ts';
+import { databasesIn, type Info, infoIn } from './survey.ts';
 import type { RedisUrl } from './url.ts';
 
 /** How many replicas may lie between the URL and its master. */
@@ -37,6 +38,8 @@ export interface RedisAccess {
   readonly password: string;
   /** The password for a Sentinel whose password is not that of its master. */
   readonly sentinelPassword?: string;
+  /** Whether the move leaves out Bloom filters and the other data of modules. */
+  readonly skipsModuleData?: boolean;
 }
 
 export interface Master {
@@ -56,6 +59,10 @@ export const isOfRedis = ({ history }: Mark): boolean => /^[\da-f]{40}$/.test(hi
 
 const serverAt = (address: Address): string => `Redis at ${addressText(address)}`;
 
+/** The result changes with each write. A save resets the count of changes. */
+const writesIn = (info: Info): string =>
+  `${info.get('rdb_last_save_time') ?? ''} ${info.get('rdb_changes_since_last_save') ?? ''}`;
+
 interface Line {
   source: Source | null;
   /** A connection takes one pipeline at a time. */
@@ -65,6 +72,7 @@ interface Line {
 export class RedisOrigin implements Origin {
   readonly name: string;
   readonly access: RedisAccess;
+  readonly skipsModuleData: boolean;
   /** Where to ask for the masters, in this order. */
   #known: readonly Address[];
   /** What the server in the URL was when it first answered. */
@@ -73,6 +81,8 @@ export class RedisOrigin implements Origin {
   readonly #lines = new Map<string, Line>();
   readonly #note: (text: string) => void;
   #mayListNodes = true;
+  /** By master: its numbers of modules' keys, and what its INFO said before they were counted. */
+  readonly #moduleKeys = new Map<string, { state: string; counts: Counts }>();
   /** A question is dropped once a server has refused it. Its stream and its snapshot tell of a migration too. */
   readonly #questions = new Set(MIGRATION_QUESTIONS);
 
@@ -80,6 +90,7 @@ export class RedisOrigin implements Origin {
     this.#note = note;
     this.name = serverAt(access.url.address);
     this.access = access;
+    this.skipsModuleData = access.skipsModuleData === true;
     this.#known = [access.url.address];
   }
 
@@ -167,24 +178,26 @@ export class RedisOrigin implements Origin {
         const message = `${serverAt(address)} is loading its data. Wait until it answers PING.`;
         throw new TransferFailure(EXIT.UNAVAILABLE, message);
       }
-      // A save resets the count of changes.
-      const writes = ['rdb_last_save_time', 'rdb_changes_since_last_save'].map((it) =>
-        info.get(it),
-      );
       const offset = Number(info.get('master_repl_offset'));
-      return { source, history: info.get('master_replid')!, offset, writes: writes.join(' ') };
+      return { source, history: info.get('master_replid')!, offset, writes: writesIn(info) };
     };
     return await Promise.all((await this.masters()).map(tipOf));
   }
 
   /** Throws SlotsMoving if a master that is not followed may have keys. */
-  async counts(): Promise<Counts> {
+  async settledMasters(): Promise<Master[]> {
     const masters = await this.masters();
     if (masters[0]!.isInCluster) await this.#demandNoStrayKeys(masters);
+    return masters;
+  }
+
+  /** Counts the keys that the move takes. Throws as `settledMasters` does. */
+  async counts(): Promise<Counts> {
     const counts = new Map<number, number>();
-    for (const { address } of masters) {
+    for (const { address } of await this.settledMasters()) {
+      const skipped = this.skipsModuleData ? await this.#moduleKeysAt(address) : null;
       for (const { index, keys } of databasesIn(await this.#ask(address, ['INFO', 'keyspace']))) {
-        counts.set(index, keys + (counts.get(index) ?? 0));
+        counts.set(index, keys - (skipped?.get(index) ?? 0) + (counts.get(index) ?? 0));
       }
     }
     return counts;
@@ -218,6 +231,24 @@ export class RedisOrigin implements Origin {
 
   async #ask(address: Address, words: Commands[number]): Promise<RespReply> {
     return (await this.using(address, (source) => source.ask([words])))[0]!;
+  }
+
+  /** Counting reads the type of every key, so it is repeated only after a change. */
+  async #moduleKeysAt(address: Address): Promise<Counts> {
+    const reply = await this.#ask(address, ['INFO']);
+    const [info, databases] = [infoIn(reply), databasesIn(reply)];
+    const state = JSON.stringify([info.get('master_replid'), writesIn(info), databases]);
+    const known = this.#moduleKeys.get(addressText(address));
+    if (known?.state === state) return known.counts;
+    const [redis, counts] = [this.connect(address), new Map<number, number>()];
+    try {
+      await redis.logIn(this.access.password);
+      for (const { index } of databases) counts.set(index, await countModuleKeys(redis, index));
+    } finally {
+      redis.close();
+    }
+    this.#moduleKeys.set(addressText(address), { state, counts });
+    return counts;
   }
 
   async #demandNoMigration(address: Address): Promise<void> {

@@ -7,6 +7,7 @@ import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
 import { loseToEviction, loseToSlots } from './losses.ts';
 import { migrations } from './migrations.ts';
+import { modules } from './modules.ts';
 import { failCutOver, loseKeys, loseRedis } from './outages.ts';
 import { refusals } from './refusals.ts';
 import { moveSecured } from './secured.ts';
@@ -76,5 +77,6 @@ describe('side by side', { concurrency: sized(5, 2, 1) }, () => {
     FULL,
   );
   systemTest('trims: a stream that differs stops the cut-over', trims, FULL);
+  systemTest('modules: their keys stop a move, unless it is told to skip them', modules, FULL);
   systemTest("undo: the manual's steps bring back flushed jobs", undoFlush, FULL);
 });

@@ -1,4 +1,5 @@
 /** The latest changes of the chosen prefix. */
+import { typeName } from '../../../src/core/rdb/type-names.ts';
 import { printable } from '../../../src/terminal/quoting.ts';
 import { clock, plural } from '../format.ts';
 import { Card, Failure, Head, Scroll } from '../parts/basics.tsx';
@@ -14,7 +15,7 @@ function valueText({ type = '', value, valueBase64 }: ChangeRow): string {
     return value.length > VALUE_CHARACTERS_MAX ? `${start}…` : start;
   }
   if (valueBase64 !== undefined) return '(bytes)';
-  return type === 'string' ? '(over 4 KiB)' : type && `(${type})`;
+  return type === 'string' ? '(over 4 KiB)' : type && `(${typeName(type)})`;
 }
 
 export function Feed(props: { db: number; prefix: string; listener: Listener }) {

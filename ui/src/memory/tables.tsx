@@ -1,4 +1,5 @@
 /** The prefixes and the largest keys, as `kv memory` lists them. */
+import { typeName } from '../../../src/core/rdb/type-names.ts';
 import { typesOf } from '../../../src/runtime/usage/sums.ts';
 import { percentText, rowsOf, type Survey } from '../../../src/runtime/usage/survey.ts';
 import { compact, size } from '../format.ts';
@@ -22,7 +23,7 @@ export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
               const name = depth === 0 ? `database ${db} ${own}`.trimEnd() : own;
               const types = typesOf(branch);
               const mix = types
-                .map(([type, own]) => `${type} ${percentText(own, bytes)}`)
+                .map(([type, own]) => `${typeName(type)} ${percentText(own, bytes)}`)
                 .join(', ');
               return (
                 <tr key={`${db} ${prefix}`}>

@@ -26,6 +26,8 @@ export const controlOf = (args: Arguments) => args.oneOf(0, CONTROLS);
 export const isMessage = (args: Arguments): boolean =>
   args.count > 0 && args.oneOf(0, ['PUBLISH', 'SPUBLISH']) !== null;
 
+export const isRestore = ({ name }: Command): boolean => name.startsWith('restore');
+
 /** The key has come from another master of a Redis Cluster. */
 export const isMigration = ({ command }: Change): boolean => command.name === 'restore-asking';
 

@@ -1,0 +1,35 @@
+/** The data that a cluster holds only from a recent feature level on. A tool looks for it before it writes. */
+import { EXIT } from '../base/exit.ts';
+import { SINCE } from '../core/capabilities.ts';
+import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
+import { TransferFailure } from './failure.ts';
+import { adviceAt, type Named } from './switch-over/advice.ts';
+
+export interface LaterData {
+  /** The data's name in messages, in the plural. */
+  readonly name: string;
+  readonly level: number;
+}
+
+export const JSON_DOCUMENTS: LaterData = { name: 'JSON documents', level: SINCE.json };
+export const SEARCH_INDEXES: LaterData = { name: 'search indexes', level: SINCE.search };
+
+/** The types that a cluster may lack although it has collections. */
+export const LATER_TYPES: ReadonlyMap<string, LaterData> = new Map([
+  [JSON_TYPE, JSON_DOCUMENTS],
+  [BLOOM_TYPE, { name: 'Bloom filters', level: SINCE.bloomFilters }],
+]);
+
+/** A cluster at this level can hold all of the data above. */
+export const LEVEL_FOR_ALL_DATA = Math.max(
+  ...[SEARCH_INDEXES, ...LATER_TYPES.values()].map(({ level }) => level),
+);
+
+export const raiseText = (level: number): string =>
+  `Upgrade every node, then run \`kv config set feature-level ${level}\``;
+
+/** `source` is the name of the server or file that has the data. */
+export function levelFailure(source: string, { name, level }: LaterData, target: Named): Error {
+  const cause = `${source} has ${name}, which need feature level ${level} in ${target.name}`;
+  return new TransferFailure(EXIT.ERROR, `${cause}. ${adviceAt(target, raiseText(level))}.`);
+}

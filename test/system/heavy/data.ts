@@ -3,6 +3,7 @@ import type { Address } from '../../../src/client/address.ts';
 import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import { repeated, succeed, type Words } from './exchange.ts';
+import { fieldsOf, SCHEMA } from './search-index.ts';
 
 export const MIB = 1024 * 1024;
 const KEYS_PER_BATCH = 20_000;
@@ -53,8 +54,19 @@ const BYTES_PER_ELEMENT = 64;
  * The group of commands whose type the row's keys get. SORT is a generic command, but refuses a
  * string. RESTORE has the most work with a collection.
  */
-export const dataGroupOf = ({ name, group }: { name: string; group: string }): string =>
-  /^(sort|restore)/.test(name) ? 'set' : group;
+export function dataGroupOf({ name, group }: { name: string; group: string }): string {
+  if (name === 'ft.create') return 'unindexed';
+  return /^(sort|restore)/.test(name) ? 'set' : group;
+}
+
+/** These groups get documents in place of keys. The index `1` covers those of `search`. */
+export const isOnDocuments = (group: string): boolean => ['search', 'unindexed'].includes(group);
+
+export async function storeDocuments(address: Address, group: string, count: number) {
+  if (group === 'search') await succeed(address, repeated(['FT.CREATE', '1', ...SCHEMA], 1));
+  let n = 0;
+  await forShortKeys(address, count, (keys) => keys.map((key) => ['HSET', key, ...fieldsOf(n++)]));
+}
 
 export const isOnCollections = (group: string): boolean => group in ADDING;
 
@@ -64,6 +76,7 @@ export function storeElements(address: Address, group: string, key: Word, count:
 
 /** Gives the keys values for this group of commands: many small elements, and one large value. */
 export async function storeFor(group: string, address: Address, keys: Words, bytes: number) {
+  if (isOnDocuments(group)) return await storeDocuments(address, group, 1);
   if (group === 'json') {
     const text = documentOfSize(bytes);
     for (const key of keys) await succeed(address, repeated(['JSON.SET', key, '$', text], 1));

@@ -15,6 +15,7 @@ import {
   dataGroupOf,
   documentOfSize,
   isOnCollections,
+  isOnDocuments,
   MIB,
   shortKey,
   slowPattern,
@@ -47,6 +48,8 @@ const PIPELINE_WORK_MS = 2000;
 const BRIEF_PIPELINE_WORK_MS = 1.5 * TURN_MS_MAX;
 /** The largest stored string can still grow by this much. */
 const ROOM_BYTES = 4096;
+/** These rows name no key, but begin the build of an index over all of them. */
+const BUILDING = ['ft.create', 'ft.alter'];
 const MULTI = encodeCommands([['MULTI'], ['SET', 'logged', '1']]);
 const EXEC = encodeCommands([['EXEC']]);
 const BAD_WORDS =
@@ -256,14 +259,15 @@ export class RowTrial {
     return 1;
   }
 
-  /** Gives the form's keys values of `bytes`. Null: they stay missing. */
+  /** Gives the form's keys values of `bytes`. Null: they stay missing, and an index has one document. */
   #prepare(form: Form, bytes: number | null, smallKeys = 0): Promise<void> {
     const keys = bytes === null ? [] : keysOf(form);
-    const isListed = hasFlag(this.#row, COMMAND.SPANS_KEYS);
+    const spansKeys = hasFlag(this.#row, COMMAND.SPANS_KEYS) || BUILDING.includes(this.#row.name);
+    const isListed = spansKeys && !(bytes === null && isOnDocuments(this.#group));
     return this.#stock.provide({
       group: this.#group,
       keys,
-      bytes: bytes ?? 0,
+      bytes: keys.length === 0 ? 0 : bytes!,
       smallKeys,
       isListed,
     });

@@ -6,6 +6,8 @@ import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.t
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import {
   isOnCollections,
+  isOnDocuments,
+  storeDocuments,
   storeFor,
   storeLongKeys,
   storeShortKeys,
@@ -15,6 +17,7 @@ import { ask, succeed, type Words } from './exchange.ts';
 import type { TimedNode } from './timed-node.ts';
 
 const LISTED_KEYS = 20_000;
+const DOCUMENTS = 1500;
 const TEMPLATE_DATABASE = '7';
 const SELECT_TEMPLATE = ['SELECT', TEMPLATE_DATABASE];
 
@@ -26,7 +29,7 @@ export interface Contents {
   readonly bytes: number;
   /** So many short keys get one element each. */
   readonly smallKeys: number;
-  /** There are also many keys, and some of the longest, for a command that lists keys. */
+  /** There are also many keys, and some of the longest, for a command that lists keys. An index gets many documents. */
   readonly isListed: boolean;
 }
 
@@ -61,6 +64,8 @@ export class Stock {
     await this.#node.watch(what, async () => {
       // The forms of MOVE and COPY write to database 1.
       await this.#send(['FLUSHDB'], ['SELECT', '1'], ['FLUSHDB']);
+      if (isOnDocuments(group))
+        return await storeDocuments(address, group, isListed ? DOCUMENTS : 1);
       if (isCopied) await this.#copy(group, keys);
       else await storeFor(group, address, keys, bytes);
       await storeSmallKeys(address, group, smallKeys);

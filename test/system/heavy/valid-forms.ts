@@ -6,6 +6,7 @@ import { BLOOM_CALLS } from '../../../sim/workloads/draws/calls/bloom.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import type { Command } from '../../../src/core/commands/row.ts';
 import { type Form, fixed, formsOf, type Slot, textOf } from './forms.ts';
+import { onIndex } from './search-index.ts';
 
 /**
  * Replacements in the text of a form (`textOf`). `name=word` gives a placeholder another word, and
@@ -61,8 +62,7 @@ const REFUSALS = [
   /LFU maxmemory policy|Idle time is not tracked|cluster support disabled|No samples available/,
   /index out of range|smaller than the target stream top item|No such message in stream/,
   /wrong type of path value|does not exist or not an? /,
-  /no such index$|^Unknown index name|^Duplicate field|^Alias conflicts|^No such field|^Not a tag field/,
-  /^ERR Cursor not found|^No such index /,
+  /^Duplicate field|^ERR Cursor not found/,
   /scores can't be converted into double/,
   /not found$|does not exist$|(already|item) exists$|filter is full$|No such client|no such group|is not a member/,
   /cannot be removed|has the address|is named twice|duplicate parameter|overlaps with/,
@@ -104,7 +104,10 @@ function completed(form: Form, own: Address): Form {
   });
 }
 
+export const correctedFormsOf = (row: Command<unknown>): Form[] =>
+  formsOf(row).map((form) => (row.group === 'search' ? onIndex(corrected(form)) : corrected(form)));
+
 export function validFormsOf(row: Command<unknown>, own: Address): Form[] {
-  const forms = formsOf(row).map((form) => completed(corrected(form), own));
+  const forms = correctedFormsOf(row).map((form) => completed(form, own));
   return [...new Map(forms.map((form) => [textOf(form), form])).values()];
 }

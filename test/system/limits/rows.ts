@@ -6,8 +6,10 @@ import { DRAFT_KEYS_MAX } from '../../../src/core/store/scripts/host.ts';
 import { TX_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { MIB } from '../heavy/data.ts';
 import { COUNTS, type Form, formsOf, type Slot } from '../heavy/forms.ts';
+import { fieldsOf, SCHEMA } from '../heavy/search-index.ts';
+import { correctedFormsOf } from '../heavy/valid-forms.ts';
 import { drawCount, drawHugeCount, drawKeySize, drawNumber, drawSize } from './edges.ts';
-import { bytesOf, literal, type Piece, type Shape, single, TOKEN } from './shapes.ts';
+import { bytesOf, literal, type Piece, type Shape, shapeOf, single, TOKEN } from './shapes.ts';
 
 /** The other rows change the members or close the cluster, which would end a run. */
 export const ROWS = STORE_COMMANDS.filter(
@@ -45,6 +47,11 @@ const WORD_OVERHEAD_BYTES = 4;
 const PREPARED_KEYS_MAX = 20_000;
 
 const ELEMENTS_PER_COMMAND = 1000;
+const DOCUMENTS_MAX = 500;
+/** Indexing is slow, so large documents are fewer. */
+const INDEXED_BYTES = 4 * MIB;
+/** Only a huge trial repeats a search more often, and may use up its request's work. */
+const SEARCHES_MAX = 50;
 
 export interface Trial {
   readonly row: Command;
@@ -76,6 +83,7 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   const { tag, isInScript, isHuge } = circumstances;
   if (isHuge && isInScript && stream.permille(600)) return drawLargestDraft(stream, circumstances);
   const row = drawRow(stream, circumstances);
+  if (row.group === 'search') return drawSearchTrial(stream, row, circumstances);
   const group =
     row.group in ALL_CREATING && stream.permille(950)
       ? row.group
@@ -136,6 +144,43 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   return isJoined
     ? { row, preparation: [], shapes: [...preparation, ...shapes] }
     : { row, preparation, shapes };
+}
+
+/** The row works on a filled index. One field of its documents, or one word of the command, may be at a limit. */
+function drawSearchTrial(stream: Stream, row: Command, { tag, isHuge }: Circumstances): Trial {
+  const [index, prefix] = [`${tag}1`, `${tag}document`];
+  const fields = fieldsOf(1).map(literal);
+  const varied = 1 + 2 * stream.below(2);
+  const bytes = stream.permille(300) ? drawSize(stream) : null;
+  const document = [
+    literal('HSET'),
+    { text: prefix, bytes: stream.permille(100) ? drawKeySize(stream) : null, isNumbered: true },
+    ...fields.with(varied, { ...fields[varied]!, bytes, isNumbered: true }),
+  ];
+  const documents = Math.min(
+    stream.between(2, DOCUMENTS_MAX),
+    Math.ceil(INDEXED_BYTES / bytesOf(document)),
+  );
+  const preparation = [
+    shapeOf('FT.CREATE', index, 'PREFIX', '1', prefix, ...SCHEMA),
+    { ...single(document), rounds: documents },
+  ];
+  const form = stream.pick(correctedFormsOf(row));
+  const stretched = stream.permille(500) ? stream.below(form.length) : -1;
+  const pieces = form.map(({ kind, name, word }, at) => {
+    if (name === 'index') return literal(row.name === 'ft.create' ? `${index}new` : index);
+    if (at !== stretched || kind !== 'open') return literal(name === 'prefix' ? prefix : word);
+    if (stream.permille(500)) return literal(drawNumber(stream));
+    return { text: word, bytes: drawSize(stream), isNumbered: false };
+  });
+  const roundsMax = Math.ceil(
+    Math.min(
+      TX_BYTES_MAX / (bytesOf(pieces) + WORD_OVERHEAD_BYTES * pieces.length),
+      isHuge ? Infinity : SEARCHES_MAX,
+    ),
+  );
+  const wanted = isHuge ? drawHugeCount(stream) : stream.pick([1, roundsMax]);
+  return { row, preparation, shapes: [{ ...single(pieces), rounds: Math.min(wanted, roundsMax) }] };
 }
 
 /** A request's memory grows with the keys that it creates. This script creates as many as it may, with any command. */

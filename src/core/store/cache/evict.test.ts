@@ -1,9 +1,11 @@
 /** What apply does with a leader's choice. sim/scenarios/limits/eviction.test.ts has the leader. */
 import { expect, test } from 'vitest';
 import { concatBytes, putU32, putU64 } from '../../../base/bytes.ts';
+import { SINCE } from '../../capabilities.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { bytesOf, type Command, put, Replica } from '../testing/fixture.ts';
-import { reply } from '../testing/fixture-words.ts';
+import { checkWholeStore } from '../check.ts';
+import { bytesOf, type Command, commandsEntry, put, Replica } from '../testing/fixture.ts';
+import { call, reply } from '../testing/fixture-words.ts';
 import { Sweep } from './sweep.ts';
 
 function evict(victims: Readonly<Record<string, number>>, isExhausted = false): Command {
@@ -81,4 +83,16 @@ test('a replica that loads a snapshot finds the keys of its leases before it off
     1,
     ...bytesOf('free'),
   ]);
+});
+
+test('an eviction takes its victims out of the search indexes, also with pauses', () => {
+  const replica = Replica.formed({ featureLevel: SINCE.search });
+  reply(replica, 'EVICTION SET maxmemory-policy allkeys-lru');
+  reply(replica, 'FT.CREATE i SCHEMA g TAG');
+  const { revision } = replica.one(call('HSET a g x', 'HSET b g y', 'HSET c g z'));
+  const { appliedIndex, logTime } = replica.state;
+  const commands = [evict({ a: revision, b: revision }), call('FT.TAGVALS i g')];
+  const rows = replica.applyInSlices(commandsEntry(appliedIndex + 1, logTime, commands));
+  expect(rows[1]!.value).toContain('~1\r\n$1\r\nz\r\n');
+  checkWholeStore(replica.state);
 });

@@ -60,6 +60,20 @@ test.each([
   expect(session.keys('w7')).toBe(found);
 });
 
+test('the end of a lease pauses while the indexes lose its keys', () => {
+  const session = new Session(CONFIG);
+  const token = session.run('FT.CREATE i SCHEMA t TEXT', 'LEASE GRANT lease 5');
+  session.run(
+    `LEASE ATTACH lease ${token} 2 a b`,
+    ['HSET', 'a', 't', WORDS],
+    ['HSET', 'b', 't', WORDS],
+  );
+  expect(session.keys('w7')).toBe('ab');
+  expect(longestSlice(session.replica, [call('DEL lease')], 0)).toBeLessThan(4 * SLICE_WORK);
+  checkWholeStore(session.replica.state);
+  expect(session.keys('w7')).toBe('');
+});
+
 test('an entry leaves expired documents to the next one after much work, and a search hides them', () => {
   const session = new Session(CONFIG);
   const { replica } = session;

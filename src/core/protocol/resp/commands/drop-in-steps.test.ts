@@ -13,6 +13,8 @@ class Connection {
   readonly session = new Session({ expiredPerEntryMax: 1 });
   replies = '';
   hasLeader = true;
+  /** The tags of its requests. INFO commandstats counts the one whose request has the reply. */
+  readonly tags = new Set<number>();
   readonly #state = protocol.init({ connection: 1, mode: 'unknown' });
   readonly #out = new ProtocolOut();
   readonly #answers = new RespAnswers();
@@ -43,6 +45,7 @@ class Connection {
     const { replica } = this.session;
     for (let row = 0; row < requests.count; row++) {
       const answers = this.#answers.to(this.#state.resp!, requests.flags[row]!);
+      this.tags.add(requests.tag[row]!);
       const view = newCommandView();
       readCommand(requests.commands, requests.at[row]!, requests.commandBytes, view);
       const value = requests.commands.slice(view.valueAt, view.valueAt + view.valueBytes);
@@ -59,7 +62,7 @@ class Connection {
 test('FT.DROPINDEX DD replies when the keys of a large index are gone, and others run meanwhile', () => {
   const connection = new Connection().send('ft.dropindex alias dd');
   expect([connection.session.run('HSET k99 g new'), connection.replies]).toEqual([0, '']);
-  expect(connection.resume()).toBe('+OK\r\n');
+  expect([connection.resume(), connection.tags.size]).toEqual(['+OK\r\n', 1]);
   expect(connection.session.run('KEYS *')).toEqual(['k99']);
   expect(connection.send('FT.DROPINDEX i DD').resume()).toBe('+OK\r\n-i: no such index\r\n');
 });

@@ -5,7 +5,6 @@
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { REPLIES, type Reply } from '../../../commands/replies.ts';
 import { DROP_STEP } from '../../../commands/search/definitions/rows.ts';
-import { COUNTED } from '../activity/counts.ts';
 import type { AnyCommand } from '../local.ts';
 import type { Call, Dropping, RespState } from '../state.ts';
 
@@ -20,7 +19,6 @@ export function startDropping(call: Call, state: RespState, { flags }: AnyComman
 }
 
 export function continueDropping(call: Call, state: RespState, dropping: Dropping): Reply {
-  state.tag = COUNTED.NONE;
   return ask(call, state, dropping, [DROP_STEP.AWAIT, `${dropping.id}`]);
 }
 

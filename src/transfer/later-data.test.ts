@@ -1,14 +1,17 @@
 /** A tool that brings the data of level 7 to a cluster at level 6 says what to do, and leaves it open. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { restoreMatching } from '../backup/restore/match.ts';
 import { Target } from '../backup/restore/target.ts';
 import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
-import { start } from '../backup/testing/standby-stage.ts';
+import { start, TIMEOUT_MS } from '../backup/testing/standby-stage.ts';
 import { kv } from '../cli/testing/file-commands.ts';
 import { featureLevelOf } from '../client/feature-level.ts';
 import { encodeCommands } from '../core/protocol/resp/client.ts';
+import { demandFit } from './redis/fit.ts';
+import { RedisOrigin } from './redis/origin.ts';
+import { parseRedisUrl } from './redis/url.ts';
 
 const RAISE = /Upgrade every node, then run `kv config set feature-level 7/;
 
@@ -70,4 +73,17 @@ test("the dashboard's routes name the level, and ACL CAT lacks the new categorie
   expect(await node.run('ACL CAT')).not.toContain('json');
   expect(await node.run('ACL CAT write')).not.toContain('bf.add');
   await expect(node.run('ACL CAT search')).rejects.toThrow('Unknown category');
+});
+
+test('a move from Redis looks for documents and indexes first. A node stands in for Redis', async () => {
+  const { source, sides } = await start(1, await LoneNode.boot({ featureLevel: 6 }));
+  const url = parseRedisUrl(`redis://${source.hostPort}`)!;
+  const origin = new RedisOrigin({ url, tls: null, timeoutMs: TIMEOUT_MS, password: '' });
+  onTestFinished(() => origin.close());
+  await source.run('SET a 1');
+  await demandFit(origin, sides.fence);
+  await source.run('JSON.SET j $ 1', 'MOVE j 3');
+  await expect(demandFit(origin, sides.fence)).rejects.toThrow(/JSON documents, which need/);
+  await source.run('FT.CREATE i SCHEMA t TAG');
+  await expect(demandFit(origin, sides.fence)).rejects.toThrow(/search indexes, which need/);
 });

@@ -22,7 +22,6 @@ import { readRefusal } from '../../client/refusals.ts';
 import type { Rights } from '../../core/access/rights.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
@@ -138,7 +137,8 @@ async function read(
   if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
   const { results } = await connector.client.transaction([], reads, { db });
   const [entry, ttl] = results;
-  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${typeName(entry.type)}`);
+  // The dashboard opens another view by the detail's last word, so that stays the reply of TYPE.
+  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
   if (!entry?.value) return MISSING;
   return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
 }

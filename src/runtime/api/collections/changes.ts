@@ -5,7 +5,6 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Word } from '../../../../clients/js/apex_kv.mjs';
-import { typeName } from '../../../core/rdb/type-names.ts';
 import { type Answer, json, MISSING, refusal } from '../answer.ts';
 import { type Found, findAgain, hasNames, readNamed } from './reading.ts';
 import type { StoredKey } from './stored-key.ts';
@@ -25,7 +24,7 @@ const REMOVING = { hash: 'HDEL', set: 'SREM', zset: 'ZREM' };
 
 const DONE = json(200, {});
 export const noCollection = (type: string): Answer =>
-  refusal(409, 'WRONG_TYPE', `the key holds a ${typeName(type)}`);
+  refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
 export const CHANGED = refusal(
   412,
   'CONDITION_FAILED',

@@ -5,7 +5,6 @@ import type { Word } from '../../../../clients/js/apex_kv.mjs';
 import { spanOf } from '../../../core/commands/collections/collection.ts';
 import { compactText } from '../../../core/commands/json/parse.ts';
 import { JSON_TYPE } from '../../../core/rdb/parts.ts';
-import { typeName } from '../../../core/rdb/type-names.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../answer.ts';
 import { bytesParameter } from '../key-text.ts';
 import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys.ts';
@@ -16,8 +15,7 @@ const ATTEMPTS_MAX = 16;
 const SLICE_WORK = 512 * 1024;
 const CHANGED = refusal(412, 'CONDITION_FAILED', 'the key has another revision');
 
-const otherType = (type: string): Answer =>
-  refusal(409, 'WRONG_TYPE', `the key holds a ${typeName(type)}`);
+const otherType = (type: string): Answer => refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
 
 export async function document(exchange: KeyExchange, db: number): Promise<Answer> {
   const name = bytesParameter(exchange.search, 'key');

@@ -170,7 +170,7 @@ export const BACKUPS = {
   READ_ONLY: notApplied(
     EXIT.UNAVAILABLE,
     'The cluster follows another server, or its clients have moved to another cluster.',
-    'Write to the other one, or open this one with `kv import --cut-over`, `--promote` or `--reopen`.',
+    'Write to the other one. To make this one take writes, finish the move with `kv import --cut-over`, or use `kv standby` with switch-over, promote or reopen.',
   ),
   IMPORTER_SILENT: notApplied(
     EXIT.CLUSTER_UNHEALTHY,

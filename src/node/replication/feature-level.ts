@@ -61,14 +61,18 @@ export function levelKnownBy(node: ReplicationView, member: Member): number | nu
 
 /**
  * The highest level that each member knows, by ascending id. Members that run different releases
- * differ here. Null: the member has sent no frame since this node started, which is usual between
- * two followers.
+ * differ here. Null: this node cannot tell. Followers send each other no frames, so what one has
+ * heard from another may be from before an upgrade.
  */
 export function memberLevels(node: ReplicationView): [member: NodeId, level: number | null][] {
   const catalog = node.routes[CATALOG_GROUP]?.replica;
   if (!catalog) return [];
-  const members = allMembers(currentConfiguration(catalog.raft)).toSorted((a, b) => a.id - b.id);
-  return members.map((member) => [member.id, levelKnownBy(node, member)]);
+  const { raft } = catalog;
+  const isCurrent = ({ id }: Member): boolean =>
+    raft.role === 'leader' || id === raft.leader || id === node.config.id;
+  return allMembers(currentConfiguration(raft))
+    .toSorted((a, b) => a.id - b.id)
+    .map((member) => [member.id, isCurrent(member) ? levelKnownBy(node, member) : null]);
 }
 
 /** Why the group may not go to `level` now, or null. */

@@ -451,7 +451,7 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
   );
   gauge(
     'apex_member_feature_level_max',
-    'The highest feature level that the member knows. It differs among members that run different releases.',
+    'The highest feature level that the member knows. It differs among releases. Only the leader reports every member.',
     () =>
       memberLevels(node).flatMap(([member, value]) =>
         value === null ? [] : [{ labels: { member }, value }],

@@ -114,7 +114,7 @@ export interface ServerStatus {
   readonly leaderSilenceMs: number | null;
   /** Why a copy of the databases would lack keys, or `no`. Null: this node lacks a group, and cannot tell. */
   readonly incompleteness: () => string | null;
-  /** The highest feature level that each member knows. Null: this node has not heard from it. */
+  /** The highest feature level that each member knows. Null: this node cannot tell. */
   readonly memberLevels: () => readonly (readonly [member: number, level: number | null])[];
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;

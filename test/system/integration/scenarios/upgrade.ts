@@ -72,12 +72,12 @@ export const upgrade = (release: Release): Scenario => ({
     const [second, third] = cluster.others(NEW_NODE) as [number, number];
     await demandMixedService(stage, release, [second, third]);
     const refusal = await demandMixedService(stage, release, [NEW_NODE]);
-    await demandReleasesShown(cluster, release, [second, third]);
+    await demandReleasesShown(cluster, true);
     await restartEach(stage, [second]);
     await demandMixedService(stage, release, [NEW_NODE, second]);
     await restartEach(stage, [third]);
     await demandLevel(cluster, third, release.featureLevel);
-    await demandReleasesShown(cluster, release, []);
+    await demandReleasesShown(cluster, false);
     load.work();
     await raiseLevel(cluster, release.featureLevel);
     await writeLevel4(cluster);
@@ -143,27 +143,17 @@ async function demandMixedService(
   return refusal;
 }
 
-/** INFO and `kv status` at a new node tell which members still run the release. */
-async function demandReleasesShown(
-  cluster: Cluster,
-  release: Release,
-  older: readonly number[],
-): Promise<void> {
-  const levels = cluster.ids.map((id) => [
-    id,
-    older.includes(id) ? release.featureLevel : FEATURE_LEVEL_MAX,
-  ]);
-  const fields = `apex_member_levels:${levels.map(([id, level]) => `node${id}=${level}`)}\r\napex_releases_differ:${Math.sign(older.length)}`;
-  const connection = connect(cluster.address(NEW_NODE));
-  await until(`INFO with ${fields}`, WITHIN_MS, async () =>
-    textOf(await connection.call('INFO', 'server'))!.includes(fields),
-  ).finally(() => connection.close());
+/** INFO and `kv status` tell whether two releases run. Only a leader knows that none is older. */
+async function demandReleasesShown(cluster: Cluster, isMixed: boolean): Promise<void> {
+  const field = `apex_releases_differ:${Number(isMixed)}`;
+  await until(`INFO with ${field}`, WITHIN_MS, async () => {
+    const connection = connect(cluster.address(isMixed ? NEW_NODE : await cluster.untilLeader()));
+    const info = await connection.call('INFO', 'server').finally(() => connection.close());
+    return textOf(info)!.includes(field);
+  });
   const addresses = cluster.ids.map((id) => addressText(cluster.address(id)));
   const { stderr } = await run([LAUNCHER, 'status', ...addresses]);
-  demand(
-    /different releases: .*0\.1\.0 on/.test(stderr) === older.length > 0,
-    `kv status said: ${stderr}`,
-  );
+  demand(/different releases: .*0\.1\.0 on/.test(stderr) === isMixed, `kv status: ${stderr}`);
 }
 
 /** A leader records the origins of forwarded Redis writes. All members must apply them alike. */

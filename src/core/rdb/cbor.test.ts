@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Mutator } from '../protocol/testing/mutator.ts';
 import { jsonOfCbor } from './cbor.ts';
 import { Damage } from './format.ts';
 import { TOO_LONG } from './input.ts';
@@ -6,7 +7,7 @@ import { TOO_LONG } from './input.ts';
 const textOf = (hex: string): string =>
   Buffer.from(jsonOfCbor(Buffer.from(hex.replaceAll(' ', ''), 'hex'))).toString();
 
-test.each([
+const SAMPLES = [
   ['1b ffffffffffffffff', '18446744073709551615'],
   ['3b 7fffffffffffffff', '-9223372036854775808'],
   ['84 f4 f5 f6 1903e8', '[false,true,null,1000]'],
@@ -20,7 +21,9 @@ test.each([
   ['da00010000 42 4940', '[3.14]'],
   ['d855 48 cdcccc3d abaaaa3e', '[0.1,0.33333334]'],
   ['d856 48 9a9999999999b93f', '[0.1]'],
-])('the CBOR %s is the JSON %s', (hex, json) => expect(textOf(hex)).toBe(json));
+] as const;
+
+test.each(SAMPLES)('the CBOR %s is the JSON %s', (hex, json) => expect(textOf(hex)).toBe(json));
 
 test.each([
   '',
@@ -39,4 +42,27 @@ test.each([
 test('a text that outgrows a value is too long, although its CBOR is not', () => {
   const text = Buffer.concat([Buffer.from('7a00160000', 'hex'), Buffer.alloc(0x16_0000)]);
   expect(jsonOfCbor(text)).toBe(TOO_LONG);
+});
+
+test('a long string keeps its escapes and its characters of several bytes', () => {
+  const content = 'ü"\n€x'.repeat(3000);
+  const hex = Buffer.from(content).toString('hex');
+  expect(textOf(`79 ${(hex.length / 2).toString(16)} ${hex}`)).toBe(JSON.stringify(content));
+});
+
+test('damaged CBOR is refused, or gives a text that is JSON', () => {
+  const mutator = new Mutator(1);
+  const outcomes = new Set<string>();
+  for (let round = 0; round < 5000; round++) {
+    const hex = `82 ${mutator.pick(SAMPLES)[0]} a1 6161 ${mutator.pick(SAMPLES)[0]}`;
+    const bytes = mutator.mutate(Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex')));
+    try {
+      JSON.parse(Buffer.from(jsonOfCbor(bytes)).toString());
+      outcomes.add('read');
+    } catch (error) {
+      if (!(error instanceof Damage)) throw error;
+      outcomes.add('refused');
+    }
+  }
+  expect([...outcomes].sort()).toEqual(['read', 'refused']);
 });

@@ -4,6 +4,7 @@
  *
  * It counts no work and never pauses. So only the tools may use it, and RESTORE does not.
  */
+import { concatBytes } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { numberText } from '../commands/json/numbers.ts';
 import { quoted } from '../commands/json/text.ts';
@@ -22,6 +23,8 @@ const LITERALS = new Map([
 const WIDE = { FIRST: 24, HALF: 25, SINGLE: 26, DOUBLE: 27 } as const;
 /** It only protects the stack. A document has a lower limit, which is checked later. */
 const DEPTH_MAX = 512;
+/** A text that grows by single characters takes many times its length, so it becomes bytes this often. */
+const PIECE_BYTES = 4096;
 const DAMAGED = 'a JSON value is no valid CBOR';
 
 /** Returns the value of a float of 16 bits, without its sign. Each product is exact. */
@@ -87,9 +90,11 @@ const ELEMENTS: ReadonlyMap<bigint, Element> = new Map<bigint, Element>([
 ]);
 
 class Converter {
-  /** The text so far, with one character for each byte. Nothing is added once it is too long. */
-  text = '';
   at = 0;
+  /** The text so far is these pieces and then the tail, which has one character for each byte. */
+  readonly #pieces: Uint8Array[] = [];
+  #tail = '';
+  #textBytes = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
 
@@ -99,7 +104,11 @@ class Converter {
   }
 
   get isTooLong(): boolean {
-    return this.text.length > VALUE_BYTES_MAX;
+    return this.#textBytes > VALUE_BYTES_MAX;
+  }
+
+  get text(): Uint8Array {
+    return concatBytes([...this.#pieces, latin1Bytes(this.#tail)]);
   }
 
   item(depth: number): void {
@@ -113,8 +122,15 @@ class Converter {
     else if (major === MAJOR.MAP) this.#list('{}', this.#length(), () => this.#member(depth + 1));
     else {
       expect(major === MAJOR.TEXT, DAMAGED);
-      this.#add(quoted(latin1(this.#bytes.subarray(this.#take(this.#length()), this.at))));
+      this.#string(this.#bytes.subarray(this.#take(this.#length()), this.at));
     }
+  }
+
+  #string(content: Uint8Array): void {
+    this.#add('"');
+    for (let at = 0; at < content.length && !this.isTooLong; at += PIECE_BYTES)
+      this.#add(quoted(latin1(content.subarray(at, at + PIECE_BYTES))).slice(1, -1));
+    this.#add('"');
   }
 
   #member(depth: number): void {
@@ -177,7 +193,11 @@ class Converter {
   }
 
   #add(text: string): void {
-    if (!this.isTooLong) this.text += text;
+    this.#textBytes += text.length;
+    this.#tail += text;
+    if (this.#tail.length < PIECE_BYTES) return;
+    this.#pieces.push(latin1Bytes(this.#tail));
+    this.#tail = '';
   }
 }
 
@@ -187,5 +207,5 @@ export function jsonOfCbor(bytes: Uint8Array): Uint8Array {
   converter.item(0);
   if (converter.isTooLong) return TOO_LONG;
   expect(converter.at === bytes.length, DAMAGED);
-  return latin1Bytes(converter.text);
+  return converter.text;
 }

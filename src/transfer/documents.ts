@@ -7,8 +7,8 @@ import type { Job, Meter } from '../core/rdb/format.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 
 /** A job with this meter never yields. */
-const UNMETERED: Meter = { spend() {}, isDue: false };
-const resultOf = <Result>(job: Job<Result>): Result => job.next().value as Result;
+export const UNMETERED: Meter = { spend() {}, isDue: false };
+export const resultOf = <Result>(job: Job<Result>): Result => job.next().value as Result;
 
 const compacted = (json: Uint8Array): Span | string =>
   resultOf(compactText(spanOf(json), UNMETERED));

@@ -61,6 +61,8 @@ test.each([
   const { target, sides } = await start(1, await LoneNode.boot({ featureLevel }));
   await target.run('ACL SETUSER default -info');
   expect(await featureLevelOf(sides.connection)).toBe(found);
+  await target.run('ACL SETUSER default resetkeys ~app:* -@all +@read +@write -info');
+  expect(await featureLevelOf(sides.connection)).toBe(found);
 });
 
 test("the dashboard's routes name the level, and ACL CAT lacks the new categories", async () => {

@@ -65,9 +65,12 @@ function jsonReader(textOf: (stored: Uint8Array) => Uint8Array): ValueReader {
 
 const JSON_READER = jsonReader((text) => text);
 
+/** Redis 8.8 writes this version, whose string is CBOR. */
+export const CBOR_JSON_ID = moduleIdOf(JSON_TYPE, 4);
+
 const READERS: ReadonlyMap<bigint, ValueReader> = new Map([
   [JSON_ID, JSON_READER],
-  [moduleIdOf(JSON_TYPE, 4), jsonReader(jsonOfCbor)],
+  [CBOR_JSON_ID, jsonReader(jsonOfCbor)],
 ]);
 
 /** It reads what follows the id. Null: the type, or this version of it, does not exist here. */

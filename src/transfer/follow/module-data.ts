@@ -29,10 +29,14 @@ export const isModuleCommand = (args: Arguments): boolean =>
 export function restoresModuleKey({ command, args }: Pick<Change, 'command' | 'args'>): boolean {
   if (!isRestore(command) || args.count < 4) return false;
   const payload = args.view(3);
-  if (payload[0] === ENCODING.ARRAY) return true;
-  if (payload[0] !== ENCODING.MODULE || payload.length < MODULE_ID.END) return false;
-  const id = new DataView(payload.buffer, payload.byteOffset).getBigUint64(MODULE_ID.AT);
-  return isModuleType(moduleNameOf(id));
+  const id = moduleIdIn(payload);
+  return id === null ? payload[0] === ENCODING.ARRAY : isModuleType(moduleNameOf(id));
+}
+
+/** Returns null if the payload is not of a module's type. */
+export function moduleIdIn(payload: Uint8Array): bigint | null {
+  if (payload[0] !== ENCODING.MODULE || payload.length < MODULE_ID.END) return null;
+  return new DataView(payload.buffer, payload.byteOffset).getBigUint64(MODULE_ID.AT);
 }
 
 /** Returns the change that removes the key in this word. */

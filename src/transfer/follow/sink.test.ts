@@ -1,12 +1,16 @@
 /** Streams of commands into real groups. test/system/moving has real sources. */
 import { expect, onTestFinished, test } from 'vitest';
+import { framed } from '../../../sim/check/reference/payloads.ts';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { ENCODING } from '../../core/rdb/format.ts';
+import { CBOR_JSON_ID } from '../../core/rdb/modules.ts';
 import { restoreWarnings } from '../../runtime/backup/warnings.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
 import { CommandSink } from './sink.ts';
+import type { OnSkipped } from './units.ts';
 
 const START = { source: 's', history: 'h', offset: 0, database: 0 };
 
@@ -17,9 +21,9 @@ async function start(groupCount: number, featureLevel = FEATURE_LEVEL_MAX) {
   const fence = await Fence.open([node.address()], 30_000, { tls: null, login: null });
   onTestFinished(() => fence.close());
   /** As a new importer that starts at offset 0. */
-  const replay = async (stream: Uint8Array): Promise<void> => {
+  const replay = async (stream: Uint8Array, onSkipped: OnSkipped | null = null) => {
     const sink = await CommandSink.begin(fence);
-    await new CommandStream(sink, START).feed(stream);
+    await new CommandStream(sink, START, undefined, onSkipped).feed(stream);
     await sink.drain();
   };
   const groupOf = (key: string) => fence.ring.ownerOf(Buffer.from(key), 0, key.length);
@@ -113,4 +117,39 @@ test('a new importer locks out the one before', async () => {
   await replay(streamOf('SET a 1'));
   await new CommandStream(old, START).feed(streamOf('SET a 2'));
   await expect(old.drain()).rejects.toThrow(/another importer has taken over/);
+});
+
+test.each(['MOVE k 1', 'SWAPDB 0 1', 'SWAPDB 1 0'])(
+  'without the data of modules, a RENAME finds its key after %s in the same transaction',
+  async (line) => {
+    const { node, replay } = await start(1);
+    const renaming = (to: string) => ['MULTI', line, 'SELECT 1', `RENAME k ${to}`, 'EXEC'];
+    const ofModule = ['SELECT 0', 'BF.ADD k x', ...renaming('filter')];
+    const intoFirst = line === 'MOVE k 1' ? ['MOVE kept 0'] : [];
+    await replay(streamOf('SET k v', ...renaming('kept'), ...ofModule, ...intoFirst), () => {});
+    expect(await node.run('KEYS *')).toEqual(['kept']);
+  },
+);
+
+test("a RESTORE of a JSON document in Redis 8.8's form is followed, unless it is damaged", async () => {
+  const { node, replay } = await start(1);
+  const restoring = (cbor: string) => {
+    const payload = framed(14, (output) => {
+      output.byte(ENCODING.MODULE);
+      output.u64(CBOR_JSON_ID);
+      output.bytes(Buffer.from([5, cbor.length / 2, ...Buffer.from(cbor, 'hex'), 0]));
+    });
+    return encodeCommands([['RESTORE', 'j', '4000000000000', payload, 'REPLACE', 'ABSTTL']]);
+  };
+  await expect(replay(restoring('a161'))).rejects.toThrow(/RESTORE j is refused: .* no valid CBOR/);
+  await replay(restoring('a16176d85544cdcccc3d'));
+  expect(await node.run('JSON.GET j')).toBe('{"v":[0.1]}');
+  expect(await node.run('PEXPIRETIME j')).toBe(4_000_000_000_000);
+});
+
+test('a restarted importer does not pass over a JSON.SET with FPHA', async () => {
+  const { replay } = await start(1);
+  const stream = streamOf('JSON.SET j $ [1]', 'JSON.SET j $ [0.1] FPHA FP16', 'SET a 1');
+  await expect(replay(stream)).rejects.toThrow(/JSON.SET j.* FPHA/);
+  await expect(replay(stream)).rejects.toThrow(/JSON.SET j.* FPHA/);
 });

@@ -27,15 +27,29 @@ export async function withoutModuleKeys(sink: CommandSink, unit: Unit): Promise<
 }
 
 /** `before` has the earlier changes of the same unit. */
-async function hasSource(sink: CommandSink, before: Unit, { args, database }: Change) {
-  const [key, name] = [args.view(1), args.text(1)];
+async function hasSource(sink: CommandSink, before: Unit, renaming: Change) {
+  const [key, name] = [renaming.args.view(1), renaming.args.text(1)];
   const group = sink.fence.ring.ownerOf(key, 0, key.length);
   // The target's group commits first if it needs this one's data (routing.ts). So if only this group
   // has the unit, from an earlier importer, the target's group needed nothing.
   if (sink.has(group, before.mark)) return false;
-  const known = before.changes.map((it) => existsAfter(it, name, database));
-  const exists = known.findLast((it) => it !== null);
-  if (exists !== undefined) return exists;
+  let { database } = renaming;
+  for (const change of before.changes.toReversed()) {
+    const exists = existsAfter(change, name, database);
+    if (exists !== null) return exists;
+    database = databaseBefore(change, name, database);
+  }
   await sink.drain([group]);
   return textOf(await sink.fence.demand(['EXISTS', key], database)) === '1';
+}
+
+/** Returns the database that a key was in before a change that left it in `database`. */
+function databaseBefore(change: Change, name: string, database: number): number {
+  const { command, args } = change;
+  if (command.name === 'swapdb') {
+    const [left, right] = [args.integer(1)!, args.integer(2)!];
+    return database === left ? right : database === right ? left : database;
+  }
+  const isMoved = command.name === 'move' && args.text(1) === name;
+  return isMoved && targetDatabaseOf(change) === database ? change.database : database;
 }

@@ -10,6 +10,7 @@ import {
   controlOf,
   isMessage,
   isOfSlots,
+  isRestore,
 } from '../../core/commands/replayed/stream-words.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
@@ -18,6 +19,7 @@ import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { FOREIGN_FILTER } from '../filters.ts';
 import { whyInvalid } from '../search-indexes.ts';
+import { withDocumentAsText } from './json-payload.ts';
 import { isModuleCommand, removalOf, restoresModuleKey } from './module-data.ts';
 import { asPublicSearchCommand, textsOf } from './search-commands.ts';
 
@@ -254,7 +256,9 @@ export class UnitReader {
     if (database < 0 || database >= DATABASES) {
       throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);
     }
-    return { args: asReplicaRuns(args, command), command, database };
+    const runs = isRestore(command) ? withDocumentAsText(args) : asReplicaRuns(args, command);
+    if (typeof runs === 'string') throw this.#fault(`${commandText(args)} is refused: ${runs}`);
+    return { args: runs, command, database };
   }
 
   #unknown(): StreamFault {

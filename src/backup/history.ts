@@ -1,9 +1,10 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
+import { itemsIn } from '../core/commands/bloom/filter.ts';
 import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collections/collection.ts';
 import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
 import { keyRing } from '../core/router/ring.ts';
 import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
-import { countOfTyped, quotaOfTyped } from '../core/store/collections/typed-value.ts';
+import { countOfTyped, quotaOfTyped, TYPED } from '../core/store/collections/typed-value.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { newRecordView, type RecordView, readRecord } from '../core/store/table/record.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
@@ -154,8 +155,12 @@ function recordOf(state: StoreState, database: number | null, key: Uint8Array): 
   return record;
 }
 
-const sizeOfTyped = (bytes: Uint8Array, at: number): number =>
-  bytes[at] === TYPE.JSON ? quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES : countOfTyped(bytes, at);
+function sizeOfTyped(bytes: Uint8Array, at: number): number {
+  if (bytes[at] === TYPE.JSON) return quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES;
+  if (bytes[at] !== TYPE.BLOOM) return countOfTyped(bytes, at);
+  // A filter's cells are blocks of bits, whose number tells a user nothing.
+  return itemsIn(new DataView(bytes.buffer, bytes.byteOffset + at + TYPED.META));
+}
 
 /** The key's lease is among `others`, if it has one. Collections open only between entries. */
 function stateOf(

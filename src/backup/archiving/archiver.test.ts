@@ -169,3 +169,16 @@ test('an archive does not verify before it has its first snapshot', async () => 
   expect(await faultsIn(early)).toEqual([expect.stringContaining('has no snapshot here')]);
   expect(await faultsIn(place)).toEqual([]);
 });
+
+test('history counts the items of a Bloom filter, not its blocks', async () => {
+  const node = await LoneNode.boot();
+  await node.run('BF.MADD key a b c');
+  const sizes: unknown[] = [];
+  const question = { key: Buffer.from('key'), database: 0, since: 0, until: Infinity };
+  await historyOf((await node.backUp()).archive, {
+    ...question,
+    progress: new Transcript(),
+    report: ({ state }) => sizes.push(state?.value),
+  });
+  expect(sizes).toEqual([3]);
+});

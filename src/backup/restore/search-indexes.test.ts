@@ -79,13 +79,14 @@ test('a restore to a moment has the indexes as the log had left them', async () 
 
 test("a restore of some keys fills the cluster's indexes, and names those that it lacks", async () => {
   const node = await LoneNode.boot();
-  await node.run(...LINES);
+  await node.run(...LINES, 'FT.ALIASADD docs {a}i');
   const [plan, progress] = [await node.backUp(), new Transcript()];
   await node.run('FLUSHALL', LINES[0]!);
   const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('*') };
   await restoreMatching({ ...job, database: null, overwrites: false, isDryRun: false, move: null });
   expect(await found(node, 'books')).toBe(1);
-  expect(progress.lines.filter((line) => line.includes('search index'))).toEqual([
+  expect(progress.lines.filter((line) => line.includes('index'))).toEqual([
     expect.stringMatching(/lacks the search index {a}i.* It was: FT.CREATE .* ON JSON/),
+    expect.stringMatching(/had an alias: FT.ALIASADD docs '?{a}i/),
   ]);
 });

@@ -54,6 +54,11 @@ function coversSome(index: Definition, items: Iterable<Item>): boolean {
   return false;
 }
 
+const shellText = (declaration: Declaration): string =>
+  bytesOfWords(declaration)
+    .map((word) => shellWord(printable(word)))
+    .join(' ');
+
 /** Names each index that covered some of these keys in the backup, and that the cluster now lacks. */
 export async function noteMissingIndexes(
   { target, progress }: Job,
@@ -68,9 +73,12 @@ export async function noteMissingIndexes(
     if (replies !== null && !(replies[0] instanceof ApexError)) continue;
     if (!coversSome(index, items())) continue;
     const declaration = ['FT.CREATE', ...index.words];
-    const command = bytesOfWords(declaration).map((word) => shellWord(printable(word)));
     progress.say(
-      `note: the cluster lacks ${declarationText(declaration)}, which covered these keys. It was: ${command.join(' ')}`,
+      `note: the cluster lacks ${declarationText(declaration)}, which covered these keys. It was: ${shellText(declaration)}`,
     );
+    for (const [alias, name] of search.catalog.aliases) {
+      if (name === index.name)
+        progress.say(`note: that index had an alias: ${shellText(['FT.ALIASADD', alias, name])}`);
+    }
   }
 }

@@ -32,6 +32,8 @@ const SCHEMA_BYTE_WORK = 16 * WORK.STEP;
 const SENT_BYTES_MAX = 16 * DEFINITION_BYTES_MAX;
 /** If the reply waits for later entries, FT.DROPINDEX DD deletes at most so many keys in its own request. */
 const AWAITED_AT_ONCE_MAX = 4096;
+/** The same if another index may have those keys. Their terms then count towards the request's limit on indexing. */
+const SHARED_AT_ONCE_MAX = 16;
 
 export const NOT_ALL_KEYS = 'NOPERM No permissions to access all the keys that the index covers';
 
@@ -157,7 +159,11 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
   const deletes = isAwaited || args.is(2, 'DD');
   if (args.count > (deletes ? 3 : 2)) return out.error('Unknown argument');
   if (!mayAccess(keys, ACCESS.BOTH, dropped)) return out.error(NOT_ALL_KEYS);
-  const most = Math.min(keys.search.deletedAtOnceMax, isAwaited ? AWAITED_AT_ONCE_MAX : Infinity);
+  let most = keys.search.deletedAtOnceMax;
+  if (isAwaited) {
+    const isShared = yield* sharesKeys(keys, dropped);
+    most = Math.min(most, isShared ? SHARED_AT_ONCE_MAX : AWAITED_AT_ONCE_MAX);
+  }
   const hasKeysLeft = deletes ? yield* deleteKeys(keys, dropped, most) : false;
   if (typeof hasKeysLeft === 'string') return out.error(hasKeysLeft);
   keys.search.change({
@@ -167,6 +173,20 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
   });
   if (hasKeysLeft && isAwaited) out.integer(dropped.id);
   else out.raw('+OK\r\n');
+}
+
+/** Whether some key could be a document of this index and of another. */
+function* sharesKeys(keys: KeySpace, index: Definition): Generator<void, boolean, void> {
+  for (const other of keys.search.catalog.indexes) {
+    if (other === index || other.keyType !== index.keyType) continue;
+    for (const prefix of other.prefixes) {
+      if (index.prefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own)))
+        return true;
+      keys.charge(WORK.STEP * index.prefixes.length);
+      if (keys.isDue) yield;
+    }
+  }
+  return false;
 }
 
 /** Returns whether the stored documents are left to later entries, or the text of an error. */

@@ -19,9 +19,9 @@ class Connection {
   readonly #out = new ProtocolOut();
   readonly #answers = new RespAnswers();
 
-  constructor(documents = 401) {
-    this.session.run('FT.CREATE other SCHEMA n NUMERIC');
-    this.session.run('FT.CREATE i SCHEMA g TAG');
+  constructor(documents = 401, otherKeys = 'PREFIX 1 other') {
+    this.session.run(`FT.CREATE other ${otherKeys} SCHEMA g TAG`);
+    this.session.run('FT.CREATE i PREFIX 1 k SCHEMA g TAG');
     this.session.run(
       'FT.ALIASADD alias i',
       ...Array.from({ length: documents }, (_, n) => `HSET k${n} g x`),
@@ -71,6 +71,18 @@ test('it deletes a small index in one request', () => {
   const connection = new Connection(400).send('FT.DROPINDEX i DD');
   expect([connection.replies, connection.session.run('DBSIZE')]).toEqual(['+OK\r\n', 0]);
 });
+
+// One request could not take 4,000 documents with 600 words each out of the other index.
+test.each(['ON HASH', 'PREFIX 2 other k1'])(
+  'it deletes more than 16 documents in steps if another index with %s has them too',
+  (otherKeys) => {
+    expect(new Connection(16, otherKeys).send('FT.DROPINDEX i DD').replies).toBe('+OK\r\n');
+    const connection = new Connection(17, otherKeys).send('FT.DROPINDEX i DD');
+    expect([connection.replies, connection.resume()]).toEqual(['', '+OK\r\n']);
+    expect(connection.session.run('DBSIZE')).toBe(0);
+    expect(connection.session.run('FT.TAGVALS other g')).toEqual([]);
+  },
+);
 
 test('a failure after the first step says that the index is dropped, and no client retries it', () => {
   const connection = new Connection().send('FT.DROPINDEX i DD');

@@ -1,5 +1,7 @@
 /** Run it once, on the commit that releases a feature level: node test/released-levels/record.ts */
+import { BLOOM_CALLS } from '../../sim/workloads/draws/calls/bloom.ts';
 import { FIELD_CALLS } from '../../sim/workloads/draws/calls/hashes.ts';
+import { JSON_CALLS } from '../../sim/workloads/draws/calls/json.ts';
 import { TEMPLATES } from '../../sim/workloads/draws/random-calls.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { CATALOG_GROUP, type Settings } from '../../src/core/types.ts';
@@ -14,6 +16,7 @@ import {
   writeRecording,
 } from './recording.ts';
 import {
+  analysedWords,
   calls,
   type Drawn,
   etcdUsers,
@@ -28,6 +31,7 @@ import {
   names,
   type Round,
   restoring,
+  searches,
   standingBy,
   steps,
   stream,
@@ -87,5 +91,9 @@ writeRecording(level, {
     series('a restore and the audit trail', {}, 1, restoring),
     series("a standby's report, settings, and going back", {}, 1, standingBy),
     series("etcd's users and roles", {}, 1, etcdUsers),
+    series('JSON documents', {}, 1_000, (round) => calls(round, { favourite: JSON_CALLS })),
+    series('Bloom filters', {}, 500, (round) => calls(round, { favourite: BLOOM_CALLS })),
+    series('search indexes', {}, 600, searches),
+    series('the words of an index', {}, 1, analysedWords),
   ],
 });

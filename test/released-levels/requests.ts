@@ -6,6 +6,7 @@ import {
   GROWING_CALLS,
 } from '../../sim/workloads/draws/random-calls.ts';
 import { drawLibraryChange } from '../../sim/workloads/draws/random-scripts.ts';
+import { drawSearchCall } from '../../sim/workloads/draws/random-searches.ts';
 import { drawTransaction } from '../../sim/workloads/draws/random-transactions.ts';
 import { RandomRequests } from '../../sim/workloads/etcd/random-requests.ts';
 import { Streams } from '../../sim/world/streams.ts';
@@ -60,6 +61,25 @@ export const calls = (round: Round, own: Partial<CallSetting> = {}): Drawn[] => 
 
 export const growingCalls = (round: Round): Drawn[] =>
   calls(round, { mayFlush: false, isGrowing: true, favourite: stream.pick(GROWING_CALLS) });
+
+/** The indexes are created again now and then, because other rounds drop them. */
+export const searches = (): Drawn[] =>
+  drawSearchCall(stream, stream.permille(50)).map(({ words }) => lone(maybeInScript(words)));
+
+/** The stems, the sounds and the folded case of words decide which cells an index has. */
+export const analysedWords = (): Drawn[] => [
+  lines('FT.CREATE words SCHEMA text TEXT name TEXT PHONETIC dm:en tags TAG place GEO'),
+  ...[
+    'Generously running skies',
+    'Schmidt Smith Xavier Knight',
+    'Stra\xc3\x9fe \xc3\x84RGER \xce\xa3\xce\x9f\xce\xa6\xce\x9f\xce\xa3',
+    "it's a\\.b under_score 3.14",
+  ].flatMap((text, at) => [
+    lone(['HSET', `k${at}`, 'text', text, 'name', text, 'tags', text, 'place', `${at},10.5`]),
+    lone(inScript(['FT.SEARCH', 'words', 'generous | @name:smyth | %ski%', 'WITHSCORES'])),
+    lone(inScript(['FT.SEARCH', 'words', '@place:[1 10 200 km]', 'SORTBY', 'tags'])),
+  ]),
+];
 
 export function steps({ stamp }: Round): Drawn[] {
   const setting = { prefix: '{k}', wall: stamp, revisions: new Map(), cursor: 0n };

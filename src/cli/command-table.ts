@@ -113,7 +113,7 @@ export const COMMANDS: readonly CommandRow[] = [
   },
   {
     usage: 'status [options] [addresses...]',
-    summary: "show each member's readiness, role and progress",
+    summary: "show each member's readiness, role, progress and release",
     load: () => import('./status.ts'),
   },
   {

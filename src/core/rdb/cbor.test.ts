@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Mutator } from '../protocol/testing/mutator.ts';
+import { Mutator } from '../../base/testing/mutator.ts';
 import { jsonOfCbor } from './cbor.ts';
 import { Damage } from './format.ts';
 import { TOO_LONG } from './input.ts';

@@ -58,7 +58,7 @@ function shortestText(value: number, leastDigits: number, isSame: (near: number)
 }
 
 const singleText = (value: number): string =>
-  shortestText(value, 6, (near) => Math.fround(near) === value);
+  shortestText(value, 6, (near) => Float32Array.of(near)[0] === value);
 
 function halfText(bits: number, fractionBits: number): string {
   const value = halfOf(bits, fractionBits);

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { Search } from '../../../sim/cli/testing/search.ts';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
+import { Mutator } from '../../base/testing/mutator.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { Arena } from '../../core/arena.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
@@ -14,7 +15,6 @@ import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { putBytes } from '../../core/protocol/http/bytes.ts';
 import { FLAG, FRAME, kindOf, putHead } from '../../core/protocol/http/frames.ts';
 import { encodeHeaders } from '../../core/protocol/http/hpack.ts';
-import { Mutator } from '../../core/protocol/testing/mutator.ts';
 import { HttpBench } from './testing/http-bench.ts';
 
 const { APEX_FUZZ_RUNS = '40' } = process.env;

@@ -12,6 +12,7 @@
 import { Histogram, type Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
+import { releasesDiffer } from '../../core/protocol/resp/commands/info.ts';
 import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
 import { DURABILITIES } from '../../core/settings.ts';
@@ -450,12 +451,9 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
     () => settingsOf(node)?.featureLevel ?? 0,
   );
   gauge(
-    'apex_member_feature_level_max',
-    'The highest feature level that the member knows. It differs among releases. Only the leader reports every member.',
-    () =>
-      memberLevels(node).flatMap(([member, value]) =>
-        value === null ? [] : [{ labels: { member }, value }],
-      ),
+    'apex_releases_differ',
+    'It is 1 if another member knows more or fewer feature levels, 0 if none does, and -1 if this node cannot tell.',
+    () => releasesDiffer(memberLevels(node)),
   );
   gauge(
     'apex_port_info',

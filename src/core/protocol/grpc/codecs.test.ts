@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { Search } from '../../../../sim/cli/testing/search.ts';
 import { concatBytes, fromHex, toHex } from '../../../base/bytes.ts';
+import { Mutator } from '../../../base/testing/mutator.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import { Mutator } from '../testing/mutator.ts';
 import { messagesOfJson } from './json-reader.ts';
 import { JsonWriter } from './json-writer.ts';
 import { DEPTH_MAX, type Field, layoutOf } from './layouts.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Search } from '../../../../sim/cli/testing/search.ts';
 import { fromHex } from '../../../base/bytes.ts';
-import { Mutator } from '../testing/mutator.ts';
+import { Mutator } from '../../../base/testing/mutator.ts';
 import { encodeHeaders, HeaderDecoder, type HeaderField, TABLE_BYTES_MAX } from './hpack.ts';
 import { CODE_BITS, decodeHuffman } from './huffman.ts';
 

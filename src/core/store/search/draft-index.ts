@@ -16,7 +16,7 @@ import {
   type Vectors,
 } from '../../commands/search/definitions/reader.ts';
 import type { StoreState } from '../state.ts';
-import { Draft } from '../transactions/draft.ts';
+import type { Draft } from '../transactions/draft.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
 import {
   AFTER_DOCUMENTS,
@@ -154,7 +154,7 @@ export class DraftIndex implements IndexReader {
   #emptyDraft(): Draft {
     if (this.#peeking === null) this.#overlay.spend(DRAFT_WORK);
     else this.#peeking.endLookup();
-    this.#peeking ??= new Draft(this.#state.budget);
+    this.#peeking ??= this.#draft.newSibling();
     this.#peeking.begin(this.#state);
     return this.#peeking;
   }

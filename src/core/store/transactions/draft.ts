@@ -126,6 +126,11 @@ export class Draft {
     this.budget = budget;
   }
 
+  /** Another draft with the same budget, which has none of this one's changes. */
+  newSibling(): Draft {
+    return new Draft(this.budget);
+  }
+
   get table(): Table {
     return tableOf(this.#state!, this.database);
   }

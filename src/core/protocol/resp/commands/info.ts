@@ -44,15 +44,18 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
   };
 }
 
-/** A follower may never hear from another follower. It then says -1, because 0 could be wrong. */
-export function releaseFields(levels: ReturnType<ServerStatus['memberLevels']>): Fields {
-  const differ = levels.some(([, known]) => known !== null && known !== FEATURE_LEVEL_MAX);
-  const knowsAll = levels.length > 0 && levels.every(([, known]) => known !== null);
-  return {
-    apex_member_levels: levels.map(([id, known]) => `node${id}=${known ?? 'unknown'}`).join(','),
-    apex_releases_differ: differ || knowsAll ? Number(differ) : -1,
-  };
+type MemberLevels = ReturnType<ServerStatus['memberLevels']>;
+
+/** A follower does not know the other followers' levels. It then says -1, because 0 could be wrong. */
+export function releasesDiffer(levels: MemberLevels): 1 | 0 | -1 {
+  if (levels.some(([, known]) => known !== null && known !== FEATURE_LEVEL_MAX)) return 1;
+  return levels.length > 0 && levels.every(([, known]) => known !== null) ? 0 : -1;
 }
+
+export const releaseFields = (levels: MemberLevels): Fields => ({
+  apex_member_levels: levels.map(([id, known]) => `node${id}=${known ?? 'unknown'}`).join(','),
+  apex_releases_differ: releasesDiffer(levels),
+});
 
 /** A section has fields, or whole lines. */
 function sectionsOf(

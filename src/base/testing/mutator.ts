@@ -1,6 +1,6 @@
 /** Seeded choices and damage, for fuzz runs. */
-import { concatBytes } from '../../../base/bytes.ts';
-import { newPrng, nextBelow, type Prng } from '../../../base/prng.ts';
+import { concatBytes } from '../bytes.ts';
+import { newPrng, nextBelow, type Prng } from '../prng.ts';
 
 export class Mutator {
   readonly #prng: Prng;

@@ -169,8 +169,9 @@ export function planHousekeeping(node: NodeState): void {
     node.housekeepingAt = 0;
     return;
   }
-  // The steps after apply may have woken a group too, or added to the log.
-  if (!node.isHousekeeping && (node.hasGrown || node.groups.length > 1)) checkGrowth(node);
+  // The steps after apply may have woken a group too, or added to the log. Placement is such a step,
+  // and also runs at a node that holds only the catalog of a cluster with several groups.
+  if (!node.isHousekeeping && (node.hasGrown || node.ring?.isSplit === true)) checkGrowth(node);
   node.timersAt = steadyTimersDeadline(node);
   if (node.isHousekeeping) {
     node.timersAt = Math.min(node.timersAt, unsteadyTimersDeadline(node));

@@ -245,6 +245,8 @@ class Run {
       trustsClock: false,
       keepsUsers: false,
       keepsEtcdLeases: false,
+      // Several groups cannot hold an index whose keys lie in all of them.
+      skipsRefusedIndexes: restoredGroups > 1,
     };
     const client = subject.client(100);
     const job = { plan, target: new Target(client), progress: SILENT, changeSettings, ...choices };

@@ -65,6 +65,28 @@ test('a cluster that follows a source is reported', async () => {
   await expectRefusal('following', 'READ_ONLY');
 });
 
+test('a restart does not report a move that has ended after the snapshot', async () => {
+  const before = await start({});
+  await before.call('FOLLOW', 'BEGIN', '0', 'importer');
+  const { raft, store, saving } = stage.members[0]!.daemon.node.state.groups[0]!;
+  const followingAt = store.appliedIndex;
+  saving.isWanted = true;
+  await until(() => raft.snapshotIndex >= followingAt);
+  await before.call('FOLLOW', 'END', '0', 'importer');
+  await stage.stop();
+  const { call, logged } = await start({});
+  await until(async () => (await call('SET', 'key', 'value')) === 'OK');
+  expect(logged()).toEqual([]);
+});
+
+test('a restart reports a move that goes on', async () => {
+  const before = await start({});
+  await before.call('FOLLOW', 'BEGIN', '0', 'importer');
+  await stage.stop();
+  const { expectRefusal } = await start({});
+  await expectRefusal('following', 'READ_ONLY');
+});
+
 test('a sealed cluster is reported', async () => {
   const { call, expectRefusal, etcdErrors } = await start({});
   await call('FOLLOW', 'SEAL', '0', 'switch');

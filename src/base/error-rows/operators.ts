@@ -150,8 +150,8 @@ export const NODES = {
   ),
   HTTP_FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
-    'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks without a login for keys, the console or logs from another machine or through a proxy.',
-    "Log in, use `kv`, or send the request from the node's own machine; docs/reference/api.md has the rules.",
+    'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks without a login for keys, the console, logs, backups or a change of members from another machine or through a proxy.',
+    "Log in as a user, or send the request from the node's own machine; docs/reference/api.md has the rules.",
   ),
   HTTP_TIMEOUT: notApplied(
     EXIT.UNAVAILABLE,

@@ -169,7 +169,7 @@ function whyWaiting({ id, address, state, isReachable }: MemberView, foreign: Fo
   if (state === 'moving') return `restart node ${id} at ${address}`;
   if (state === 'catching-up' && isReachable === false) return `node ${id} does not answer`;
   if (state !== 'waiting') return null;
-  return `start node ${id} at ${address} with --join and an empty directory`;
+  return `start node ${id} at ${address} with --join and an empty directory, unless you have done so`;
 }
 
 /** Null: the member's version knows the cluster's feature level, or has not named its own. */

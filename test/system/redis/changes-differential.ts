@@ -59,7 +59,9 @@ async function withConnections<Result>(
 /** The notifications of each step, from an empty server on. */
 function notificationsOf(side: Side, classes: string, steps: readonly Words[][]) {
   return withConnections([side.writer, side.listener], async ([writer, listener]) => {
-    await ask(writer!, [['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', classes]]);
+    // Each seed has a new Redis, but the cluster keeps the functions of the seeds before it.
+    await ask(writer!, [['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
+    await ask(writer!, [['CONFIG', 'SET', 'notify-keyspace-events', classes]]);
     await ask(listener!, [['PSUBSCRIBE', '__key*__:*']]);
     const mark = ['PUBLISH', `__key__:${END}`, ''];
     await ask(

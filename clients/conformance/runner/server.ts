@@ -11,7 +11,11 @@ import { type Backend, NODES } from './backend.ts';
 import { frameCutter, type Request, readRequest, refusal, result } from './frames.ts';
 import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
-const HOST = '127.0.0.1';
+/**
+ * Other tests listen on 127.0.0.1, where they may get a port that a script has closed. A client that
+ * still dials that port must not reach them.
+ */
+const HOST = '127.0.0.3';
 const PORT_ATTEMPTS = 100;
 const TYPED_REPLIES = 4;
 const HOME_BITS = 0xff00;

@@ -307,15 +307,22 @@ test('with several groups, a worker has only one element under way', () => {
 test.each([1, 3])(
   'random consumers lose nothing while nodes fail and take snapshots, in %d groups',
   (groupCount) => {
-    const { scenario } = start({ settings: { groupCount } });
+    const { scenario, held } = start({ settings: { groupCount } });
     const clients = new QueueClients(scenario);
     clients.start(5);
     scenario.loseFrames(30);
-    for (let round = 0; round < 4; round++) {
+    for (const failing of [[1], [2, 3, 1], [3], [1, 2, 3]]) {
       scenario.pass(500);
-      for (const group of scenario.groups) scenario.snapshot(1 + (round % 3), group);
+      for (const group of scenario.groups) scenario.snapshot(failing[0]!, group);
       scenario.pass(100);
-      scenario.powerCycle([1 + (round % 3)]);
+      // The power fails when a pop has just been applied, so its reply is still under way.
+      let before = held();
+      scenario.until(() => {
+        const hasPopped = held() > before;
+        before = held();
+        return hasPopped;
+      });
+      scenario.powerCycle(failing);
     }
     clients.end();
     scenario.finish();

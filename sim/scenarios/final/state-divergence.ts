@@ -24,8 +24,8 @@ export function divergedState(scenario: Scenario, stream: Stream): void {
   cluster.corrupted.add(victim);
   group.store.chainLow = (group.store.chainLow ^ 1) >>> 0;
   world.faults.count('falsified', victim);
-  const { counters } = scenario.state(victim);
-  const { stateHashMismatches } = counters;
+  const state = scenario.state(victim);
+  const { stateHashMismatches } = state.counters;
   isolateAnother(scenario, stream, victim, id);
   // Nodes compare hashes only after new entries. A snapshot of the wrong state may be nearly
   // complete when they detect the mismatch.
@@ -34,9 +34,10 @@ export function divergedState(scenario: Scenario, stream: Stream): void {
     if (stream.permille(500)) scenario.snapshot(victim, id);
   };
   // A repair between two polls shows only in the counter. A lagging node may get a snapshot first.
+  // A node that is in the middle of an entry has counted the mismatch, but begins the repair later.
   const isDetected = (): boolean =>
     group.rebuild !== null ||
-    counters.stateHashMismatches > stateHashMismatches ||
+    (state.counters.stateHashMismatches > stateHashMismatches && state.pausedJob === null) ||
     matchesAnother(scenario, victim, group);
   const subject = `the diverged state of node ${victim}`;
   awaitRepair(scenario, isDetected, write, `${subject} is not detected`);

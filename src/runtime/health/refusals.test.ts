@@ -1,10 +1,11 @@
 /** A daemon that refuses writes says so in its log, its health and its metrics, and stays ready. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { lastIndex } from '../../core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { RefusalWatch } from '../log/refused-writes.ts';
-import { until } from '../testing/cluster.ts';
+import { closeCluster, until } from '../testing/cluster.ts';
 import { stageOfTest } from '../testing/stage.ts';
 import { TestLog } from '../testing/tls.ts';
 
@@ -85,6 +86,30 @@ test('a restart reports a move that goes on', async () => {
   await stage.stop();
   const { expectRefusal } = await start({});
   await expectRefusal('following', 'READ_ONLY');
+});
+
+test('a node that cannot apply its log reports a refusal after a minute', async () => {
+  const { lines, log } = new TestLog();
+  const settings = { ...DEFAULT_SETTINGS, awaitsRestore: true };
+  // The leader must still take a write after its followers have stopped.
+  await stage.boot(3, { knobs: { settings, electionTimeoutMs: 10_000 } });
+  await stage.settle();
+  const leader = stage.members.find(({ daemon }) => daemon.node.state.groups[0]!.raft.leading)!;
+  const node = leader.daemon.node.state;
+  const { raft, store } = node.groups[0]!;
+  await closeCluster(stage.members.filter((member) => member !== leader));
+  stage.members = [leader];
+  void stage
+    .connect()
+    .call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru')
+    .catch(() => {});
+  await until(() => lastIndex(raft.log) > store.appliedIndex);
+  const watch = new RefusalWatch(node, log);
+  watch.look(0);
+  watch.look(59_000);
+  expect(lines).toEqual([]);
+  watch.look(60_000);
+  expect(lines).toMatchObject([{ reason: 'restoring', active: true }]);
 });
 
 test('a sealed cluster is reported', async () => {

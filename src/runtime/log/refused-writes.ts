@@ -10,6 +10,8 @@ import type { DaemonLog } from './log.ts';
 const LOOK_EVERY_MS = 1000;
 /** A burst of OVERLOADED is ordinary back-pressure. It counts once this many looks in a row have seen it. */
 const OVERLOADED_LOOKS = 10;
+/** A group without a quorum never ends its replay, and must not hide the refusals of the others. */
+const REPLAY_MS_MAX = 60_000;
 const OVERLOADED = 'OVERLOADED: this node keeps refusing requests, because its queues are full';
 
 const END_TEXTS: Readonly<Record<Refusal['reason'] | 'overloaded', string>> = {
@@ -30,6 +32,7 @@ export class RefusalWatch {
   #overloadedLooks = 0;
   /** The last index of each log that the node found at its start, until its store has applied it. */
   #recovered: Map<Group['id'], LogIndex> | null = null;
+  #firstLookAt: number | null = null;
 
   constructor(node: NodeState, log: DaemonLog) {
     this.#node = node;
@@ -48,7 +51,7 @@ export class RefusalWatch {
     this.lookAt = now + LOOK_EVERY_MS;
     this.#overloadedLooks = counters.overloaded > this.#overloaded ? this.#overloadedLooks + 1 : 0;
     this.#overloaded = counters.overloaded;
-    const isReplaying = this.#isReplaying();
+    const isReplaying = this.#isReplaying(now);
     const conditions = this.#reasons('recent')
       .filter(({ reason }) => !isReplaying || reason === 'disk' || reason === 'overloaded')
       .map(({ reason, text }) => {
@@ -58,7 +61,9 @@ export class RefusalWatch {
   }
 
   /** After a start, a store shows the past until it has applied its log, which may end a refusal. */
-  #isReplaying(): boolean {
+  #isReplaying(now: number): boolean {
+    this.#firstLookAt ??= now;
+    if (now - this.#firstLookAt >= REPLAY_MS_MAX) return false;
     const { groups } = this.#node;
     this.#recovered ??= new Map(groups.map(({ id, raft }) => [id, lastIndex(raft.log)]));
     const recovered = this.#recovered;

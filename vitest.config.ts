@@ -56,6 +56,7 @@ const SLOW = [
   'src/transfer/safety/second-check.test.ts',
   'sim/conformance/net.test.ts',
   'test/advice/pasted.test.ts',
+  'test/released-levels/idempotence.test.ts',
   'test/deploy/{healthcheck,image,log-schemas,status}.test.ts',
 ];
 

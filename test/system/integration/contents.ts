@@ -39,6 +39,11 @@ const ATTACHED = ['{before}attached', '{after}attached'];
 /** A restore leaves out the keys of leases. */
 const LEASED = 'keys with a lease';
 const INDEXED = ['before:ordered/', 'after:ordered/'];
+/**
+ * These counts of a stream fall to 0 a day after the data was written. So
+ * test/released-levels/idempotence.test.ts checks them, with a clock that is set back.
+ */
+const COUNTS_THAT_EXPIRE = ['pids-tracked', 'iids-tracked'];
 
 const digestOf = (lines: readonly string[]): string =>
   `${lines.length} ${createHash('sha1').update(JSON.stringify(lines)).digest('hex')}`;
@@ -52,8 +57,11 @@ function leavesOf(reply: RespReply): string[] {
 function partsOf(type: string, reply: RespReply): string[] {
   const leaves = leavesOf(reply);
   if (type === 'set') return leaves.sort();
-  // A restore sets the times at which consumers were seen.
-  if (type === 'stream') return leaves.filter((leaf) => !/^\d{13}$/.test(leaf));
+  if (type === 'stream') {
+    const lasting = leaves.filter((_, at) => !COUNTS_THAT_EXPIRE.includes(leaves[at - 1] ?? ''));
+    // A restore sets the times at which consumers were seen.
+    return lasting.filter((leaf) => !/^\d{13}$/.test(leaf));
+  }
   if (type !== 'hash') return leaves;
   return leaves.flatMap((field, at) => (at % 2 === 0 ? [`${field}=${leaves[at + 1]}`] : [])).sort();
 }

@@ -13,9 +13,9 @@ import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
 /**
  * Other tests listen on 127.0.0.1, where they may get a port that a script has closed. A client that
- * still dials that port must not reach them.
+ * still dials that port must not reach them. Scripts use 127.0.0.2 to 127.0.0.4 for dead members.
  */
-const HOST = '127.0.0.3';
+const HOST = '127.0.0.5';
 const PORT_ATTEMPTS = 100;
 const TYPED_REPLIES = 4;
 const HOME_BITS = 0xff00;

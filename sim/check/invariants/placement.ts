@@ -49,21 +49,19 @@ const isAfter = (left: LogEnd, right: LogEnd): boolean =>
   left.term === right.term ? left.index > right.index : left.term > right.term;
 
 /** Call for each configuration entry that is new in a log. */
-export function noteMembers({ stores }: Replica, configuration: Configuration, at: LogEnd): void {
+export function noteMembers({ group }: Replica, configuration: Configuration, at: LogEnd): void {
   for (const member of allMembers(configuration)) {
-    const store = stores.get(nameOf(member));
-    if (store !== undefined && isAfter(at, store.addedAt)) store.addedAt = at;
+    const known = group.addedAt.get(nameOf(member));
+    if (known === undefined || isAfter(at, known)) group.addedAt.set(nameOf(member), at);
   }
 }
 
 /** Call when a replica starts. It may have crashed before its drop was durable. */
-export function checkReturn({ group: { configurations }, store, raft }: Replica): void {
+export function checkReturn({ group: { addedAt }, store, raft }: Replica): void {
   if (store.droppedAt?.index !== raft.snapshotIndex || !raft.isQuarantined) return;
-  if (isAfter(store.addedAt, store.droppedAt)) return;
+  const added = addedAt.get(store.name);
+  if (added !== undefined && isAfter(added, store.droppedAt)) return;
   const { self, group } = raft.config;
-  // `addedAt` misses an entry that came before the node's first replica of the group.
-  const later = configurations.filter(({ index }) => index > raft.snapshotIndex);
-  if (later.some(({ configuration }) => includesMember(allMembers(configuration), self))) return;
   violate('membership', `group ${group} returns to node ${self.id}, which no leader has added`);
 }
 

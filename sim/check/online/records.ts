@@ -101,9 +101,8 @@ export interface StoreRecord {
   applied: number;
   /** Its durable index at the last check. */
   durable: number;
-  /** Where its replica was last dropped, and the newest configuration in any log that names it. */
+  /** Where its replica was last dropped. */
   droppedAt: LogEnd | null;
-  addedAt: LogEnd;
   /** Its log was `unsafe` at the last check. */
   isUnsafe: boolean;
   /** It has counted unsafe acknowledgements, so its match indices may be reset. */
@@ -132,6 +131,8 @@ export interface GroupRecord {
   readonly committedTerms: number[];
   /** Committed configurations, oldest first. */
   readonly configurations: ConfigurationAt[];
+  /** By store: the newest configuration in any log that names it, also before it has a replica. */
+  readonly addedAt: Map<string, LogEnd>;
   readonly chains: Map<number, string>;
   /** By applied index. */
   readonly contents: Map<number, Content>;
@@ -166,7 +167,6 @@ export function newStoreRecord(name: string): StoreRecord {
     applied: 0,
     durable: 0,
     droppedAt: null,
-    addedAt: { index: 0, term: 0 },
     isUnsafe: false,
     wasUnsafe: false,
     putBackInTerm: 0,
@@ -183,6 +183,7 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
     committed: [0],
     committedTerms: [0],
     configurations: [],
+    addedAt: new Map(),
     chains: new Map(),
     contents: new Map(),
     reference: new ReferenceChecker(expiredPerEntryMax),

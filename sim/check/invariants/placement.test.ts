@@ -1,26 +1,43 @@
 /** A dropped replica may return only after a leader has added it again. */
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../../src/core/types.ts';
-import { nameOf, newGroupRecord, newStoreRecord, type Replica } from '../online/records.ts';
+import {
+  type LogEnd,
+  nameOf,
+  newGroupRecord,
+  newStoreRecord,
+  type Replica,
+} from '../online/records.ts';
 import { checkReturn, noteMembers } from './placement.ts';
 
 const DROPPED_AT = { index: 139, term: 4 };
+const BEFORE = { index: 100, term: 4 };
+const AFTER = { index: 180, term: 4 };
 const self = { id: 4, store: 'a'.repeat(32) } as Configuration['voters'][number];
 const withSelf = { voters: [], outgoing: [], learners: [self] } as unknown as Configuration;
 
-/** The entry that names node 4 is not committed, and comes before that node's first replica. */
-function returnAfterEntryAt(index: number): void {
+/** The entries that name node 4 are not committed, and come before that node's first replica. */
+function returnAfter(entries: readonly LogEnd[]): void {
   const group = newGroupRecord(1);
-  noteMembers({ group } as Replica, withSelf, { index, term: 4 });
+  for (const at of entries) noteMembers({ group } as Replica, withSelf, at);
   const store = { ...newStoreRecord(nameOf(self)), droppedAt: DROPPED_AT };
   const raft = { snapshotIndex: DROPPED_AT.index, isQuarantined: true, config: { self, group: 1 } };
   checkReturn({ group, store, raft } as unknown as Replica);
 }
 
-test('a replica may return for an entry after its drop', () => {
-  expect(() => returnAfterEntryAt(180)).not.toThrow();
+test.each([
+  ['an entry after its drop', [AFTER]],
+  ['an entry with a lower index in a later term', [{ index: 100, term: 5 }]],
+  ['the later of two entries', [BEFORE, AFTER]],
+  ['the later of two entries, if the checker sees that one first', [AFTER, BEFORE]],
+])('a replica may return for %s', (_, entries) => {
+  expect(() => returnAfter(entries)).not.toThrow();
 });
 
-test('a replica may not return for an entry before its drop', () => {
-  expect(() => returnAfterEntryAt(100)).toThrow('which no leader has added');
+test.each([
+  ['no entry names it', []],
+  ['its entry comes before its drop', [BEFORE]],
+  ['its entry has a higher index in an earlier term', [{ index: 180, term: 3 }]],
+])('a replica may not return if %s', (_, entries) => {
+  expect(() => returnAfter(entries)).toThrow('which no leader has added');
 });

@@ -1,10 +1,12 @@
-import { expect, test } from 'vitest';
+import { randomBytes } from 'node:crypto';
+import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../runtime/testing/cluster.ts';
 import { historyOf } from '../history.ts';
 import { Target } from '../restore/target.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { holesOf, periodsOf, planAt, planLatest } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
+import { Archiver } from './archiver.ts';
 
 const faultsIn = async (place: MemoryPlace) =>
   verifyArchive(await archiveIn(place), new Transcript());
@@ -56,17 +58,18 @@ test('an archive gets the entries that have left memory', async () => {
 });
 
 test('a place that is down does not hold the log back, and the gap is named', async () => {
-  const node = await LoneNode.boot({}, { snapshotLogEntries: 10, trailingEntries: 1 });
+  const node = await LoneNode.boot({}, { snapshotLogEntries: 10, trailingEntries: 10 });
   const [target, place] = [await LoneNode.boot(), new MemoryPlace()];
-  const { follower, progress, stop, untilStored } = await node.follow(place, { bufferBytes: 100 });
+  // Only one large write fills the buffer. Many small ones could outrun the reader, and add a gap.
+  const bufferBytes = 10_000;
+  const { follower, progress, stop, untilStored } = await node.follow(place, { bufferBytes });
   place.isDown = true;
-  const writeUntil = (isReached: () => boolean) =>
-    until(async () => (await node.run('INCR count')) !== null && isReached());
-  await writeUntil(() => progress.lines.some((line) => /the buffer is full/.test(line)));
+  await node.run(['SET', 'large', randomBytes(2 * bufferBytes)]);
+  await progress.untilSaid(/the buffer is full/);
   const { raft } = node.members[0]!.daemon.node.state.groups[0]!;
   // The moment lies well inside the gap, so that it shares its time with neither end.
   const passEntries = (index = raft.commitIndex + 20) =>
-    writeUntil(() => raft.log.baseIndex > index);
+    until(async () => (await node.run('INCR count')) !== null && raft.log.baseIndex > index);
   await passEntries();
   const lost = await momentOf(node);
   await passEntries();
@@ -81,6 +84,29 @@ test('a place that is down does not hold the log back, and the gap is named', as
   expect(() => planAt(archive, lost, null)).toThrow(/cannot be restored; gap: entries \d+ to \d+/);
   await target.restore(planLatest(archive));
   expect(await target.run('GET count')).toBe(await node.run('GET count'));
+});
+
+test('a buffer that fills while no stream is open is reported, once', async () => {
+  const [node, place] = [await LoneNode.boot({}, { trailingEntries: 0 }), new MemoryPlace()];
+  await (await node.follow(place)).stop();
+  await node.run('INCR count');
+  await node.compact();
+  // The node refuses the stream. The file that ends the log before the gap then fills the buffer.
+  const options = { intervalMs: 20, snapshotEveryMs: 1e9, keepMs: 1e9, bufferBytes: 1 };
+  const [progress, abort] = [new Transcript(), new AbortController()];
+  const archiver = await Archiver.open(place, await node.source(), options, progress);
+  place.isDown = true;
+  const running = archiver.run(abort.signal);
+  onTestFinished(() => {
+    place.isDown = false;
+    abort.abort();
+    return running;
+  });
+  await progress.untilSaid(/the buffer is full/);
+  const { failures } = archiver.counts;
+  await until(() => archiver.counts.failures > failures + 1);
+  expect(progress.lines.filter((line) => /the buffer is full/.test(line))).toHaveLength(1);
+  expect(archiver.counts.gaps).toBe(1);
 });
 
 test('pruning keeps what the last moments need, and the backups of `create`', async () => {

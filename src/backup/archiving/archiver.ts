@@ -57,6 +57,7 @@ export class Archiver {
   /** What the archiver has last said of the cluster. */
   #said = COMPLETE;
   #hasCheckedBase = false;
+  #wasFull = false;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
     const restorable = start.restorable ?? Date.now();
@@ -188,15 +189,21 @@ export class Archiver {
     return this.#isComplete || this.#source.sparedApi !== null;
   }
 
-  get #isFull(): boolean {
-    return this.writer.bufferedBytes >= this.#options.bufferBytes;
+  /** Returns whether the buffer is full, and says so once each time that it has filled. */
+  #noteFullBuffer(): boolean {
+    const { bufferedBytes } = this.writer;
+    const isFull = bufferedBytes >= this.#options.bufferBytes;
+    if (isFull && !this.#wasFull)
+      this.#progress.say(`the buffer is full with ${sizeText(bufferedBytes)}`);
+    this.#wasFull = isFull;
+    return isFull;
   }
 
   /** With a full buffer it hangs up. The nodes keep their log for a while, but not for us. */
   async #read(tail: GroupTail): Promise<void> {
     const { signal } = this.#stopping;
     await this.#pause(LOOK_EVERY_MS);
-    if (this.#isFull) return;
+    if (this.#noteFullBuffer()) return;
     const stream = await this.#source.log(tail.received, signal).catch(expecting('BACKUP_GAP'));
     if (stream instanceof BackupError) return await this.#skip(tail);
     for await (const chunk of chunksOf(this.#restarts.confirmed(stream))) {
@@ -208,9 +215,7 @@ export class Archiver {
         );
       }
       tail.settle();
-      if (!this.#isFull) continue;
-      this.#progress.say(`the buffer is full with ${sizeText(this.writer.bufferedBytes)}`);
-      return;
+      if (this.#noteFullBuffer()) return;
     }
   }
 

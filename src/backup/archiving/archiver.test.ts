@@ -109,6 +109,34 @@ test('a buffer that fills while no stream is open is reported, once', async () =
   expect(archiver.counts.gaps).toBe(1);
 });
 
+test('each outage that fills the buffer is reported once, and so is its end', async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  const bufferBytes = 10_000;
+  const { follower, progress, stop } = await node.follow(place, { bufferBytes });
+  for (const outage of [1, 2]) {
+    place.isDown = true;
+    // Each of these values fills the buffer only until it is compressed.
+    for (let count = 0; count < 5; count++) {
+      const before = follower.writer.bufferedBytes;
+      await node.run(['SET', 'large', 'x'.repeat(2 * bufferBytes)]);
+      await until(() => {
+        const { bufferedBytes } = follower.writer;
+        return bufferedBytes > before && bufferedBytes < bufferBytes;
+      });
+    }
+    await node.run(['SET', 'large', randomBytes(2 * bufferBytes)]);
+    await until(() => follower.writer.bufferedBytes >= bufferBytes);
+    await progress.untilSaid(/the buffer is full/, outage);
+    place.isDown = false;
+    await progress.untilSaid(/the buffer has space again/, outage);
+  }
+  await stop();
+  const said = progress.lines.flatMap(
+    (line) => /^the buffer (is full|has space)/.exec(line)?.[1] ?? [],
+  );
+  expect(said).toEqual(['is full', 'has space', 'is full', 'has space']);
+});
+
 test('pruning keeps what the last moments need, and the backups of `create`', async () => {
   const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
   await node.backUp(place);

@@ -57,7 +57,8 @@ export class Archiver {
   /** What the archiver has last said of the cluster. */
   #said = COMPLETE;
   #hasCheckedBase = false;
-  #wasFull = false;
+  /** Only storing clears it, because a file that is being compressed fills the buffer for a moment. */
+  #hasSaidFull = false;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
     const restorable = start.restorable ?? Date.now();
@@ -189,14 +190,17 @@ export class Archiver {
     return this.#isComplete || this.#source.sparedApi !== null;
   }
 
-  /** Returns whether the buffer is full, and says so once each time that it has filled. */
+  get #isFull(): boolean {
+    return this.writer.bufferedBytes >= this.#options.bufferBytes;
+  }
+
+  /** Returns whether the buffer is full, and says so unless it has already. */
   #noteFullBuffer(): boolean {
-    const { bufferedBytes } = this.writer;
-    const isFull = bufferedBytes >= this.#options.bufferBytes;
-    if (isFull && !this.#wasFull)
-      this.#progress.say(`the buffer is full with ${sizeText(bufferedBytes)}`);
-    this.#wasFull = isFull;
-    return isFull;
+    if (!this.#isFull) return false;
+    if (!this.#hasSaidFull)
+      this.#progress.say(`the buffer is full with ${sizeText(this.writer.bufferedBytes)}`);
+    this.#hasSaidFull = true;
+    return true;
   }
 
   /** With a full buffer it hangs up. The nodes keep their log for a while, but not for us. */
@@ -267,6 +271,9 @@ export class Archiver {
     }
     await writer.store(performance.now());
     void this.ageMs;
+    if (!this.#hasSaidFull || this.#isFull) return;
+    this.#hasSaidFull = false;
+    this.#progress.say('the buffer has space again');
   }
 
   async #keepUp(): Promise<void> {

@@ -8,7 +8,7 @@
  */
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 7;
+export const FEATURE_LEVEL_MAX = 8;
 
 const FIRST_LEVELS = {
   /** Session ids do not repeat in a recreated cluster. */
@@ -176,6 +176,19 @@ const FIRST_LEVELS = {
   redelivery: 7,
   /** A cluster can form with a home group. */
   homeGroup: 7,
+
+  /** Redelivery needs no setting, and an element that returns keeps its key's expiry. */
+  defaultRedelivery: 8,
+  /** At a full quota, a job stays in its queue if its worker could not record it. */
+  popsNeedRoom: 8,
+  /** WATCH sees a key that was created and deleted again. */
+  watchedAbsence: 8,
+  /** The peers of a secured cluster prove a secret. */
+  peerSecret: 8,
+  /** etcd's `auth enable` secures every protocol, and no command removes the last admin. */
+  securedEntrances: 8,
+  /** Scripts count subscribers, and may do more work. */
+  fullerScripts: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -8,7 +8,9 @@ import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
 import { start, TIMEOUT_MS } from '../backup/testing/standby-stage.ts';
 import { kv } from '../cli/testing/file-commands.ts';
 import { featureLevelOf } from '../client/feature-level.ts';
+import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { encodeCommands } from '../core/protocol/resp/client.ts';
+import { raiseText } from '../transfer/later-data.ts';
 import { demandFit } from './redis/fit.ts';
 import { RedisOrigin } from './redis/origin.ts';
 import { parseRedisUrl } from './redis/url.ts';
@@ -51,7 +53,7 @@ test('a standby that meets such data later names the level', async () => {
   const { source, follow, ended } = await start(1, await LoneNode.boot({ featureLevel: 6 }));
   await follow();
   await source.run('JSON.SET j $ 1');
-  await expect(ended()).rejects.toThrow(RAISE);
+  await expect(ended()).rejects.toThrow(raiseText(FEATURE_LEVEL_MAX));
 });
 
 test.each([

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SINCE } from '../../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../../src/core/capabilities.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { HOME_GROUP } from '../../../src/core/types.ts';
@@ -176,6 +176,6 @@ test.each([
   expect(cluster.operator().ask('MEMBER ADD 5 node:5')[0]).not.toMatch(/^-/);
   scenario.pass(3000);
   expect(hasLog()).toBe(false);
-  level = SINCE.homeGroup;
+  level = FEATURE_LEVEL_MAX;
   scenario.until(hasLog);
 });

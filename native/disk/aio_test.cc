@@ -2,6 +2,7 @@
 // wraps `syscall`, so that a test can refuse a request, or spoil it and get the kernel's result.
 #include <linux/aio_abi.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 
 #include <atomic>
 #include <cerrno>
@@ -34,6 +35,19 @@ struct Faults {
   int submissions = 0;
 };
 
+// The buffered path, which the workers take.
+struct Plain {
+  std::atomic<int> write_error{0};
+  std::atomic<int> sync_error{0};
+  std::atomic<int> syncs{0};
+};
+
+int fail_with(int error) {
+  errno = error;
+  return -1;
+}
+
+Plain plain;                              // NOLINT
 Faults faults;                            // NOLINT: the wrappers need a global
 std::atomic<bool> is_pwrite_slow{false};  // NOLINT
 
@@ -44,16 +58,15 @@ std::atomic<bool> is_pwrite_slow{false};  // NOLINT
 extern "C" {
 long __real_syscall(long, ...);
 ssize_t __real_pwrite(int, const void*, size_t, off_t);
+ssize_t __real_pwritev(int, const iovec*, int, off_t);
+int __real_fdatasync(int);
 
 long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f) {
   if (number == SYS_io_submit) faults.submissions++;
   const int error = number == SYS_io_setup    ? faults.setup_error
                     : number == SYS_io_submit ? faults.submit_error
                                               : 0;
-  if (error != 0) {
-    errno = error;
-    return -1;
-  }
+  if (error != 0) return fail_with(error);
   if (number == SYS_io_submit && faults.spoil != nullptr) {
     faults.spoil(**reinterpret_cast<iocb**>(c));
   }
@@ -64,6 +77,16 @@ ssize_t __wrap_pwrite(int fd, const void* data, size_t size, off_t offset) {
   if (is_pwrite_slow.load()) std::this_thread::sleep_for(std::chrono::milliseconds(11));
   return __real_pwrite(fd, data, size, offset);
 }
+
+ssize_t __wrap_pwritev(int fd, const iovec* parts, int count, off_t offset) {
+  if (plain.write_error != 0) return fail_with(plain.write_error);
+  return __real_pwritev(fd, parts, count, offset);
+}
+
+int __wrap_fdatasync(int fd) {
+  plain.syncs++;
+  return plain.sync_error != 0 ? fail_with(plain.sync_error) : __real_fdatasync(fd);
+}
 }
 // NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)
 
@@ -73,6 +96,7 @@ namespace {
 struct Ground {
   explicit Ground(Faults initial = {}) : user(scratch.path()) {
     faults = initial;
+    plain.write_error = plain.sync_error = 0;
     user.disk().start_aio();
     CHECK_EQUAL(user.run(create("a", 16 * kBlock))->outcome.error, 0);
     CHECK_EQUAL(user.run(on_file(Kind::kSync, "a"))->outcome.error, 0);
@@ -102,6 +126,11 @@ struct Ground {
   bool reach_submission() {
     const int before = faults.submissions;
     return flush_until([&] { return faults.submissions > before; });
+  }
+  // The kernel ends a write from an unmapped buffer with EFAULT.
+  bool reach_error() {
+    faults.spoil = [](iocb& request) { request.aio_buf = kBlock; };
+    return flush_until([&] { return user.disk().aio_error() != 0; });
   }
 
   Bytes content() {
@@ -192,19 +221,44 @@ TEST("a worker repeats a write that was short or invalid") {
   }
 }
 
-TEST("a write that fails in the kernel is a failed sync, and no way tries another") {
+TEST("after an error of AIO, a worker writes and syncs all bytes again, and AIO gets no more") {
   Ground ground;
-  faults.spoil = [](iocb& request) { request.aio_buf = kBlock; };
-  CHECK(ground.reach_aio());
-  CHECK_EQUAL(ground.last->outcome.error, EFAULT);
+  const int syncs = plain.syncs;
+  CHECK(ground.reach_error());
+  CHECK_EQUAL(ground.last->outcome.error, 0);
+  CHECK(ground.last->way == Way::kWorker);
+  CHECK_EQUAL(plain.syncs - syncs, 1);
+  CHECK_EQUAL(ground.user.disk().aio_error(), EFAULT);
+  const int submissions = faults.submissions;
+  for (int count = 0; count < 100; count++) CHECK_EQUAL(ground.flush()->outcome.error, 0);
+  CHECK_EQUAL(faults.submissions, submissions);
+}
+
+TEST("no sync follows an error of AIO if the plain write fails too") {
+  Ground ground;
+  const int syncs = plain.syncs;
+  plain.write_error = EIO;
+  CHECK(ground.reach_error());
+  CHECK_EQUAL(ground.last->outcome.error, EIO);
+  CHECK_EQUAL(plain.syncs - syncs, 0);
+}
+
+TEST("if the sync after an error of AIO fails, no way tries another") {
+  Ground ground;
+  const int syncs = plain.syncs;
+  plain.sync_error = EIO;
+  CHECK(ground.reach_error());
+  CHECK_EQUAL(ground.last->outcome.error, EIO);
   CHECK(ground.last->outcome.call == Call::kSync);
   CHECK(ground.last->sync_seconds < 0);
+  plain.sync_error = 0;
   faults = {};
   CHECK(ground.flush()->outcome.call == Call::kSyncBefore);
   Operation own = write("a", kBlock, ground.bytes, true);
   CHECK(ground.user.disk().write_now(own));
   CHECK(own.outcome.call == Call::kSyncBefore);
   CHECK_EQUAL(faults.submissions, 0);
+  CHECK_EQUAL(plain.syncs - syncs, 1);
 }
 
 TEST("after a slow flush, AIO gets none until the workers have made quick ones") {

@@ -24,6 +24,11 @@ bool is_log_flush(const Operation& operation) {
          operation.part_bytes() % kBlockBytes == 0;
 }
 
+// Whether a write that AIO has ended with this error is the last one that it gets (rule 6).
+bool ends_aio(int error) {
+  return error == EOPNOTSUPP || (!is_declined(error) && !is_lack_of_space(error));
+}
+
 // The files on which an operation must wait for earlier ones.
 std::vector<const std::string*> names_of(const Operation& operation) {
   switch (operation.kind) {
@@ -127,15 +132,13 @@ bool Disk::take_aio_result(double ended_by) {
   std::int64_t result = 0;
   if (!aio_.take_result(result)) return false;
   const auto [operation, handle, begun] = std::exchange(in_kernel_, {});
-  if (result == -EOPNOTSUPP) aio_error_ = EOPNOTSUPP;
+  if (result < 0 && ends_aio(static_cast<int>(-result))) aio_error_ = static_cast<int>(-result);
   if (!performer_.end_direct(*operation, handle, result)) {
     give_to_worker(operation);
     return false;
   }
   operation->way = Way::kAio;
-  if (!operation->outcome.failed()) {
-    operation->sync_seconds = std::max(0.0, std::min(ended_by, now_seconds()) - begun);
-  }
+  operation->sync_seconds = std::max(0.0, std::min(ended_by, now_seconds()) - begun);
   const std::lock_guard lock(mutex_);
   return finish(std::move(waiting_.extract(operation).mapped()));
 }

@@ -11,7 +11,9 @@
 // 4. A worker calls `wake` when the completion queue becomes non-empty: once per batch.
 // 5. An idle worker refreshes the free space at least once a second.
 // 6. A direct write (performer.h) that may run at once goes to Linux AIO, which saves a wake-up.
-//    A worker makes the write again if the kernel declines it, or writes only a part.
+//    A worker makes the write again if the kernel declines it, writes only a part, or fails.
+//    After a failure the workers make all writes, so a disk that is really failing meets rule 3 of
+//    performer.h.
 // 7. io_submit can still wait for a file system's journal, and a slow disk makes that likely. So
 //    after a slow flush the workers make the next ones, until they have all been quick. They also
 //    make the first flush after a pause, in which the disk may have stalled or been frozen.

@@ -46,6 +46,12 @@ void AlignedBuffer::release() {
   size_ = 0;
 }
 
+bool is_declined(int error) {
+  return error == EAGAIN || error == EINTR || error == EINVAL || error == EOPNOTSUPP;
+}
+
+bool is_lack_of_space(int error) { return error == ENOSPC || error == EDQUOT; }
+
 double now_seconds() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
   return std::chrono::duration<double>(now).count();

@@ -32,6 +32,11 @@ class AlignedBuffer final {
   std::size_t size_ = 0;
 };
 
+// Whether an error says that the kernel has not begun a direct write with RWF_NOWAIT.
+bool is_declined(int error);
+
+bool is_lack_of_space(int error);
+
 // The monotonic clock.
 double now_seconds();
 

@@ -172,13 +172,9 @@ bool Performer::write_directly(Operation& operation, Handle& handle, AlignedBuff
     if (done == 0) has_direct_.store(false, std::memory_order_relaxed);
     return false;
   }
-  outcome = direct_failed(error);
+  // Lack of space is detected before anything is written, so it is not a failed sync.
+  outcome = is_lack_of_space(error) ? Outcome{error, Call::kWrite} : sync_failed(error);
   return true;
-}
-
-// Lack of space is detected before anything is written, so it is not a failed sync.
-Outcome Performer::direct_failed(int error) {
-  return error == ENOSPC || error == EDQUOT ? Outcome{error, Call::kWrite} : sync_failed(error);
 }
 
 Handle* Performer::begin_direct(const Operation& operation, AlignedBuffer& staging) {
@@ -193,17 +189,12 @@ Handle* Performer::begin_direct(const Operation& operation, AlignedBuffer& stagi
 }
 
 bool Performer::end_direct(Operation& operation, Handle* handle, std::int64_t result) {
+  // Rule 4: a dirty handle sends the next durable write down the buffered path.
+  if (result < 0 && !is_declined(static_cast<int>(-result))) handle->is_clean = false;
   files_.give_back(handle);
-  if (result == static_cast<std::int64_t>(operation.part_bytes())) {
-    direct_writes_.fetch_add(1, std::memory_order_relaxed);
-    return true;
-  }
-  if (result >= 0) return false;
-  const auto error = static_cast<int>(-result);
-  operation.would_have_waited = error == EAGAIN;
-  // These say that the write was declined, and not that the disk has failed.
-  if (error == EAGAIN || error == EINTR || error == EINVAL || error == EOPNOTSUPP) return false;
-  operation.outcome = direct_failed(error);
+  operation.would_have_waited = result == -EAGAIN;
+  if (result != static_cast<std::int64_t>(operation.part_bytes())) return false;
+  direct_writes_.fetch_add(1, std::memory_order_relaxed);
   return true;
 }
 

@@ -10,6 +10,11 @@
 // 2. If the file system rejects O_DIRECT (EINVAL), all later writes take the second path.
 // 3. A failed sync is never retried, on either path: the page cache may have dropped the data.
 //    After it, every operation that promises durability fails at once with EIO, on any file.
+// 4. An error of the caller's own direct write does not show that the disk has failed: Linux 4.13
+//    to 5.4 answers RWF_NOWAIT with EIO on LVM and md. But it may be a failed sync, so no later
+//    sync may vouch for that write. The second path writes all its bytes again, and decides. The
+//    handle was clean, so nothing else in the file can be lost. That path has another descriptor,
+//    to which the kernel reports a failed writeback even if the direct one has already seen it.
 #pragma once
 
 #include <atomic>
@@ -35,8 +40,8 @@ class Performer final {
   // For a direct write that the caller makes itself: copies its bytes to `staging`, and takes its
   // handle. It never waits for the disk. Null: the write needs `perform`.
   Handle* begin_direct(const Operation& operation, AlignedBuffer& staging);
-  // Gives the handle back. `result` is the written bytes, or minus the errno. False: nothing has
-  // failed, but the write is not done and needs `perform`.
+  // Gives the handle back. `result` is the written bytes, or minus the errno. False: the write
+  // is not done, and needs `perform`.
   bool end_direct(Operation& operation, Handle* handle, std::int64_t result);
 
   // Durable writes that bypassed the page cache since the start.
@@ -52,7 +57,6 @@ class Performer final {
   // False: a direct write is not possible, and the caller must write all the bytes.
   bool write_directly(Operation& operation, Handle& handle, AlignedBuffer& staging,
                       Outcome& outcome);
-  Outcome direct_failed(int error);
   bool open_directly(Handle& handle);
   Outcome read(Operation& operation, AlignedBuffer& staging);
   // False: a direct read is not possible.

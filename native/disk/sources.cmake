@@ -9,6 +9,7 @@ apex_test(disk aio)
 if(APEX_TESTS)
   target_link_options(disk_faults_test PRIVATE -Wl,--wrap=pwrite -Wl,--wrap=pwritev
                       -Wl,--wrap=pread -Wl,--wrap=fdatasync -Wl,--wrap=fstatvfs)
-  target_link_options(disk_aio_test PRIVATE -Wl,--wrap=syscall -Wl,--wrap=pwrite)
+  target_link_options(disk_aio_test PRIVATE -Wl,--wrap=syscall -Wl,--wrap=pwrite
+                      -Wl,--wrap=pwritev -Wl,--wrap=fdatasync)
 endif()
 apex_fuzz(disk operations)

@@ -88,6 +88,11 @@ export class Sites {
     site.savedRecord = null;
   }
 
+  /** The operator starts an empty founder with its first command line, which has no `--join`. */
+  forgetJoin(id: NodeId): void {
+    this.#sites.get(id)!.isJoining = false;
+  }
+
   /** The saved roster is a file in the node's directory, so a copy of the disk includes it. */
   copy(id: NodeId): SavedMembers {
     const { saved, savedRecord } = this.#sites.get(id)!;

@@ -107,6 +107,8 @@ export interface NodeConfig extends RaftTuning {
   readonly reclaimMs: number;
   readonly reclaimRecords: number;
   readonly announceMs: number;
+  /** An empty node waits this long for calls of old peers before it forms a cluster. */
+  readonly formationWaitMs: number;
   /** A node tells its peers this often how far its log is synced (repair/set-back.ts). 0: never. */
   readonly positionsMs: number;
   /** A leader compares state hashes with its members this often. */
@@ -212,6 +214,7 @@ export const NODE_DEFAULTS = {
   reclaimMs: 10,
   reclaimRecords: 64,
   announceMs: 200,
+  formationWaitMs: 0,
   positionsMs: 200,
   hashMs: 1000,
   probePeriodMs: 1000,

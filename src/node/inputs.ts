@@ -31,7 +31,7 @@ import {
   peerFrameToStore,
   readPeerFrame,
 } from '../core/protocol/peer-frame.ts';
-import { readMessage } from '../core/raft/codec.ts';
+import { MESSAGE_TYPE, readMessage } from '../core/raft/codec.ts';
 import type { Append, Message } from '../core/raft/message.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { GROUPS_MAX } from '../core/settings.ts';
@@ -48,6 +48,7 @@ import { receiveAskForCommits } from './feeds/released-peers.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
+import { noteCaller, type Sign } from './membership/callers.ts';
 import { stepGossip } from './membership/gossip.ts';
 import { noteLink, receiveMembers } from './membership/messages.ts';
 import { noteRefusedPeer, refusesPeer } from './membership/removed-peers.ts';
@@ -154,6 +155,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'peer-gone':
       peerGone(node, event.peer);
       break;
+    case 'peer-called':
+      noteCaller(node, event.peer, 'silent');
+      break;
     case 'peer-refused':
       noteRefusedPeer(node, event.peer);
       break;
@@ -217,6 +221,10 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
     return;
   }
   noteCluster(node, from.id, cluster as ClusterId);
+  if (cluster !== node.cluster && !node.roster.ids.includes(from.id)) {
+    noteCaller(node, from.id, signOf(node));
+    requestHousekeeping(node);
+  }
   node.levels.note(from, peerFrameLevel(view));
   if (from.store === NO_ID) node.counters.badFrames++;
   else if (node.phase === 'repairing') {
@@ -234,6 +242,17 @@ function noteCluster(node: NodeState, from: NodeId, cluster: ClusterId): void {
   if (node.cluster === null || !node.roster.ids.includes(from)) return;
   if (cluster === node.cluster || cluster === NO_ID) node.foreign.delete(from);
   else node.foreign.set(from, cluster);
+}
+
+/** What a frame that is not of this node's cluster shows about its sender. */
+function signOf(node: NodeState): Sign {
+  const view = { ...node.frame };
+  if (peerFrameCluster(view) === NO_ID) return 'empty';
+  if ([NO_ID, node.self!.store].includes(peerFrameToStore(view))) return 'foreign';
+  while (nextMessage(view)) {
+    if (view.channel === CHANNEL.RAFT && view.type === MESSAGE_TYPE.append) return 'old-leader';
+  }
+  return 'old-peer';
 }
 
 /** A node with a damaged log handles only repair messages, and learns addresses. */

@@ -82,6 +82,8 @@ export type NetEvent =
   | { readonly kind: 'peer-link'; readonly peer: NodeId; readonly up: boolean }
   /** The peer's connections have ended, and a new one has failed. It may be alive all the same. */
   | { readonly kind: 'peer-gone'; readonly peer: NodeId }
+  /** A node without a link from this one has connected. NOBODY: it needs TLS, which this one lacks. */
+  | { readonly kind: 'peer-called'; readonly peer: NodeId }
   /** The net has refused a connection of this node, because the node was removed. */
   | { readonly kind: 'peer-refused'; readonly peer: NodeId }
   | { readonly kind: 'gossip'; readonly bytes: Uint8Array };

@@ -17,7 +17,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
-import type { NodeId } from '../base/units.ts';
+import { NOBODY, type NodeId } from '../base/units.ts';
 import type { DiskOperation } from '../core/disk.ts';
 import { luaEngine } from '../lua/index.ts';
 import { failNode } from '../node/common.ts';
@@ -77,11 +77,12 @@ import type { DaemonNet } from './net/contract.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
+import { isPeerHandshake } from './peers/tls-call.ts';
 import { openProcessFacts } from './process-facts.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
-import type { NodeTls } from './tls/node-tls.ts';
+import { type NodeTls, TLS_FIRST_BYTE } from './tls/node-tls.ts';
 import { TurnLoop } from './turn-loop.ts';
 import { OUTCOME_TEXTS, WarmUp } from './warm-up/warm-up.ts';
 
@@ -444,6 +445,11 @@ export class Daemon {
 
   #accept(event: NetEvent): void {
     if (event.kind === 'peer-link') this.#reportLink(event.peer, event.up);
+    // The test of the first byte spares every other request a call.
+    else if (event.kind === 'received' && event.bytes[0] === TLS_FIRST_BYTE) {
+      const isPeer = this.tls === null && isPeerHandshake(event.bytes);
+      if (isPeer) this.#loop.accept({ kind: 'peer-called', peer: NOBODY });
+    }
     this.#loop.accept(event);
   }
 

@@ -71,8 +71,8 @@ export const MEMBERSHIP = {
   ),
   FORMATION_REFUSED: notApplied(
     EXIT.ERROR,
-    'A listed peer already has data, so this empty node does not form a new cluster with it.',
-    'Wait: if the other nodes have a quorum, their leader adds this node in place of the one that lost its data. To form a new cluster, start every node on an empty directory.',
+    'A listed peer already has data, or an unlisted node has called, so this empty node does not form a new cluster.',
+    'Wait: if the other nodes have a quorum, their leader adds this node in place of the one that lost its data. If the message names a caller, start this node with `--join` and the flags for TLS of the members. To form a new cluster, stop the old nodes, and start every node on an empty directory.',
   ),
   STORES_MISSING: notApplied(
     EXIT.UNAVAILABLE,

@@ -1,4 +1,5 @@
 /** Daemons that restart with flags which disagree with their directories, and what the tools say. */
+import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EXIT } from '../../base/exit.ts';
 import { Daemon } from '../../runtime/daemon.ts';
@@ -12,6 +13,7 @@ import {
   usualOptions,
 } from '../../runtime/testing/cluster.ts';
 import { freePort, HOST } from '../../runtime/testing/ports.ts';
+import { PEER_SERVER_NAME } from '../../runtime/tls/node-tls.ts';
 import * as doctor from '../doctor.ts';
 import * as member from '../member.ts';
 import * as status from '../status.ts';
@@ -185,4 +187,57 @@ test('--learner on a voter is reported, and the advised command ends the warning
   const advice = /`kv (.*)`/.exec(await pageOf(two))![1]!.split(' ');
   expect((await kv(...advice, '--nodes', at(one))).exit).toBe(EXIT.OK);
   await until(async () => !(await pageOf(two)).includes('SETTING_IGNORED'));
+});
+
+/** Node 1 forms a cluster alone, and then adds the others. */
+async function grow(ports: readonly number[]): Promise<string | null> {
+  const [first, ...others] = ports as [number, ...number[]];
+  const daemon = good(await start(1, first));
+  await untilReady(first);
+  for (const [n, port] of others.entries()) await start(n + 2, port, '--join', at(first));
+  const added = others.flatMap((port, n) => [`${n + 2}`, at(port)]);
+  expect((await kv('member', 'add', ...added, '--nodes', at(first))).exit).toBe(EXIT.OK);
+  return daemon.node.state.cluster;
+}
+
+async function loseFirst(): Promise<void> {
+  await stop(1);
+  await removeDirectory(`${folder}/apex-1`);
+}
+
+test('an emptied first node returns to its cluster without --join', async () => {
+  const ports = await threePorts();
+  const cluster = await grow(ports);
+  await loseFirst();
+  const daemon = good(await start(1, ports[0]));
+  await untilReady(ports[0]);
+  expect(daemon.node.state.cluster).toBe(cluster);
+});
+
+test('a second cluster serves nothing once its old peers are back', async () => {
+  const ports = await threePorts();
+  const [one, two, three] = ports;
+  await grow(ports);
+  await Promise.all([stop(2), stop(3), loseFirst()]);
+  await start(1, one);
+  await untilReady(one);
+  await Promise.all([start(2, two), start(3, three)]);
+  await untilSays(one, /WRONG_CLUSTER: node [23] calls this node as a member of another cluster/);
+  expect(await pageOf(one)).not.toMatch(/^ready$/m);
+
+  // The message advises this.
+  await loseFirst();
+  await start(1, one, '--join', at(two));
+  await Promise.all(ports.map(untilReady));
+});
+
+test('an empty node without certificates forms no cluster while a peer calls it with TLS', async () => {
+  const [one] = await threePorts();
+  const daemon = good(await start(1, one));
+  const caller = connectTls({ host: HOST, port: one, servername: PEER_SERVER_NAME });
+  caller.on('error', () => {});
+  await untilSays(one, /(FORMATION_REFUSED|WRONG_CLUSTER): .*a node with TLS/);
+  caller.destroy();
+  await until(() => performance.now() > daemon.node.state.formation!.config.formsAt + 500);
+  expect(await pageOf(one)).not.toMatch(/^ready$/m);
 });

@@ -17,6 +17,7 @@ import {
   httpPortOf,
   type ListenerPorts,
 } from '../../runtime/net/listeners.ts';
+import { dialledWithinMs } from '../../runtime/peers/link.ts';
 import type { ServeFlags } from './flags.ts';
 import { asciiHost } from './peer-list.ts';
 
@@ -32,6 +33,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     listed: listedOf(flags),
     listsItself: flags.peers.some(({ id }) => id === flags.id),
     joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
+    formationWaitMs: dialledWithinMs(flags.listen),
     advertised:
       flags.advertise === null ? null : addressText({ host: flags.advertise, port: flags.port }),
     server: `apex-kv/${version}`,

@@ -39,6 +39,7 @@ class Bench {
       ids: ids as NodeId[],
       nonce: ++this.#nonce,
       announceMs: ANNOUNCE_MS,
+      formsAt: 0 as Millis,
       isEmpty: options.isEmpty ?? true,
       spreadPrefixes: '',
     };

@@ -4,6 +4,9 @@
  * An empty node tells its peers that it is empty and which ids are in its list. If every listed
  * peer replies "empty, same list, same spread prefixes", the lowest id forms the cluster. A reply
  * counts only if it echoes this boot's nonce, so delayed replies to an earlier process run are ignored.
+ *
+ * The list may lack members of a cluster that has grown. So the lowest id first gives them time to
+ * call, and a node that they have called does not report "empty".
  */
 import type { Millis, NodeId } from '../../base/units.ts';
 import type { Member } from '../types.ts';
@@ -15,6 +18,8 @@ export interface FormationConfig {
   /** Random, new with every boot. */
   readonly nonce: number;
   readonly announceMs: number;
+  /** The node forms no cluster before this time. */
+  readonly formsAt: Millis;
   /** Whether the store holds nothing yet. */
   readonly isEmpty: boolean;
   /** The flag's value, in its stored form. */
@@ -47,6 +52,8 @@ export interface FormationState {
   ids: readonly NodeId[];
   /** False: the node joins a cluster that exists, and takes no part in forming one. */
   mayForm: boolean;
+  /** An unlisted node that may belong to a cluster has called. */
+  isCalled: boolean;
   isEmpty: boolean;
   isSeeking: boolean;
   /** The latest status of each peer, by id. */
@@ -59,6 +66,7 @@ export type FormationEvent =
   | { readonly kind: 'status'; readonly from: Member; readonly status: Status }
   /** The store has data now. The node never reports "empty" again. */
   | { readonly kind: 'filled' }
+  | { readonly kind: 'callers'; readonly isCalled: boolean }
   /** A cluster exists, and has these ids. Our own is among them. */
   | { readonly kind: 'cluster'; readonly ids: readonly NodeId[] }
   /** Whether the known configurations include our store. */

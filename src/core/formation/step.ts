@@ -19,6 +19,7 @@ export const formation: Core<FormationConfig, FormationState, FormationEvent, Fo
       config,
       ids: [...config.ids].sort((left, right) => left - right),
       mayForm: true,
+      isCalled: false,
       isEmpty: config.isEmpty,
       isSeeking: config.isEmpty,
       heard: new Map(),
@@ -45,6 +46,9 @@ function step(state: FormationState, event: FormationEvent, now: Millis, out: Fo
     case 'filled':
       state.isEmpty = false;
       break;
+    case 'callers':
+      state.isCalled = event.isCalled;
+      break;
     case 'cluster':
       state.mayForm = false;
       state.ids = event.ids;
@@ -59,7 +63,8 @@ function step(state: FormationState, event: FormationEvent, now: Millis, out: Fo
 }
 
 function announce(state: FormationState, now: Millis, out: FormationOut): void {
-  state.nextAnnounce = (now + state.config.announceMs) as Millis;
+  const { announceMs, formsAt } = state.config;
+  state.nextAnnounce = Math.min(now + announceMs, now < formsAt ? formsAt : NEVER) as Millis;
   for (const id of peerIds(state)) out.statuses.push({ to: id, status: ownStatus(state, id) });
   decide(state, now, out);
 }
@@ -67,11 +72,14 @@ function announce(state: FormationState, now: Millis, out: FormationOut): void {
 const peerIds = (state: FormationState): NodeId[] =>
   state.ids.filter((id) => id !== state.config.self.id);
 
+/** Whether the node may be a part of a new cluster. */
+const isNew = (state: FormationState): boolean => state.isEmpty && state.mayForm && !state.isCalled;
+
 function ownStatus(state: FormationState, to: NodeId): Status {
   const echo = state.heard.get(to)?.status.nonce ?? 0;
-  const { isSeeking, mayForm } = state;
+  const { isSeeking } = state;
   const ids = state.ids.slice(0, IDS_MAX);
-  const isEmpty = state.isEmpty && mayForm;
+  const isEmpty = isNew(state);
   const spreadPrefixes = isEmpty ? state.config.spreadPrefixes : '';
   return { nonce: state.config.nonce, echo, isEmpty, isSeeking, ids, spreadPrefixes };
 }
@@ -102,7 +110,7 @@ function reply(state: FormationState, to: NodeId, asked: Status, out: FormationO
 const FRESH_ANNOUNCEMENTS = 4;
 
 function decide(state: FormationState, now: Millis, out: FormationOut): void {
-  if (!state.isEmpty || !state.mayForm || state.ids[0] !== state.config.self.id) return;
+  if (!isNew(state) || now < state.config.formsAt || state.ids[0] !== state.config.self.id) return;
   const members: Member[] = [];
   for (const id of state.ids) {
     if (id === state.config.self.id) {

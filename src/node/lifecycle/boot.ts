@@ -9,7 +9,7 @@
  * states and transitions are in charts/lifecycle.ts.
  */
 
-import { NEVER, ZERO_INDEX } from '../../base/units.ts';
+import { millis, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { isControlEntry } from '../../core/entry.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
@@ -22,6 +22,7 @@ import { wal } from '../../core/wal/step.ts';
 import { advance, findGroup } from '../common.ts';
 import { EntryTraffic } from '../entries/state.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
+import { noteEmptyStart } from '../membership/callers.ts';
 import { startGossip } from '../membership/gossip.ts';
 import { checkOwnMembership } from '../membership/update.ts';
 import { awaitState } from '../placement/drop.ts';
@@ -148,9 +149,11 @@ function serve(node: LifecycleView): void {
     ids: node.roster.ids,
     nonce: node.nonce,
     announceMs: node.config.announceMs,
+    formsAt: millis(node.now + node.config.formationWaitMs),
     isEmpty: hasNoHistory(node),
     spreadPrefixes: node.config.settings.named.spreadPrefixes,
   });
+  if (node.formation.isEmpty) noteEmptyStart(node);
   checkOwnMembership(node);
   const { userWatch, roster } = node;
   userWatch.lacksCatalog = lacksCatalog(node);

@@ -27,6 +27,7 @@ import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { stepIdentity } from '../storage/identity.ts';
+import { suspectedPeers } from './callers.ts';
 import { startGossip } from './gossip.ts';
 import { noteSeekers } from './messages.ts';
 import { addReplacements } from './replacement.ts';
@@ -39,6 +40,10 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
   const state = node.formation!;
   if (state.isEmpty && !hasNoHistory(node)) {
     formation.step(state, { kind: 'filled' }, node.now, out);
+  }
+  if (state.isEmpty) {
+    const isCalled = suspectedPeers(node).length > 0;
+    formation.step(state, { kind: 'callers', isCalled }, node.now, out);
   }
   formation.step(state, event, node.now, out);
   for (const { to, status } of out.statuses) {

@@ -11,6 +11,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
+import { claimant } from './callers.ts';
 import { gossipPeers, stepGossip } from './gossip.ts';
 import type { Standing } from './roster.ts';
 import type { MembershipView } from './view.ts';
@@ -60,6 +61,7 @@ const hasVote = ({ groups, self }: MembershipView): boolean =>
 function standingOf(node: MembershipView): Standing {
   const { roster, config, groups } = node;
   const { record } = roster;
+  if (record === null && claimant(node) !== null) return 'claimed';
   if (record === null) return roster.mayForm || groups.length > 0 ? 'member' : 'joining';
   if (roster.isBuried(node.self!)) return 'removed';
   const line = lineOf(record, config.id);

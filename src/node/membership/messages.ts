@@ -102,6 +102,8 @@ export function receiveMembers(
   const join = isJoin ? readJoin(text) : null;
   if (revised !== null) {
     if (node.cluster === null && lineOf(revised.record, node.config.id) === null) return;
+    // This node is storing the id of a new cluster, so the record is another cluster's.
+    if (node.cluster === null && node.initialMembers.length > 0) return;
     adoptRecord(node, revised);
     noteRevision(node, from.id, revised.revision);
     send(node, from.id, MEMBERS_TYPE.RECEIPT, `${node.roster.revision}`);

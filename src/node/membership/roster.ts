@@ -21,8 +21,11 @@ import {
 import type { Member } from '../../core/types.ts';
 import type { NodeConfig } from '../config.ts';
 
-/** Only a `member` serves clients. A `leaving` node has lost its vote, and drains. */
-export type Standing = 'member' | 'joining' | 'leaving' | 'removed';
+/**
+ * Only a `member` serves clients. A `leaving` node has lost its vote, and drains. Another cluster
+ * calls a `claimed` node as its member (callers.ts).
+ */
+export type Standing = 'member' | 'joining' | 'leaving' | 'removed' | 'claimed';
 
 export interface SavedRoster {
   /** As core/roster/codec.ts writes it. */

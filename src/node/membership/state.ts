@@ -4,6 +4,7 @@ import type { Millis, NodeId } from '../../base/units.ts';
 import type { Presence } from '../../core/placement/codec.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
+import { type Callers, newCallers } from './callers.ts';
 
 export interface MemberWatch {
   /** The store whose catalog was read, and its count of changes then. */
@@ -21,6 +22,7 @@ export interface MemberWatch {
   firstRefusalAt: Millis | null;
   /** This node has caught up with a leader of the catalog at least once since its start. */
   hasCaughtUp: boolean;
+  readonly callers: Callers;
 }
 
 export const newMemberWatch = (): MemberWatch => ({
@@ -33,6 +35,7 @@ export const newMemberWatch = (): MemberWatch => ({
   removedAt: null,
   firstRefusalAt: null,
   hasCaughtUp: false,
+  callers: newCallers(),
 });
 
 /** Another node's last announcement of its presence, in a cluster with several groups. */

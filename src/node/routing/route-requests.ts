@@ -39,6 +39,7 @@ import { mayHoldRequests } from './users.ts';
 import type { RoutingView } from './view.ts';
 
 const REMOVED = 'this node was removed from the cluster';
+const CLAIMED = 'another cluster calls this node as its member; see its log';
 
 export function routeRequests(node: RoutingView): void {
   endStaleStreams(node);
@@ -104,9 +105,10 @@ function routeCommand(
   const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
   if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
-    const detail = node.roster.standing === 'removed' ? REMOVED : null;
+    const { standing } = node.roster;
+    const detail = standing === 'removed' ? REMOVED : standing === 'claimed' ? CLAIMED : null;
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
-    if (detail !== null) node.connections.dismiss(connection);
+    if (standing === 'removed') node.connections.dismiss(connection);
     return;
   }
   if (node.crossings.isOn) {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogIndex, NodeId, StoreId } from '../../base/units.ts';
 import type { Configuration, Member } from '../../core/types.ts';
+import { newMemberWatch } from '../../node/membership/state.ts';
 import type { NodeState } from '../../node/state.ts';
 import { checksOf, explainNoLeader, foreignText, isReady, stateCheck } from './health.ts';
 
@@ -58,6 +59,7 @@ function nodeOf({
       settings: { groupCount: 1 },
     },
     formation: { ids: [1, 2, 3], heard: new Map(words) },
+    memberWatch: newMemberWatch(),
     roster: { standing: 'member', mayForm: true, ids: [1, 2, 3], wishFor: () => null },
     foreign: new Map(),
     placement: { record: null },

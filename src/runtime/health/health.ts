@@ -22,7 +22,7 @@ import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import { checkClock } from './clock-check.ts';
 import { followingReplicas, groupsCheck, groupsVote } from './groups.ts';
-import { isLearnerForGood, standingText } from './membership.ts';
+import { calledText, isLearnerForGood, standingText } from './membership.ts';
 import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 
 /** Committed entries that a ready store may still have to apply. */
@@ -176,6 +176,8 @@ export function explainNoLeader(
   if (node.cluster !== null) return explainElection(node, linksDown, cause);
   if (!node.roster.mayForm)
     return `NO_LEADER: ${cause ?? 'waiting for a leader to take this store'}`;
+  const called = calledText(node);
+  if (called !== null) return called;
   if (unknownTo.length > 0) {
     return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${HOW_TO_JOIN}`;
   }
@@ -214,6 +216,8 @@ export function explainNoLeader(
   // Health pages need no login, so this does not name the prefixes.
   if (others.length > 0)
     return `FORMATION_PREFIXES_DIFFER: --spread-prefixes differs on ${listOf(others)}`;
+  if (node.now < formation.config.formsAt)
+    return 'FORMATION_INCOMPLETE: this node is empty, and listens for old peers first';
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
 }
 

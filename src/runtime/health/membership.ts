@@ -1,7 +1,10 @@
 /** Why a node is not a serving member of its cluster. */
+
+import { NOBODY, type NodeId } from '../../base/units.ts';
 import { includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
+import { claimant, suspectedPeers } from '../../node/membership/callers.ts';
 import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
@@ -9,8 +12,27 @@ import { shellWord } from '../../terminal/quoting.ts';
 export const ADDRESS_REMEDY =
   'Record the address at which the node runs with `kv member move`, or restart it at the recorded one.';
 
+const HOW_TO_RETURN =
+  "`--join MEMBER` and the members' flags for TLS (docs/operate/members.md#replace-a-node)";
+const HOW_TO_SEPARATE = 'stop the callers or remove this node there, and then restart it';
+
+const callersText = (ids: readonly NodeId[]): string =>
+  ids.map((id) => (id === NOBODY ? 'a node with TLS' : `node ${id}`)).join(', ');
+
+/** Why an empty node forms no cluster although its list may allow it. Null: nobody else has called. */
+export function calledText(node: NodeState): string | null {
+  const callers = suspectedPeers(node);
+  if (callers.length === 0) return null;
+  return (
+    `FORMATION_REFUSED: this node is empty and was called by ${callersText(callers)}, which ` +
+    `--peers does not list, so it forms no second cluster. To return it to their cluster, start it ` +
+    `with ${HOW_TO_RETURN}. To form a new one, ${HOW_TO_SEPARATE}`
+  );
+}
+
 /** Null: it is a member. */
-export function standingText({ roster, config }: NodeState): string | null {
+export function standingText(node: NodeState): string | null {
+  const { roster, config } = node;
   const { id } = config;
   switch (roster.standing) {
     case 'member':
@@ -20,6 +42,14 @@ export function standingText({ roster, config }: NodeState): string | null {
       const add = `kv member add ${id} ${shellWord(`${roster.addressOf(id)}`)} --to MEMBER`;
       return `NOT_A_MEMBER: node ${id} waits until it is added, with \`${add}\`. MEMBER is the address of any member`;
     }
+    case 'claimed':
+      return (
+        `WRONG_CLUSTER: ${callersText([claimant(node) ?? NOBODY])} calls this node as a member of ` +
+        'another cluster, so it serves nothing. If it has lost its directory, it has formed a second ' +
+        `cluster by mistake: stop it, move apex-${id} aside, and start it with ${HOW_TO_RETURN}. ` +
+        'The moved directory has the writes that it took meanwhile. ' +
+        `To keep this cluster instead, ${HOW_TO_SEPARATE}`
+      );
     case 'leaving':
       return `NOT_A_MEMBER: node ${id} is being removed from the cluster, and takes no requests`;
     case 'removed':

@@ -99,7 +99,7 @@ export class RosterHost {
     const standing = roster.standing;
     this.#standing = standing;
     const line = { component: 'node', event: 'member.standing', standing } as const;
-    log[standing === 'removed' ? 'warn' : 'info'](
+    log[standing === 'removed' || standing === 'claimed' ? 'warn' : 'info'](
       line,
       standingText(node) ?? 'this node is a member',
     );

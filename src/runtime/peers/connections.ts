@@ -140,6 +140,9 @@ export class PeerLinks {
       socket.end();
       return REFUSED;
     }
+    if (!socket.isExpress && this.find(node) === undefined) {
+      this.#deliver({ kind: 'peer-called', peer: node });
+    }
     this.#uncalledSince = null;
     const stream = this.#streams.adopt(socket, node, this.#newGossipKey(socket, node));
     this.#firstContact.update(performance.now());

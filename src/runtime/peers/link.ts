@@ -22,6 +22,7 @@
  * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
  */
 import type { Failure } from '../../base/errors.ts';
+import { isLoopback } from '../../client/address.ts';
 import { isExpressFrame, PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Handshake } from '../tls/node-tls.ts';
@@ -35,10 +36,14 @@ const UPGRADE_AGAIN_MS = 3000;
 const SILENCE_MS_MAX = 4000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 1000;
+/** A refused dial on loopback costs next to nothing, and an empty node there waits less for it. */
+const LOOPBACK_BACKOFF_MS_MAX = 100;
+/** The time for a dial to arrive, from a busy peer or over a long distance. */
+const DIAL_MARGIN_MS = 300;
 /** A node that has just started may be heard after two failed dials: the last one, and one in flight. */
 const UNREACHABLE_AFTER_DIALS = 3;
-/** A node that stays silent through this many failed dials no longer counts as running. */
-const GONE_AFTER_DIALS = 6;
+/** A node that stays silent through failed dials for about this long no longer counts as running. */
+const GONE_AFTER_MS = 6000;
 
 /** One attempt to reach the other node, and the connection if it succeeds. */
 export interface LinkSocket {
@@ -268,13 +273,19 @@ export class PeerLink {
     }
   }
 
+  /** A peer that has refused this node is there, and each further attempt may cost a handshake. */
+  #backoffMsMax(): number {
+    const isCheap = this.refusal === null && isLoopback(this.endpoint.host);
+    return isCheap ? LOOPBACK_BACKOFF_MS_MAX : BACKOFF_MS_MAX;
+  }
+
   #lost(): void {
     const isUnanswered = this.answer === null;
     this.#dropUpgrade();
     this.express.close();
     this.#current = null;
     this.#unansweredSince = null;
-    if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)
+    if (!this.isUp && ++this.#failuresSinceHeard * this.#backoffMsMax() >= GONE_AFTER_MS)
       this.#failuresWhileRunning = 0;
     this.isUp = false;
     this.answer = null;
@@ -288,15 +299,23 @@ export class PeerLink {
     this.#isReportedUp = false;
     if (this.#isClosed) return;
     if (!isUnanswered && performance.now() - this.#upSince >= BACKOFF_MS_MAX) this.dial();
-    else this.#redial = setTimeout(() => this.dial(), backoffMs(this.#failures++));
+    else
+      this.#redial = setTimeout(
+        () => this.dial(),
+        backoffMs(this.#failures++, this.#backoffMsMax()),
+      );
     if (!isUnanswered || !this.#wasAnswered || this.refusal !== null || this.seemsGone) return;
     this.seemsGone = true;
     this.#options.vanished();
   }
 }
 
+/** How long after a node's start its running peers have dialled it, if it listens on `host`. */
+export const dialledWithinMs = (host: string): number =>
+  (isLoopback(host) ? LOOPBACK_BACKOFF_MS_MAX : BACKOFF_MS_MAX) + DIAL_MARGIN_MS;
+
 /** Doubles up to the bound; between half of it and all of it, so that nodes do not dial in step. */
-function backoffMs(failures: number): number {
-  const span = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(failures, 16));
+function backoffMs(failures: number, msMax: number): number {
+  const span = Math.min(msMax, BACKOFF_MS_MIN * 2 ** Math.min(failures, 16));
   return span * (0.5 + Math.random() / 2);
 }

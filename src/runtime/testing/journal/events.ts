@@ -28,6 +28,7 @@ const KINDS = [
   'etcd-file-failed',
   'peer-refused',
   'unacknowledged',
+  'peer-called',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -61,6 +62,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       writer.u32(event.peer).u8(Number(event.up));
       break;
     case 'peer-gone':
+    case 'peer-called':
     case 'peer-refused':
       writer.u32(event.peer);
       break;
@@ -115,6 +117,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
     case 'peer-link':
       return { kind, peer: reader.u32() as NodeId, up: reader.u8() === 1 };
     case 'peer-gone':
+    case 'peer-called':
     case 'peer-refused':
       return { kind, peer: reader.u32() as NodeId };
     case 'disk':

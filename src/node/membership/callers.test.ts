@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { millis, NOBODY, nodeId } from '../../base/units.ts';
+import { NODE_DEFAULTS } from '../config.ts';
+import { claimant, noteCaller, noteEmptyStart, suspectedPeers } from './callers.ts';
+import { Roster } from './roster.ts';
+import { newMemberWatch } from './state.ts';
+import type { MembershipView } from './view.ts';
+
+const [SELF, LISTED, STRANGER] = [nodeId(1), nodeId(2), nodeId(3)];
+const HOUR = millis(3_600_000);
+
+function startEmpty(cluster: string | null): MembershipView {
+  const config = { ...NODE_DEFAULTS, id: SELF, ids: [SELF, LISTED], addresses: new Map() };
+  const parts = { config, roster: new Roster(config), memberWatch: newMemberWatch() };
+  const node = { ...parts, cluster, now: millis(1) } as unknown as MembershipView;
+  noteEmptyStart(node);
+  return node;
+}
+
+test('an unlisted caller is suspected until its frames show that it has no cluster', () => {
+  const node = startEmpty(null);
+  for (const id of [LISTED, STRANGER]) noteCaller(node, id, 'silent');
+  expect(suspectedPeers(node)).toEqual([STRANGER]);
+  noteCaller(node, STRANGER, 'empty');
+  noteCaller(node, STRANGER, 'silent');
+  expect(suspectedPeers(node)).toEqual([]);
+  noteCaller(node, STRANGER, 'foreign');
+  expect(suspectedPeers(node)).toEqual([STRANGER]);
+});
+
+test.each([
+  [STRANGER, 'old-peer', STRANGER],
+  [NOBODY, 'silent', NOBODY],
+  [STRANGER, 'silent', null],
+  [STRANGER, 'foreign', null],
+  [LISTED, 'old-leader', null],
+] as const)('a young cluster that node %d calls as %s is claimed by %s', (id, sign, wanted) => {
+  const node = startEmpty('own');
+  noteCaller(node, id, sign);
+  node.now = HOUR;
+  expect(claimant(node)).toBe(wanted);
+});
+
+test('only a leader claims an older cluster, and only while it calls', () => {
+  const node = startEmpty('own');
+  node.now = HOUR;
+  noteCaller(node, STRANGER, 'old-peer');
+  noteCaller(node, NOBODY, 'silent');
+  expect(claimant(node)).toBeNull();
+  noteCaller(node, STRANGER, 'old-leader');
+  expect(claimant(node)).toBe(STRANGER);
+  node.now = millis(2 * HOUR);
+  expect(claimant(node)).toBeNull();
+});

@@ -30,6 +30,8 @@ export const COMMAND_FLAG = {
   MAY_POSTPONE: 16,
   /** With MAY_POSTPONE: an earlier attempt was postponed. */
   REPEATED: 32,
+  /** From feature level 8 on: these COMMANDS record a job that a worker has taken. They may exceed the quota. */
+  RECORDS_JOB: 64,
 } as const;
 
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */

@@ -67,6 +67,7 @@ export class Draft {
     rights: '',
     hasMargin: false,
     isAfterPop: false,
+    recordBytesMax: 0,
     libraryBytes: 0,
     hasReturned: false,
   };

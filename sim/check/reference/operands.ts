@@ -82,8 +82,11 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   if ((!rule.hasValue && value !== '' && !isId) || databaseOf(command, settings) >= DATABASES)
     return false;
   const afterPop = settings.featureLevel >= SINCE.marginAfterPop ? COMMAND_FLAG.AFTER_POP : 0;
+  const records = settings.featureLevel >= SINCE.popsNeedRoom ? COMMAND_FLAG.RECORDS_JOB : 0;
   const rest =
-    operation === OPERATION.COMMANDS ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop) : flags;
+    operation === OPERATION.COMMANDS
+      ? flags & ~(COMMAND_FLAG.NO_GROWTH | afterPop | records)
+      : flags;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }
 

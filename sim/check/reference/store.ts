@@ -286,6 +286,8 @@ export class ReferenceStore {
     const draft = new Draft(this);
     draft.database = databaseOf(command, this.settings);
     draft.request.isAfterPop = (command.flags & COMMAND_FLAG.AFTER_POP) !== 0;
+    if ((command.flags & COMMAND_FLAG.RECORDS_JOB) !== 0)
+      draft.request.recordBytesMax = 2 * command.value.length + 16 * 1024;
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     for (const { database, old } of draft.ended) this.#release(database, old);
@@ -311,6 +313,7 @@ export class ReferenceStore {
       if (!draft.isChanged || added <= 0 || draft.request.hasReturned) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
+      if (added <= draft.request.recordBytesMax) return result;
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;

@@ -65,7 +65,9 @@ export function execute(
   const { flags } = view;
   const isEarly =
     ((flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < SINCE.auditTrail) ||
-    ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && state.settings!.featureLevel < SINCE.marginAfterPop);
+    ((flags & COMMAND_FLAG.AFTER_POP) !== 0 &&
+      state.settings!.featureLevel < SINCE.marginAfterPop) ||
+    ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0 && state.settings!.featureLevel < SINCE.popsNeedRoom);
   if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {

@@ -6,6 +6,12 @@ import { logicalBytes, type StoreState } from './state.ts';
 export const MARGIN_SHARE = 16;
 export const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
 
+export const marginOf = (limitBytes: number): number =>
+  Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+
+/** A job's record may add twice its own bytes and this many, however full the group is. */
+export const RECORD_SLACK_BYTES = 16 * 1024;
+
 /**
  * What a standby's group may hold from feature level 7 on, so that its source's quota is enough for it
  * (ADR 0076). The source may have used its margin. A second margin is for what the standby holds only for
@@ -13,7 +19,7 @@ export const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
  */
 export function standbyLimitBytes({ settings, tables }: StoreState): number {
   const { quotaBytes } = settings!;
-  let bytes = quotaBytes + 2 * Math.min(Math.floor(quotaBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+  let bytes = quotaBytes + 2 * marginOf(quotaBytes);
   for (const table of tables) {
     if (table.database === CATALOG || table.database === SCRIPTS) bytes += table.logicalBytes;
   }

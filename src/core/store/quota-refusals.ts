@@ -19,4 +19,5 @@ export function noteRefusal(state: StoreState, of: keyof QuotaRefusals, neededBy
   const refusal = state.quotaRefusals[of];
   refusal.neededBytes = Math.max(1, neededBytes);
   refusal.logTime = state.logTime;
+  state.takenJobs.isNearlyFull = true;
 }

@@ -29,6 +29,7 @@ import type { EtcdSpace } from './etcd/space.ts';
 import { type Fence, newFence } from './fence.ts';
 import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
+import { TakenJobs } from './jobs/taken-jobs.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { Notifier } from './notifier.ts';
 import type { QuotaRefusals } from './quota-refusals.ts';
@@ -202,6 +203,7 @@ export interface StoreState {
   returnedElements: number;
   droppedElements: number;
   readonly quotaRefusals: QuotaRefusals;
+  readonly takenJobs: TakenJobs;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   readonly restore: RestoreView;
@@ -370,6 +372,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     evictedKeys: 0,
     returnedElements: 0,
     droppedElements: 0,
+    takenJobs: new TakenJobs(),
     quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, etcd: { neededBytes: 0, logTime: 0 } },
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },

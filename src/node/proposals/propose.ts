@@ -38,6 +38,7 @@ import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
 import { makeRoom } from './expiry.ts';
 import { gatherWrites } from './gathering.ts';
+import { lacksRoom, markIfRecord } from './job-records.ts';
 import type { ProposalsView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
@@ -62,6 +63,7 @@ export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRe
   // A group copies a new feature level from the catalog a moment later.
   if ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && !hasCapability(group.store, SINCE.marginAfterPop))
     given.source[given.at + FLAGS_AT] = flags & ~COMMAND_FLAG.AFTER_POP;
+  if (group.store.takenJobs.isNearlyFull) markIfRecord(node, group.store, given);
   const isSigned = (flags & COMMAND_FLAG.AUTHOR) !== 0;
   const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
   const request = isEarly ? forLowerLevel(group, given) : given;
@@ -88,6 +90,8 @@ export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRe
 function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
+  const { store } = group;
+  if (store.takenJobs.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
   const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;

@@ -1,7 +1,8 @@
 /**
  * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
  * them (ADR 0033). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
- * Producers must still be refused, or they would use the margin up.
+ * Producers must still be refused, or they would use the margin up. This is a guess. It serves the writes that
+ * quote no job, such as heartbeats and locks. The leader recognises the others (proposals/job-records.ts).
  *
  * A write gets the flag AFTER_POP if it is small, comes from a worker's host, and runs no script. Also:
  *
@@ -41,6 +42,22 @@ function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
   const limitBytes = Math.min(settings.quotaBytes, maxMemoryShare(settings) || Infinity);
   const bytes = replica === null ? (heard?.bytes ?? 0) : countedBytes(replica.store, limitBytes);
   return bytes >= NEARLY_FULL * limitBytes;
+}
+
+/**
+ * Call it at intervals. It tells each replica whether to look out for the records of jobs. A cache is always
+ * nearly full, and needs that only while it refuses writes.
+ */
+export function watchRoomForRecords({ groups }: RequestsView): void {
+  for (const { store } of groups) {
+    if (store.settings === null) continue;
+    const { limitBytes, eviction, takenJobs, quotaRefusals } = store;
+    const isRefusing = quotaRefusals.keys.neededBytes > 0;
+    const share = eviction === null ? NEARLY_FULL : 1;
+    takenJobs.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
+    // A follower must know the excess too, because it may become the leader.
+    takenJobs.excessBytes(store);
+  }
 }
 
 /** `request` has the operation COMMANDS. */

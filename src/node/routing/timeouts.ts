@@ -14,7 +14,7 @@ import { type Group, isLeading } from '../group.ts';
 import { sampleStatus } from '../metrics/data-figures.ts';
 import { refuseBlockedReads } from '../reads/blocked-reads.ts';
 import { refuseExpiring } from '../reads/expiring-reads.ts';
-import { watchRoomForWorkers } from '../requests/after-pop.ts';
+import { watchRoomForRecords, watchRoomForWorkers } from '../requests/after-pop.ts';
 import { endUnknown, refuse } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import { closeIdleClients } from './idle-clients.ts';
@@ -35,6 +35,7 @@ export function expireRequests(node: RoutingView): void {
   node.connections.loans.count();
   sampleStatus(node);
   watchRoomForWorkers(node);
+  watchRoomForRecords(node);
   node.connections.out.call.activity.pause.expire(node.now);
   node.connections.out.call.cursors.expire(node.now);
   closeIdleClients(node);

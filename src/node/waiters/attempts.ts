@@ -2,10 +2,14 @@
 
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { hasCapability } from '../../core/store/databases.ts';
+import { CATALOG_GROUP, STATUS } from '../../core/types.ts';
+import { findGroup } from '../common.ts';
 import { endAttempt } from '../redelivery/attempts.ts';
 import { beginPop } from '../redelivery/tickets.ts';
 import { lostQuorumOf } from '../requests/park.ts';
@@ -26,6 +30,9 @@ import {
   rewritten,
   wordsOf,
 } from './words.ts';
+
+/** A waiter that the quota has refused tries again this often. */
+const ROOM_POLL_MS = 250;
 
 export function block({ waiters }: WaitersView, waiter: Waiter): void {
   if (!waiter.isBlocked) waiters.blocked++;
@@ -110,7 +117,8 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
       waiter.isAttempting = false;
       const isHeld =
         pop !== null && endAttempt(node, pop, outcome, hasClient(node, waiter) ? connection : null);
-      if (typeof outcome === 'string') retry(node, waiter, outcome);
+      if (!isStream && isQuotaFull(node, outcome)) awaitRoom(node, waiter);
+      else if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
         if (kind === 'pop' && !isHeld) returns.add(waiter, queue.route, outcome);
         waiter.review();
@@ -126,6 +134,21 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
       if (emptied.length > 0) markKeys(node, waiter);
     },
   });
+}
+
+function isQuotaFull(node: WaitersView, outcome: Result | ErrorCode): boolean {
+  const isRefused =
+    typeof outcome === 'string'
+      ? outcome === 'QUOTA_EXCEEDED'
+      : outcome.lane.status[outcome.row] === STATUS.QUOTA_EXCEEDED;
+  return isRefused && hasCapability(findGroup(node, CATALOG_GROUP)!.store, SINCE.popsNeedRoom);
+}
+
+/** The element stays in its queue. An error would end the workers of Celery and RQ. */
+function awaitRoom(node: WaitersView, waiter: Waiter): void {
+  waiter.attemptAt = node.now + ROOM_POLL_MS;
+  block(node, waiter);
+  later(node, waiter);
 }
 
 function takeResult(node: WaitersView, waiter: Waiter, result: Result): void {

@@ -127,7 +127,7 @@ function proceed(node: WaitersView, waiter: Waiter): void {
   const isPaused = mode === 'ALL' || (mode === 'WRITE' && wait.kind !== 'read');
   const { changed } = node.waiters.queues;
   if (waiter.rights !== waiter.connection.protocol.login.rights) later(node, waiter);
-  else if (wanted !== null && isPaused) later(node, waiter);
+  else if (wanted !== null && (isPaused || node.now < waiter.attemptAt)) later(node, waiter);
   else if (wanted !== null) {
     if (!maySend(node, wanted.route)) awaitLeader(node, waiter, [wanted]);
     else if (waiter.connection.receipts !== null && mustWait(node, waiter, wanted))

@@ -44,6 +44,8 @@ export class Waiter implements Waiting {
   reads = 0;
   /** A write of it may still take an element. */
   isAttempting = false;
+  /** After a full quota has refused its attempt: the earliest time for the next one. */
+  attemptAt = 0;
   /** When its last request was sent, in microseconds. */
   sentAt = 0;
   unblocked: 'timeout' | 'error' | null = null;

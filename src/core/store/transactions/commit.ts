@@ -37,7 +37,9 @@ export const needsDiskSpace = ({ addedBytes, scriptBytes, hasMargin }: Draft): b
 
 /** The quota refuses only a transaction that raises the logical bytes of the keys. */
 export function exceedsQuota(state: StoreState, draft: Draft): boolean {
-  return addsData(draft) && spareBytes(state, draft, draft.hasMargin) < 0;
+  const isRecord =
+    draft.recordBytesMax > 0 && draft.addedBytes - draft.scriptBytes <= draft.recordBytesMax;
+  return addsData(draft) && !isRecord && spareBytes(state, draft, draft.hasMargin) < 0;
 }
 
 /**

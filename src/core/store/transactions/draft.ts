@@ -72,6 +72,8 @@ export class Draft {
   hasMargin = false;
   /** The request has the flag AFTER_POP. */
   isAfterPop = false;
+  /** What a request with the flag RECORDS_JOB may add in spite of the quota. Otherwise it is 0. */
+  recordBytesMax = 0;
   /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota-margins.ts). */
   copiesCluster = false;
   /** The earliest deadline of the stored keys that were found or counted. */
@@ -184,6 +186,7 @@ export class Draft {
     this.scriptBytes = 0;
     this.hasMargin = false;
     this.isAfterPop = false;
+    this.recordBytesMax = 0;
     this.copiesCluster = false;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;

@@ -2,6 +2,7 @@
 import type { Audit } from '../../commands/audit/actions.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
+import type { Command } from '../../commands/row.ts';
 import type { DraftKey } from './draft-key.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
@@ -42,6 +43,8 @@ export class Progress {
   reply: Reply | null = null;
   /** The command that has paused, if it has no steps. */
   job: Job | null = null;
+  /** The command that was begun last. */
+  command: Command | null = null;
   /** The running command's trait. */
   audit: Audit | null = null;
   readonly observed: DraftKey[] = [];
@@ -57,6 +60,7 @@ export class Progress {
     this.mustNotGrow = false;
     this.isStrict = false;
     this.onlyFrees = isWords;
+    this.command = null;
     this.audit = null;
     this.ticketAt = 0;
     this.isHeld = false;

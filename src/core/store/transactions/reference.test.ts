@@ -27,7 +27,7 @@ import { checkWholeStore } from '../check.ts';
 import { logicalBytes, recordsDigest } from '../state.ts';
 import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../testing/fixture.ts';
 
-const { NO_GROWTH, AFTER_POP } = COMMAND_FLAG;
+const { NO_GROWTH, AFTER_POP, RECORDS_JOB } = COMMAND_FLAG;
 
 const NO_SESSION = {
   flags: 0,
@@ -159,7 +159,12 @@ test.each([
     const text = textOf(value);
     const afterPop =
       value.length % 3 === 0 && reference.settings.featureLevel >= SINCE.marginAfterPop;
-    const flags = (stream.permille(100) ? NO_GROWTH : 0) | (afterPop ? AFTER_POP : 0);
+    const isRecord =
+      value.length % 7 === 0 && reference.settings.featureLevel >= SINCE.popsNeedRoom;
+    const flags =
+      (stream.permille(100) ? NO_GROWTH : 0) |
+      (afterPop ? AFTER_POP : 0) |
+      (isRecord ? RECORDS_JOB : 0);
     const write = { operation: OPERATION.COMMANDS, flags };
     if (isWrite) reference.beginEntry({ term: 1, stamp: wall });
     const expected = isWrite

@@ -17,6 +17,7 @@ import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
+import { RECORD_SLACK_BYTES } from '../quota-margins.ts';
 import { admitWords, DraftGroup } from '../restore.ts';
 import { ReadKeys } from '../scripts/read-keys.ts';
 import { ScriptRunner } from '../scripts/runner.ts';
@@ -69,7 +70,10 @@ export function runWords(
 }
 
 /** The list is valid, and stands at its start. */
-export function beginWords(state: StoreState, { operation, flags, valueAt }: CommandView): void {
+export function beginWords(
+  state: StoreState,
+  { operation, flags, valueAt, valueBytes }: CommandView,
+): void {
   const context = state.scratch.transaction;
   const { list, call, progress } = context;
   const isRead = operation === OPERATION.READ_COMMANDS;
@@ -88,6 +92,8 @@ export function beginWords(state: StoreState, { operation, flags, valueAt }: Com
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
   context.draft.isAfterPop = (flags & COMMAND_FLAG.AFTER_POP) !== 0;
+  if ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0)
+    context.draft.recordBytesMax = 2 * valueBytes + RECORD_SLACK_BYTES;
   call.store = state;
   call.runner ??= new ScriptRunner(state);
   call.wholeGroup ??= new DraftGroup(state, context.draft);
@@ -157,7 +163,14 @@ const hasExpiredFields = ({ type, storedDeadline }: DraftKey, logTime: number): 
 
 const isTouched = ({ wasTouched }: DraftKey): boolean => wasTouched;
 
-export function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): void {
+export function pushReplies(context: TxContext, lane: ResultLane): void {
+  const { call, draft, progress } = context;
+  const { command } = progress;
+  if (draft.isChanged && command !== null) {
+    const { takenJobs } = call.store!;
+    if (takenJobs.isNearlyFull || (command.flags & COMMAND.BLOCKS) !== 0)
+      takenJobs.note(context, command);
+  }
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
   putU32BE(bytes, start + 4, progress.isRead ? draft.misses : 0);
@@ -219,6 +232,7 @@ export function beginCommand(context: TxContext): void {
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
+  progress.command = command;
   progress.audit = command.audit;
   if (call.skipsRest) out.error(SKIPPED_TEXT);
   else if (list.hasLongKey && namesMissingLongKey(draft, command, list.args))

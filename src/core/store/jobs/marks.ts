@@ -1,0 +1,95 @@
+/**
+ * The marks by which a write is recognised as the record of a job. A worker decodes its job and encodes
+ * it again, so the bytes differ. All texts have one character for each byte.
+ *
+ * 1. A job of Sidekiq or Celery has an id in a field of a fixed name. That field is its mark.
+ * 2. The mark of any other job is the sequence of its first tokens. RQ's job is one token, its id.
+ */
+import { latin1 } from '../../commands/arguments.ts';
+
+/** A long job is known by this many bytes of its start and of its end. */
+const EDGE_BYTES = 512;
+const ID_FIELDS = /"(?:jid|delivery_tag)": ?"([^"]{1,64})"/g;
+/** A longer run of these characters is split into several tokens. */
+const TOKENS = /[\w-]{1,256}/g;
+const MARK_TOKENS_MAX = 32;
+/** A shorter mark would occur in many writes by chance. */
+const MARK_BYTES_MIN = 4;
+
+export interface TakenJob {
+  /** The whole job, or its two edges. */
+  readonly text: string;
+  readonly bytes: number;
+  /** A blocking command has taken it. */
+  readonly isAwaited: boolean;
+  /** It has had the one write that it gets when the room for records is used up. */
+  isSpent: boolean;
+}
+
+export function takenJob(job: Uint8Array, isAwaited: boolean): TakenJob {
+  const text =
+    job.length <= 2 * EDGE_BYTES
+      ? latin1(job)
+      : latin1(job.subarray(0, EDGE_BYTES)) + latin1(job.subarray(-EDGE_BYTES));
+  return { text, bytes: job.length, isAwaited, isSpent: false };
+}
+
+/** Jobs by their marks. Adding one is cheap, because its mark is computed by the next search. */
+export class MarkedJobs {
+  count = 0;
+  #unmarked: TakenJob[] = [];
+  readonly #byId = new Map<string, TakenJob>();
+  readonly #byTokens = new Map<string, TakenJob>();
+  /** For each first token of a mark: the numbers of tokens of the marks that start with it. */
+  readonly #lengths = new Map<string, Set<number>>();
+
+  add(job: TakenJob): void {
+    this.count++;
+    this.#unmarked.push(job);
+  }
+
+  /** The job whose id field occurs in `text` (rule 1). */
+  findById(text: string): TakenJob | null {
+    this.#mark();
+    if (this.#byId.size === 0) return null;
+    for (const [, id] of text.matchAll(ID_FIELDS)) {
+      const job = this.#byId.get(id!);
+      if (job !== undefined) return job;
+    }
+    return null;
+  }
+
+  /** The job whose first tokens occur in `text` (rule 2). */
+  findByTokens(text: string): TakenJob | null {
+    this.#mark();
+    const tokens = this.#byTokens.size === 0 ? [] : (text.match(TOKENS) ?? []);
+    for (const [at, token] of tokens.entries()) {
+      for (const length of this.#lengths.get(token) ?? []) {
+        const job = this.#byTokens.get(tokens.slice(at, at + length).join(' '));
+        if (job !== undefined) return job;
+      }
+    }
+    return null;
+  }
+
+  #mark(): void {
+    if (this.#unmarked.length === 0) return;
+    for (const job of this.#unmarked) {
+      const id = [...job.text.matchAll(ID_FIELDS)].at(-1)?.[1];
+      if (id === undefined) this.#markByTokens(job);
+      else this.#byId.set(id, job);
+    }
+    this.#unmarked = [];
+  }
+
+  #markByTokens(job: TakenJob): void {
+    const tokens: string[] = job.text.slice(0, EDGE_BYTES).match(TOKENS) ?? [];
+    // The edge may have cut the last token.
+    if (job.bytes > EDGE_BYTES && tokens.length > 1) tokens.pop();
+    const first = tokens.slice(0, MARK_TOKENS_MAX);
+    const mark = first.join(' ');
+    if (mark.length < MARK_BYTES_MIN) return;
+    this.#byTokens.set(mark, job);
+    this.#lengths.set(first[0]!, (this.#lengths.get(first[0]!) ?? new Set()).add(first.length));
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * At a full quota, the leader lets a worker record the job that it has taken, and hands out no job that
+ * could not be recorded (ADR 0033). A *record* is a write that quotes such a job (core/store/jobs/marks.ts).
+ *
+ * 1. A record gets the flag RECORDS_JOB, so the quota does not refuse it. Other writes cannot take its room.
+ * 2. Once records have added half a margin beyond the margin, blocking pops wait. The other half is for
+ *    the jobs that are still running.
+ * 3. Beyond that, each job has one more record of about its own size. So the growth has a bound.
+ */
+import { SINCE } from '../../core/capabilities.ts';
+import {
+  COMMAND_FLAG,
+  FLAGS_AT,
+  LABEL_BYTES,
+  LABELLED_TICKET_BYTES,
+  newCommandView,
+  readCommand,
+} from '../../core/command.ts';
+import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+import { hasCapability } from '../../core/store/databases.ts';
+import type { MarkedJobs, TakenJob } from '../../core/store/jobs/marks.ts';
+import { marginOf } from '../../core/store/quota-margins.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { OPERATION } from '../../core/types.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import type { ProposalsView } from './view.ts';
+
+/** Sidekiq's id follows the job's arguments, and Celery's ends the job. */
+const ID_SEARCH_BYTES = 32 * 1024;
+const TOKEN_SEARCH_BYTES = 2048;
+/** The search in one request ends after this many bytes. A word counts WORD_BYTES more. */
+const SEARCH_BYTES_MAX = 128 * 1024;
+const WORD_BYTES = 512;
+/** Rule 3: what a record may have beyond its job. Nothing holds back a pop that does not block. */
+const SLACK_BYTES = { AWAITED: 64 * 1024, OTHER: 512 };
+
+const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
+  operation === OPERATION.COMMANDS && hasCapability(store, SINCE.popsNeedRoom);
+
+/** Whether the request is a blocked client's attempt that must wait (rule 2). */
+export function lacksRoom(node: ProposalsView, store: StoreState, request: RoutedRequest): boolean {
+  if (!isInUse(store, request)) return false;
+  if (2 * store.takenJobs.excessBytes(store) <= marginOf(store.limitBytes)) return false;
+  const head = newCommandView();
+  readCommand(request.source, request.at, request.at + request.bytes, head);
+  if (head.keyBytes !== LABEL_BYTES && head.keyBytes !== LABELLED_TICKET_BYTES) return false;
+  const { command } = node.summary.read(request);
+  return command !== null && hasFlag(command, COMMAND.BLOCKS) && command.group !== 'stream';
+}
+
+/** Gives the request the flag RECORDS_JOB if it is a record (rules 1 and 3). */
+export function markIfRecord(node: ProposalsView, store: StoreState, request: RoutedRequest): void {
+  const { takenJobs } = store;
+  if (takenJobs.generations.length === 0 || !isInUse(store, request)) return;
+  const job = quotedJob(node, takenJobs.generations, request);
+  if (job === null) return;
+  if (takenJobs.excessBytes(store) > marginOf(store.limitBytes)) {
+    const bytesMax = job.bytes + (job.isAwaited ? SLACK_BYTES.AWAITED : SLACK_BYTES.OTHER);
+    if (job.isSpent || request.bytes > bytesMax) return;
+    job.isSpent = true;
+  }
+  request.source[request.at + FLAGS_AT]! |= COMMAND_FLAG.RECORDS_JOB;
+}
+
+function quotedJob(
+  node: ProposalsView,
+  generations: readonly MarkedJobs[],
+  request: RoutedRequest,
+): TakenJob | null {
+  let job: TakenJob | null = null;
+  let bytesLeft = SEARCH_BYTES_MAX;
+  const words = (command: Command, args: Arguments): void => {
+    if (!hasFlag(command, COMMAND.WRITES) || hasFlag(command, COMMAND.FREES)) return;
+    for (let word = 1; word < args.count && job === null && bytesLeft > 0; word++) {
+      const text = edgesOf(args.view(word));
+      bytesLeft -= WORD_BYTES + text.length;
+      // A producer may push the same text as an earlier job had, but not the same id.
+      const start = command.group === 'list' ? '' : text.slice(0, TOKEN_SEARCH_BYTES);
+      for (const jobs of generations) job ??= jobs.findById(text) ?? jobs.findByTokens(start);
+    }
+  };
+  node.summary.visitRequest(request, { plain() {}, step() {}, words });
+  return job;
+}
+
+const edgesOf = (word: Uint8Array): string =>
+  word.length <= 2 * ID_SEARCH_BYTES
+    ? latin1(word)
+    : latin1(word.subarray(0, ID_SEARCH_BYTES)) + latin1(word.subarray(-ID_SEARCH_BYTES));

@@ -133,7 +133,7 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
   }),
   access('LOAN20', 'loans outlast a change of users', {
     file: STEP,
-    find: ' || logins.users.revision !== direct.usersRevision',
+    find: ' || logins.users.changes !== direct.usersChanges',
     replace: '',
   }),
   access('LOAN21', 'a node lends although its users may be stale', {

@@ -62,7 +62,7 @@ export interface NodeConfig extends RaftTuning {
   readonly capacityBytes: number;
   /** Leaders are balanced, at most one transfer in this time. 0: never. */
   readonly balanceMs: number;
-  /** The users until the cluster has some, as core/access/record.ts has them. Empty: only `default`. */
+  /** The users with which this node closes an open cluster (core/access/first-users.ts). Empty: none. */
   readonly firstUsers: string;
   /** Whether the node says LOADING until it knows the cluster's present settings (routing/outage.ts). */
   readonly saysLoadingAtStart: boolean;

@@ -95,6 +95,7 @@ function servingDeadline(node: NodeState): number {
     node.timersAt,
     node.cache.dueAt,
     node.redelivery.dueAt,
+    node.userWatch.seedAt,
     forwardDeadline(node),
     node.usesWaiters ? waitersDeadline(node) : NEVER,
     node.postponedReads.queue.length > 0 && node.postponedReads.isDue ? node.now : NEVER,

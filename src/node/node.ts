@@ -222,7 +222,8 @@ export class Node implements NodeDriver {
     };
     this.state = state;
     const { logins } = state.connections;
-    logins.load(config.firstUsers, 0);
+    logins.users.firstUsers = config.firstUsers;
+    logins.load('', 0);
     logins.users.isKnown = false;
     logins.accessControl.refusals.witness = logins.witness(() => state.wall);
     logins.accessControl.checkMembers = (login, words) => prepareMemberChange(state, login, words);

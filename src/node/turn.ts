@@ -41,7 +41,7 @@ import { sendReplies } from './requests/replies.ts';
 import { followOutage } from './routing/outage.ts';
 import { routeRequests } from './routing/route-requests.ts';
 import { expireRequests } from './routing/timeouts.ts';
-import { followUsers, invalidateStaleUsers } from './routing/users.ts';
+import { followUsers, invalidateStaleUsers, storeFirstUsers } from './routing/users.ts';
 import { reportProgress } from './script-effects/leader.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
@@ -77,6 +77,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   invalidateStaleUsers(node); // admit nobody if the users may have changed unseen
 
   // Propose: requests become entries and read rounds, here or at their leader.
+  if (now >= node.userWatch.seedAt) storeFirstUsers(node); // a password closes an open cluster
   routeRequests(node); // batch, forward, park or refuse each request
   if (node.usesWaiters) serveWaiters(node); // try blocking commands again, or end them
   if (now >= node.redelivery.dueAt) serveRedelivery(node); // confirm or return held pops

@@ -1,7 +1,10 @@
 /** etcd's users and roles, HashKV and MoveLeader. The reference store checks every change on every replica. */
 import { expect, test } from 'vitest';
+import { LAST_ADMIN, ONLY_CERTIFICATES } from '../../../src/core/access/last-admin.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
 import { AUTH_ERROR } from '../../../src/core/commands/etcd-auth/errors.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -44,6 +47,7 @@ function provision(settings = {}) {
   one.ask('AuthEnable', {});
   const [root, app] = [it.logIn('root', it.follower), it.logIn('app')];
   const admin = new ScriptedRedisClient(it.scenario, it.leader);
+  expect(admin.ask('AUTH root secret-root')).toEqual([OK]);
   const close = (): void => {
     for (const line of [
       'ACL SETUSER admin reset on >pw ~* &* +@all',
@@ -112,10 +116,12 @@ test("etcd's root gets no Redis key, and takes over no other user", () => {
     expect(redis.ask(line)[0]).toMatch(/^-NOPERM/);
 });
 
-test("auth disable opens only etcd's keys, and auth enable ends the anonymous watches", () => {
-  const { scenario, follower, at, root, close } = provision();
+test("auth disable does not open a cluster that has a password, but an admin can open etcd's keys", () => {
+  const { scenario, follower, at, root, admin, close } = provision();
   close();
-  root.ask('AuthDisable', {});
+  expect(root.start('AuthDisable', {}).end()).toBe(AUTH_ERROR.HAS_PASSWORD.text);
+  expect(admin.ask('ACL SETUSER default %etcd-auth=open')).toEqual([OK]);
+  scenario.converge();
   const guest = at(follower);
   guest.put('/a', '1');
   expect(new ScriptedRedisClient(scenario, follower).ask('GET a')[0]).toMatch(/^-NOAUTH/);
@@ -124,10 +130,49 @@ test("auth disable opens only etcd's keys, and auth enable ends the anonymous wa
   expect(watch.end()).toContain('the user has changed');
 });
 
+test('auth enable closes every protocol and makes root the admin, until auth disable', () => {
+  const { scenario, follower, root } = provision();
+  const redis = new ScriptedRedisClient(scenario, follower);
+  for (const line of ['GET a', 'INFO', 'ACL SETUSER guest on nopass +@all'])
+    expect(redis.ask(line)[0]).toMatch(/^-NOAUTH/);
+  for (const line of ['AUTH any', 'AUTH default any'])
+    expect(redis.ask(line)[0]).toMatch(/^-WRONGPASS/);
+  expect(redis.ask('AUTH app secret-app', 'GET a')[1]).toMatch(/^-NOPERM/);
+  expect(redis.ask('AUTH root secret-root', 'SET a 1')).toEqual([OK, OK]);
+  expect(redis.ask('ACL DELUSER root')[0]).toContain(LAST_ADMIN);
+  const emptied = root.start('UserChangePassword', { name: 'root', password: '' });
+  expect(emptied.end()).toBe(AUTH_ERROR.LAST_ADMIN.text);
+  root.ask('AuthDisable', {});
+  expect(redis.ask('GET a')[0]).toMatch(/^-NOPERM/);
+  expect(new ScriptedRedisClient(scenario, follower).ask('GET a')).toEqual(['$1\r\n1\r\n']);
+});
+
+test('an earlier auth enable closes every protocol when the feature level is raised', () => {
+  const { scenario, third, admin } = provision({ featureLevel: SINCE.securedEntrances - 1 });
+  const stranger = new ScriptedRedisClient(scenario, third);
+  expect(admin.ask('GET a')[0]).toMatch(/^-NOPERM/);
+  expect(stranger.ask('SET a 1')).toEqual([OK]);
+  scenario.proposeAtLeader([
+    encodeSetting({ name: 'featureLevel', value: SINCE.securedEntrances }),
+  ]);
+  scenario.pass(500);
+  expect(stranger.ask('GET a')[0]).toMatch(/^-NOAUTH/);
+  expect(admin.ask('GET a')).toEqual(['$1\r\n1\r\n']);
+});
+
+test('auth enable needs a root who can log in', () => {
+  const { at, leader } = start();
+  const client = at(leader);
+  client.ask('UserAdd', { name: 'root', options: { noPassword: true } });
+  client.ask('UserGrantRole', { user: 'root', role: 'root' });
+  expect(client.start('AuthEnable', {}).end()).toContain(ONLY_CERTIFICATES);
+});
+
 test("closing an open cluster also closes etcd's keys after auth disable", () => {
-  const { follower, at, root, close } = provision();
+  const { follower, at, root, admin, close } = provision();
   root.ask('AuthDisable', {});
   at(follower).put('/a', '1');
+  expect(admin.ask('AUTH default any')).toEqual([OK]);
   close();
   expect(at(follower).start('Range', under('/')).end()).toBe(USER_EMPTY.text);
 });

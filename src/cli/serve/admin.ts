@@ -1,4 +1,4 @@
-/** The users that a cluster has from its start: `admin`, or `default` with a password, or both. */
+/** The users with which a node closes an open cluster: `admin`, or `default` with a password, or both. */
 import type { Failure } from '../../base/errors.ts';
 import { AccessError, type Login, type Password, readPassword } from '../../client/access.ts';
 import { DEFAULT_USER, recordOf, writeLine } from '../../core/access/record.ts';
@@ -13,6 +13,12 @@ export interface PasswordFlags {
 }
 
 const DEFAULT_IS_OFF = writeLine({ name: DEFAULT_USER, created: 0, rules: ['off', '-@all'] });
+
+/** A variable that was not filled in must not start an open node. */
+const unnamed = (flag: string): Failure => ({
+  code: 'BAD_FLAG',
+  detail: `${flag}: the name of the file is empty`,
+});
 
 /** What is wrong with password files that can be read. */
 export class PasswordFindings {
@@ -40,9 +46,8 @@ export async function firstUsersOf(
   } else if (password !== undefined) {
     await add('APEX_REQUIREPASS', { user: DEFAULT_USER, password });
   } else if (adminPasswordFile) lines.push(DEFAULT_IS_OFF);
-  else if (requirepassFile === '') {
-    lines.push({ code: 'BAD_FLAG', detail: '--requirepass-file: the name of the file is empty' });
-  }
+  else if (requirepassFile === '') lines.push(unnamed('--requirepass-file'));
+  else if (adminPasswordFile === '') lines.push(unnamed('--admin-password-file'));
   if (adminPasswordFile) {
     await add('--admin-password-file', { user: FIRST_ADMIN, passwordFile: adminPasswordFile });
   }

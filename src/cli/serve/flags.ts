@@ -130,11 +130,11 @@ export function serveOptions(): Option[] {
     ...serveHttpOptions(),
     new Option(
       '--admin-password-file <file>',
-      'if the cluster has no users yet, create the user admin with the password in this file, and disable the user default',
+      'if the cluster needs no login yet, create the user admin with the password in this file, and disable the user default',
     ),
     new Option(
       '--requirepass-file <file>',
-      'if the cluster has no users yet, give the user default the password in this file, or the one in APEX_REQUIREPASS',
+      'if the cluster needs no login yet, give the user default the password in this file, or the one in APEX_REQUIREPASS',
     ),
     zoneOption(),
     awaitRestoreOption(),

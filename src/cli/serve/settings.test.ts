@@ -167,13 +167,17 @@ test('a file or a variable gives default a password, which must not be empty', a
   const firstUsers = `${await firstUsersOf({ requirepassFile }, { APEX_REQUIREPASS: 'other' })}`;
   await logIn(await LoneNode.boot({}, { firstUsers }), 'filed');
   expect(await firstUsersOf({ requirepassFile: '' }, {})).toMatchObject({ code: 'BAD_FLAG' });
+  expect(await firstUsersOf({ adminPasswordFile: '' }, {})).toMatchObject({ code: 'BAD_FLAG' });
   expect(await firstUsersOf({}, { APEX_REQUIREPASS: '' })).toMatchObject({ code: 'BAD_FLAG' });
 });
 
-test('a node that restarts with a password warns while default needs none', async () => {
+test('a node that restarts with a password closes a cluster that has users', async () => {
   const node = await LoneNode.boot();
   await node.run('ACL SETUSER default -flushall');
   await node.start({}, { firstUsers: `${await firstUsersOf({}, { APEX_REQUIREPASS: 'late' })}` });
-  const health = async () => (await fetch(node.url('/readyz?verbose'))).text();
-  await expect.poll(health, { timeout: 60_000 }).toContain('was given a password');
+  await expect.poll(() => connect(node)('GET', 'k'), { timeout: 60_000 }).toMatch(/^NOAUTH/);
+  const redis = connect(node);
+  expect(await redis('AUTH', 'late')).toBe('OK');
+  expect(await redis('FLUSHALL')).toMatch(/^NOPERM/);
+  expect(await redis('CONFIG', 'SET', 'requirepass', '')).toMatch(/was given a password/);
 });

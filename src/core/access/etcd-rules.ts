@@ -16,7 +16,8 @@ export const ROOT = 'root';
 export const ROLES_MAX = 32;
 
 /**
- * - `on`: etcd's clients must log in, even if `default` needs no password.
+ * - `on`: etcd's clients must log in, even if `default` needs no password. in-force.ts extends
+ *   that to all clients.
  * - `off`: their logins are ignored while `default` is an admin without a password. So this mode gives
  *   nothing away, and closing the cluster also closes etcd's API.
  * - `open`: their logins are ignored, and everybody has the role `root`.

@@ -3,6 +3,8 @@
 import { RIGHT } from './categories.ts';
 import { encodeRights } from './encoding.ts';
 import { type EtcdRules, ROLE_PREFIX, ROOT } from './etcd-rules.ts';
+import { closingCommands, linesAfter, type Words } from './first-users.ts';
+import { linesInForce } from './in-force.ts';
 import { DEFAULT_USER, linesOf, readLine } from './record.ts';
 import { ALL_RIGHTS, EVERYTHING, type Grant, NO_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, rightsOf } from './rules.ts';
@@ -40,7 +42,7 @@ const LOCAL_USER: User = {
   etcdAuth: null,
 };
 
-/** Who etcd's clients are after `auth disable` in a closed cluster. It has no right outside etcd's API. */
+/** Who etcd's clients are under `%etcd-auth=open`. It has no right outside etcd's API. */
 const ETCD_GUEST: User = {
   ...LOCAL_USER,
   name: '(anonymous)',
@@ -75,6 +77,14 @@ export class Users {
   revision = 0;
   /** Who all of etcd's clients are while their logins are turned off. Null: logins count. */
   etcdGuest: User | null = null;
+  /** How often the users have changed, which they also do when the feature level is raised. */
+  changes = 0;
+  /** The users that this node's flags stand for. Empty: it was given no password. */
+  firstUsers = '';
+  /** The commands that the cluster still needs to be closed. This node already acts as if they had run. */
+  closing: readonly Words[] = [];
+  /** The record's lines after those commands. */
+  lines: readonly string[] = [];
   /** These users lack the grants of their roles. */
   #byLine = new Map<string, User>();
   #byName = new Map<string, User>();
@@ -84,17 +94,23 @@ export class Users {
   }
 
   /** Returns the names that were added, changed or removed. An unchanged user keeps its object. */
-  load(record: string): string[] {
+  load(record: string, level = 0): string[] {
     const before = this.#byName;
     const known = this.#byLine;
-    this.#byLine = new Map(linesOf(record).map((line) => [line, known.get(line) ?? userOf(line)]));
+    const recorded = linesOf(record);
+    this.closing = closingCommands(recorded, this.firstUsers);
+    this.lines = this.closing.reduce(linesAfter, recorded);
+    const lines = linesInForce(this.lines, level);
+    this.#byLine = new Map(lines.map((line) => [line, known.get(line) ?? userOf(line)]));
     this.#byName = new Map([...this.#byLine.values()].map((user) => [user.name, user]));
     const holders = this.all.filter(({ etcdRoles }) => etcdRoles.length > 0);
     const resolved = holders.map((user) => this.#withRoles(user, before.get(user.name)));
     for (const user of resolved) this.#byName.set(user.name, user);
     this.etcdGuest = this.#findEtcdGuest();
     const names = new Set([...before.keys(), ...this.#byName.keys()]);
-    return [...names].filter((name) => before.get(name) !== this.#byName.get(name));
+    const changed = [...names].filter((name) => before.get(name) !== this.#byName.get(name));
+    if (changed.length > 0) this.changes++;
+    return changed;
   }
 
   #withRoles(user: User, old: User | undefined): User {

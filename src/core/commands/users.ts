@@ -4,6 +4,7 @@
  */
 
 import { commandRules } from '../access/command-rules.ts';
+import { LAST_ADMIN, removesLastAdmin } from '../access/last-admin.ts';
 import { promotedLines } from '../access/promotion.ts';
 import {
   DEFAULT_USER,
@@ -57,7 +58,8 @@ const setuser: Run = (args, keys, out) => {
   if (args.count > USER_WORDS_MAX) return out.error('ERR too many rules');
   const name = args.quoted(2, 256);
   if (!isUserName(name) || name.length !== args.bytes[2]) return out.error(BAD_USER_NAME);
-  const lines = readLines(keys);
+  const before = readLines(keys);
+  const lines = [...before];
   const at = lines.findIndex((line) => nameIn(line) === name);
   const old = at < 0 ? null : readLine(lines.splice(at, 1)[0]!);
   const account = old === null ? newAccount() : accountOf(old.rules)!;
@@ -78,6 +80,9 @@ const setuser: Run = (args, keys, out) => {
   ]);
   if (record.length > USERS_BYTES_MAX) {
     return out.error(`ERR All users together have at most ${USERS_BYTES_MAX} bytes of rules`);
+  }
+  if (removesLastAdmin({ before, after: linesOf(record) }, keys.level)) {
+    return out.error(`ERR ${LAST_ADMIN}`);
   }
   keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(record));
   out.raw('+OK\r\n');
@@ -108,7 +113,7 @@ export function mergeUsers(keys: KeySpace, given: Uint8Array, isPromotion = fals
 
 /** The names start at the word `first`. */
 export const removingUsers =
-  (first: number): Run =>
+  (first: number, { keepsAdmin } = { keepsAdmin: false }): Run =>
   (args, keys, out) => {
     if (args.count > USER_WORDS_MAX) return out.error('ERR too many users');
     const names = new Set<string>();
@@ -116,6 +121,9 @@ export const removingUsers =
     if (names.has(DEFAULT_USER)) return out.error("ERR The 'default' user cannot be removed");
     const lines = readLines(keys);
     const kept = lines.filter((line) => !names.has(nameIn(line)));
+    if (keepsAdmin && removesLastAdmin({ before: lines, after: kept }, keys.level)) {
+      return out.error(`ERR ${LAST_ADMIN}`);
+    }
     if (kept.length < lines.length) {
       keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(recordOf(kept)));
     }
@@ -164,7 +172,8 @@ const CHANGE = { record: 'users', audit: auditUsers } as const;
 export const USER_COMMANDS = commands('server', SINCE.users, [
   ['ACL|SETUSER username [rule ...]', -3, ADMIN | FREES | COMMAND.SECRET, NO_KEY, setuser,
     'Creates or changes a user', CHANGE],
-  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, removingUsers(2), 'Removes users', CHANGE],
+  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, removingUsers(2, { keepsAdmin: true }),
+    'Removes users', CHANGE],
   ['ACL|GETUSER username', 3, ADMIN | READS, NO_KEY, getuser, "Returns a user's rules"],
   ['ACL|LIST', 2, ADMIN | READS, NO_KEY, listing(asRules), 'Returns the rules of all users'],
   ['ACL|USERS', 2, ADMIN | READS, NO_KEY, listing(nameIn), 'Returns the names of all users'],

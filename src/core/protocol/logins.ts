@@ -11,6 +11,8 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { type Denied, denialText, explainDenial } from '../access/check.ts';
 import { commandIn, UNKNOWN_NAME } from '../access/command-rules.ts';
 import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../access/events.ts';
+import { closingCommands, linesAfter } from '../access/first-users.ts';
+import { leavesOnlyCertificates, ONLY_CERTIFICATES } from '../access/last-admin.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { RefusalLog } from '../access/refusal-log.ts';
 import { applyRule, isIdleWord, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
@@ -80,6 +82,10 @@ const NO_LOGIN_AT_SENTINEL: Refusal = {
     'NOAUTH Authentication required. Give the client a password for Sentinel, ' +
     'or run: kv config set sentinel-without-login on',
 };
+
+const HAS_PASSWORD_FLAG =
+  'this node was given a password, and would close the cluster again; first restart the nodes ' +
+  'without --requirepass-file, APEX_REQUIREPASS and --admin-password-file';
 
 /** What the check of a rule asks the node. */
 export interface Vocabulary {
@@ -243,6 +249,8 @@ export class AccessControl {
     const refusal = hasPasswords ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
     const { record } = command;
+    const obstacle = record === 'users' ? this.obstacleTo(login, words) : null;
+    if (obstacle !== null) return malformed(`ERR ${obstacle}`);
     const logged =
       record === null || record === 'users' || isOfSettings
         ? words
@@ -250,6 +258,16 @@ export class AccessControl {
     if ('code' in logged) return logged;
     this.report(login, 'change-requested', words.map(redacted).join(' '));
     return Arguments.of(logged.map(latin1Bytes));
+  }
+
+  /** Why this node refuses a change of users, for a reason that apply cannot know. Null: it does not. */
+  obstacleTo(login: Login, words: readonly string[]): string | null {
+    const { lines: before, firstUsers } = this.users;
+    const after = linesAfter(before, words);
+    if (closingCommands(after, firstUsers).length > 0) return HAS_PASSWORD_FLAG;
+    if (login.isEncrypted) return null;
+    const isLockedOut = leavesOnlyCertificates({ before, after }, this.#vocabulary.level());
+    return isLockedOut ? ONLY_CERTIFICATES : null;
   }
 
   /** Call it after a method has returned 'wait'. */

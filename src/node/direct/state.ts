@@ -47,7 +47,7 @@ export class DirectReads {
    * is null while there are no loans.
    */
   source: LeaderState | ForwardStream | null = null;
-  usersRevision = 0;
+  usersChanges = 0;
   isGateOpen = false;
   /** The permit that was published last. Its `end` is 0 once it is withdrawn. */
   readonly permit: Permit = {

@@ -16,29 +16,33 @@
  * refused if the users change before that. A change of the revoked certificates counts as one of users.
  */
 
-import { type Millis, NOBODY } from '../../base/units.ts';
-import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
+import { type Millis, NEVER, NOBODY } from '../../base/units.ts';
+import { isClosedByEtcd } from '../../core/access/in-force.ts';
+import { USERS_RECORD } from '../../core/access/record.ts';
 import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
+import type { Users } from '../../core/access/users.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { HAS_REVOCATIONS, HAS_USERS } from '../../core/protocol/peer-frame.ts';
-import { lastIndex } from '../../core/raft/log.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup, requestHousekeeping } from '../common.ts';
+import { execute } from '../forwarding/to-leader.ts';
 import { type Group, isLeading } from '../group.ts';
 import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
+import { Errand } from '../spreading/spread.ts';
 import type { RoutingView } from './view.ts';
 
 /** Rule 4 lasts this long, and at least until the next turn has routed its requests. */
 const CLOSING_MS = 100;
+const SEED_RETRY_MS = 500;
 
 /** The key digests of the revoked certificates, as of a revision of their record. */
 export interface RevokedKeys {
@@ -47,9 +51,12 @@ export interface RevokedKeys {
 }
 
 export interface UserWatch {
-  /** The store whose catalog was read, and its count of changes then. */
+  /** The store whose catalog was read, and its count of changes and its feature level then. */
   store: StoreState | null;
   changes: number;
+  level: number;
+  /** When `storeFirstUsers` next sends its commands. NEVER: it has none to send. */
+  seedAt: number;
   /** This node or a peer has had a record of users. */
   exist: boolean;
   /** This node or a peer has had a record of revoked certificates. */
@@ -75,6 +82,8 @@ export interface UserWatch {
 export const newUserWatch = (): UserWatch => ({
   store: null,
   changes: 0,
+  level: 0,
+  seedAt: NEVER,
   exist: false,
   hasRevocations: false,
   closingSince: null,
@@ -115,34 +124,39 @@ export function invalidateStaleUsers(node: RoutingView): void {
 export const mayHoldRequests = (node: RoutingView): boolean =>
   !refusesAll(node.userWatch) && hasRecord(node);
 
+/** Below the capability `users` there is no record, and each node keeps to its own flags. */
+const mustClose = ({ level }: UserWatch, { closing }: Users): boolean =>
+  closing.length > 0 && (level === 0 || level >= SINCE.users);
+
 /** Whether `followUsers` has nothing to do until the catalog or its leader changes. */
 export function areUsersSettled({
   userWatch: watch,
   connections: { logins },
 }: RoutingView): boolean {
-  if (!logins.users.isKnown || logins.accessControl.isSeeding) return false;
+  if (!logins.users.isKnown || mustClose(watch, logins.users)) return false;
   return watch.isCaughtUp && !watch.hasJustLearnt && watch.closingSince === null;
 }
 
 /** After apply. */
 export function followUsers(node: RoutingView): void {
   if (node.phase !== 'serving') return;
-  const { userWatch: watch, config } = node;
+  const { userWatch: watch } = node;
   const { logins } = node.connections;
   if (node.now - (watch.closingSince ?? node.now) >= CLOSING_MS) watch.closingSince = null;
   const group = findGroup(node, CATALOG_GROUP);
   if (group !== null) {
     const { store } = group;
-    if (store !== watch.store || store.catalogChanges !== watch.changes) loadUsers(node, group);
+    const isSame = store === watch.store && store.catalogChanges === watch.changes;
+    if (!isSame || levelOf(store) !== watch.level) loadUsers(node, group);
     noteProgress(node, group);
   }
-  const awaitsSeed = config.firstUsers !== '' && logins.users.revision === 0;
-  const level = group?.store.settings?.featureLevel ?? SINCE.users;
-  logins.accessControl.isSeeding = awaitsSeed && level >= SINCE.users;
-  if (logins.accessControl.isSeeding && group !== null) proposeFirstUsers(node, group);
+  logins.accessControl.isSeeding = mustClose(watch, logins.users) && logins.users.revision === 0;
+  scheduleFirstUsers(node, group);
   watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
   logins.users.isKnown ||= watch.hasJustLearnt;
 }
+
+const levelOf = ({ settings }: StoreState): number => settings?.featureLevel ?? 0;
 
 function loadRevoked(node: RoutingView, { store, raft }: Group): void {
   const record = readCatalog(store, REVOKED_RECORD);
@@ -165,6 +179,7 @@ function loadUsers(node: RoutingView, group: Group): void {
   const { userWatch: watch } = node;
   watch.store = store;
   watch.changes = store.catalogChanges;
+  watch.level = levelOf(store);
   const record = readCatalog(store, USERS_RECORD);
   // The record is never removed, but a store that is being rebuilt is empty.
   if (record === null) return;
@@ -173,7 +188,13 @@ function loadUsers(node: RoutingView, group: Group): void {
   const { logins } = node.connections;
   const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
   if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
-  logins.load(latin1(record.value), record.revision);
+  const isFirstRecord = logins.users.revision === 0;
+  logins.load(latin1(record.value), record.revision, watch.level);
+  // The rest of the log may raise the feature level, at which `auth enable` closes every protocol.
+  if (isFirstRecord && !logins.users.isKnown && !watch.isCaughtUp) {
+    const mayClose = watch.level < SINCE.securedEntrances;
+    watch.hasPendingChange ||= mayClose && logins.users.lines.some(isClosedByEtcd);
+  }
 }
 
 /** Whether the node has gone without a leader for long, or has been suspended. */
@@ -215,17 +236,29 @@ function knowsUsers(node: RoutingView): boolean {
   return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 
-/** Only a leader that has applied its whole log knows that no earlier leader has done this. */
-function proposeFirstUsers(node: RoutingView, group: Group): void {
-  const { raft, store } = group;
-  const isIdle = store.appliedIndex === lastIndex(raft.log);
-  if (!isLeading(group) || !isIdle) return;
-  const commands = linesOf(node.config.firstUsers).map((line) => {
-    const { name, rules } = readLine(line);
-    return { words: ['ACL', 'SETUSER', name, 'reset', ...rules] };
-  });
-  const value = encodeCommandList(commands);
-  const bytes = entryOf(encodeCommand({ operation: OPERATION.COMMANDS, value }));
-  const entryKind = ENTRY_KIND.COMMANDS;
-  stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });
+/** A follower waits first, because the leader usually has the same flags. */
+function scheduleFirstUsers(node: RoutingView, group: Group | null): void {
+  const { userWatch: watch, connections, now } = node;
+  const isDue = mustClose(watch, connections.logins.users) && watch.isCaughtUp;
+  if (!isDue || group === null || group.raft.leader === NOBODY) watch.seedAt = NEVER;
+  else if (watch.seedAt === NEVER) watch.seedAt = now + (isLeading(group) ? 0 : SEED_RETRY_MS);
+}
+
+/** Sends the commands that close the cluster, again and again until this node has applied them. */
+export function storeFirstUsers(node: RoutingView): void {
+  const { users } = node.connections.logins;
+  node.userWatch.seedAt = node.now + SEED_RETRY_MS;
+  if (node.phase !== 'serving' || node.stopping !== null) return;
+  const operation = OPERATION.COMMANDS;
+  const value = encodeCommandList(users.closing.map((words) => ({ words })));
+  const source = encodeCommand({ operation, value });
+  const group = findGroup(node, CATALOG_GROUP);
+  // A leader need not wait until it accepts the writes of clients.
+  if (group !== null && isLeading(group)) {
+    const [entryKind, bytes] = [ENTRY_KIND.COMMANDS, entryOf(source)];
+    stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });
+    return;
+  }
+  const request = { requester: new Errand(null), slot: 0, operation, source, at: 0 };
+  execute(node, node.routes[CATALOG_GROUP]!, { ...request, bytes: source.length });
 }

@@ -1,31 +1,23 @@
-/** Warns if a node was given a password, and clients can still use the cluster without one. */
-import { DEFAULT_USER, linesOf, readLine } from '../../core/access/record.ts';
+/** Warns while a password or `auth enable` does not yet protect the whole cluster. */
+import { NEVER } from '../../base/units.ts';
+import { SINCE } from '../../core/capabilities.ts';
 import type { NodeState } from '../../node/state.ts';
 
-const OVERRULED =
-  "SETTING_IGNORED: this node was given a password, but the cluster's own users apply, and default " +
-  'needs none. Use CONFIG SET requirepass';
+const NOT_STORED =
+  'SETTING_IGNORED: this node was given a password and requires it, but the cluster has not stored ' +
+  'it, so other nodes may admit everyone. Check that the cluster takes writes';
 
-const NOT_SHARED =
-  'SETTING_IGNORED: this node was given a password, but the leader has not stored one, so other ' +
-  'nodes may admit everyone. Give it to every node';
+const ONLY_ETCD =
+  `SETTING_IGNORED: below feature level ${SINCE.securedEntrances}, auth enable protects only etcd's API. ` +
+  `Upgrade all nodes, then run \`kv config set feature-level ${SINCE.securedEntrances}\``;
 
-/** A leader that has the password stores it well within this time. */
+/** A cluster that takes writes stores the password well within this time. */
 const SEEDING_MS = 5000;
 
-const turnsDefaultOn = (record: string): boolean =>
-  linesOf(record)
-    .map(readLine)
-    .some(({ name, rules }) => name === DEFAULT_USER && rules[0] === 'on');
-
-export function passwordWarning({ config, connections, userWatch, now }: NodeState): string | null {
-  if (config.firstUsers === '') return null;
-  const { users, accessControl } = connections.logins;
-  if (accessControl.isSeeding) {
-    const isLate = userWatch.isCaughtUp && now - (userWatch.foundAt ?? now) > SEEDING_MS;
-    return isLate ? NOT_SHARED : null;
-  }
-  if (users.anonymous === null) return null;
-  // With only a password for admin, an operator may give anonymous clients some rights on purpose.
-  return users.anonymous.rights.isAll || turnsDefaultOn(config.firstUsers) ? OVERRULED : null;
+export function passwordWarning({ connections, userWatch, now }: NodeState): string | null {
+  const { users } = connections.logins;
+  if (!userWatch.isCaughtUp) return null;
+  if (users.anonymous?.etcdAuth === 'on') return ONLY_ETCD;
+  const isLate = now - (userWatch.foundAt ?? now) > SEEDING_MS && userWatch.seedAt !== NEVER;
+  return isLate ? NOT_STORED : null;
 }

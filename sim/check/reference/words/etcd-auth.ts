@@ -6,7 +6,7 @@
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { CATALOG } from '../key-space.ts';
 import { fail, OK, type Rows } from './row.ts';
-import { readUsers, writeUsers } from './users.ts';
+import { LAST_ADMIN, losesAdmin, readUsers, writeUsers } from './users.ts';
 
 const MANAGED = '%etcd-managed';
 const PASSWORD = /^(#|nopass$)/;
@@ -26,8 +26,8 @@ const OTHER_RANK = ORDER.length - 1;
 const rankOf = (rule: string): number => ORDER.findIndex((it) => it.test(rule));
 const refuse = (text: string): never => fail(`etcdserver: ${text}`);
 
-/** The rules of each user. */
-type Users = Map<string, string[]>;
+/** The rules of each user, and the feature level. */
+type Users = Map<string, string[]> & { readonly level: number };
 
 /** Returns whether it has removed a rule. */
 function replace(rules: string[], isOld: (rule: string) => boolean, ...added: string[]): boolean {
@@ -73,14 +73,16 @@ const row = (arity: number, change: (users: Users, ...words: string[]) => void):
   'free',
   (draft, ...words) => {
     const lines = readUsers(draft);
-    const users: Users = new Map([...lines].map(([name, line]) => [name, line.slice(2)]));
+    const rulesByName = new Map([...lines].map(([name, line]) => [name, line.slice(2)]));
+    const users: Users = Object.assign(rulesByName, { level: draft.level });
     if (!draft.text('users', CATALOG)) setMode(users, 'off');
     change(users, ...words);
     const createdOf = (name: string) => lines.get(name)?.[1] ?? `${draft.revision}`;
-    writeUsers(
-      draft,
-      new Map([...users].map(([name, rules]) => [name, [name, createdOf(name), ...rules]])),
+    const after = new Map(
+      [...users].map(([name, rules]) => [name, [name, createdOf(name), ...rules]]),
     );
+    if (losesAdmin(draft, after)) fail(`apex-kv: ${LAST_ADMIN}`);
+    writeUsers(draft, after);
     return OK;
   },
   SINCE.etcdUsers,
@@ -93,8 +95,17 @@ export const ETCD_AUTH_ROWS: Rows = {
     setMode(users, 'on');
   }),
   'ETCDAUTH DISABLE': row(2, (users) => {
-    const isOpen = /^on nopass .*\+@(all|admin)$/.test(users.get('default')!.join(' '));
-    setMode(users, isOpen ? 'off' : 'open');
+    const rules = users.get('default')!.join(' ');
+    if (users.level < SINCE.securedEntrances) {
+      setMode(users, /^on nopass .*\+@(all|admin)$/.test(rules) ? 'off' : 'open');
+    } else if (!rules.includes('%etcd-auth=open')) {
+      if (!rules.startsWith('on nopass ')) {
+        fail(
+          "apex-kv: this cluster needs a login apart from auth enable; an admin can still open etcd's API with ACL SETUSER default %etcd-auth=open",
+        );
+      }
+      setMode(users, 'off');
+    }
   }),
   'ETCDAUTH ADDUSER': row(4, (users, name, rule) => {
     if (users.has(name)) refuse('user name already exists');

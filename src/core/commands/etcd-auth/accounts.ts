@@ -12,7 +12,10 @@ export class Accounts {
   /** The caller may change these in place. */
   readonly #parsed = new Map<string, Account>();
 
-  constructor(lines: readonly string[]) {
+  readonly level: number;
+
+  constructor(lines: readonly string[], level: number) {
+    this.level = level;
     this.#lines = new Map(lines.map((line) => [nameIn(line), line]));
   }
 

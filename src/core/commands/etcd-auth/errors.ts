@@ -1,5 +1,6 @@
 /** The errors of ETCDAUTH. Their texts are replicated, and etcd's clients match those of etcd exactly. */
 import { ROLES_MAX } from '../../access/etcd-rules.ts';
+import { LAST_ADMIN } from '../../access/last-admin.ts';
 import { GRANTS_MAX } from '../../access/rules.ts';
 import { type EtcdError, etcd, GRPC, ours } from '../../etcd/errors.ts';
 
@@ -28,6 +29,11 @@ export const AUTH_ERROR = {
   NOT_MANAGED: ours(
     PERMISSION_DENIED,
     "this user was not created through etcd's API, or has rights outside it; change it with kv user",
+  ),
+  LAST_ADMIN: ours(FAILED_PRECONDITION, LAST_ADMIN),
+  HAS_PASSWORD: ours(
+    FAILED_PRECONDITION,
+    "this cluster needs a login apart from auth enable; an admin can still open etcd's API with ACL SETUSER default %etcd-auth=open",
   ),
   TOO_MANY_ROLES: ours(
     RESOURCE_EXHAUSTED,

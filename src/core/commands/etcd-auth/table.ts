@@ -2,13 +2,14 @@
  * ETCDAUTH: the changes of etcd's Auth service, on the catalog's users (ADR 0066). A node sends it for
  * a caller with etcd's role `root`, who need not be an admin. So apply keeps these limits itself:
  *
- * 1. No change grants a command, a channel or a Redis key.
+ * 1. No change grants a command, a channel or a Redis key. access/in-force.ts has the one exception.
  * 2. Only a user that etcd's API has created, and that has no other rights, is deleted or gets a password.
  * 3. A part of the record stays free for the admins' own changes.
  */
 import { RIGHT } from '../../access/categories.ts';
 import { isRoleName, ROLE_PREFIX, ROOT, roleRule } from '../../access/etcd-rules.ts';
-import { isUserName, USERS_BYTES_MAX, USERS_RECORD } from '../../access/record.ts';
+import { removesLastAdmin } from '../../access/last-admin.ts';
+import { isUserName, linesOf, USERS_BYTES_MAX, USERS_RECORD } from '../../access/record.ts';
 import {
   type Account,
   accountOf,
@@ -43,7 +44,8 @@ const changing =
       latin1(args.view(at + 2).subarray(0, RULE_BYTES_MAX + 1)),
     );
     const bytesBefore = keys.bytes(keys.catalog(USERS_RECORD)).length;
-    const accounts = new Accounts(readLines(keys));
+    const before = readLines(keys);
+    const accounts = new Accounts(before, keys.level);
     // As in etcd, the first user does not turn logins on.
     if (bytesBefore === 0) accounts.default.etcdAuth = 'off';
     const error = change(accounts, ...words);
@@ -51,6 +53,9 @@ const changing =
     const record = accounts.toRecord(keys.revision);
     if (record.length > Math.max(bytesBefore, RECORD_BYTES_MAX + extraBytes)) {
       return out.error(`ERR ${AUTH_ERROR.NO_ROOM.text}`);
+    }
+    if (removesLastAdmin({ before, after: linesOf(record) }, keys.level)) {
+      return out.error(`ERR ${AUTH_ERROR.LAST_ADMIN.text}`);
     }
     keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(record));
     out.raw('+OK\r\n');
@@ -80,9 +85,15 @@ const enable: Change = (accounts) => {
   return null;
 };
 
-const disable: Change = ({ default: account }) => {
-  const isOpenAnyway = account.isEnabled && account.isOpen && rightsOf(account).has(RIGHT.ADMIN);
-  account.etcdAuth = isOpenAnyway ? 'off' : 'open';
+/** From the capability `securedEntrances` on, it undoes ENABLE and opens nothing else. */
+const disable: Change = ({ default: account, level }) => {
+  const isOpen = account.isEnabled && account.isOpen;
+  if (level < SINCE.securedEntrances) {
+    account.etcdAuth = isOpen && rightsOf(account).has(RIGHT.ADMIN) ? 'off' : 'open';
+  } else if (account.etcdAuth !== 'open') {
+    if (!isOpen) return AUTH_ERROR.HAS_PASSWORD;
+    account.etcdAuth = 'off';
+  }
   return null;
 };
 
@@ -171,8 +182,8 @@ const REDACTED = { record: 'users', audit: auditUsers } as const;
 
 // biome-ignore format: a table
 export const ETCD_AUTH_COMMANDS = commands('server', SINCE.etcdUsers, [
-  ['ETCDAUTH|ENABLE', 2, FLAGS, NO_KEY, changing(enable, SWITCH_BYTES), "Makes etcd's clients log in", SHOWN],
-  ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), "Lets etcd's clients in without a login", SHOWN],
+  ['ETCDAUTH|ENABLE', 2, FLAGS, NO_KEY, changing(enable, SWITCH_BYTES), 'Makes clients log in', SHOWN],
+  ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), 'Undoes ETCDAUTH ENABLE', SHOWN],
   ['ETCDAUTH|ADDUSER username password-rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(addUser),
     "Creates a user for etcd's API. The rule gives its password, or is resetpass", REDACTED],
   ['ETCDAUTH|DELUSER username', 3, FLAGS, NO_KEY, changing(deleteUser), "Removes a user that etcd's API has created", SHOWN],

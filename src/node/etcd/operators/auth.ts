@@ -11,7 +11,7 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { encodeUtf8 } from '../../../base/text.ts';
 import { ROLE_PREFIX, ROOT } from '../../../core/access/etcd-rules.ts';
-import { isUserName } from '../../../core/access/record.ts';
+import { DEFAULT_USER, isUserName } from '../../../core/access/record.ts';
 import { EVERYTHING } from '../../../core/access/rights.ts';
 import type { User, Users } from '../../../core/access/users.ts';
 import { SINCE } from '../../../core/capabilities.ts';
@@ -168,6 +168,12 @@ function revokePermission(request: Message<'RoleRevokePermissionRequest'>): Chan
   return { words: ['REVOKEKEYS', bytesOf(request.role), pattern], password: null };
 }
 
+function enable({ connections }: EtcdNode, { call }: Caller): Change | EtcdError {
+  const words = ['ACL', 'SETUSER', DEFAULT_USER, '%etcd-auth=on'];
+  const obstacle = connections.logins.accessControl.obstacleTo(call.login, words);
+  return obstacle === null ? plain('ENABLE') : ours(GRPC.FAILED_PRECONDITION, obstacle);
+}
+
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
   if (!mayChangeUsers(caller.user)) return deny(node, caller);
   if (node.connections.logins.accessControl.isSeeding) return NOT_READY;
@@ -176,10 +182,10 @@ function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
 
 const changing = <Name extends MessageName>(
   name: Name,
-  changeOf: (request: Message<Name>) => Change | EtcdError,
+  changeOf: (request: Message<Name>, node: EtcdNode, caller: Caller) => Change | EtcdError,
 ) =>
   whenCurrent(name, (node, caller, request) => {
-    const change = refusalOf(node, caller) ?? changeOf(request);
+    const change = refusalOf(node, caller) ?? changeOf(request, node, caller);
     if ('code' in change) answer(node, caller.call, change);
     else if (change.password === null) propose(node, caller, change.words);
     else hashAndPropose(node, caller, change.words, change.password);
@@ -237,7 +243,7 @@ function errorIn(outcome: Outcome): EtcdError | null {
 }
 
 export const AUTH_STARTS = {
-  AuthEnable: changing('AuthEnableRequest', () => plain('ENABLE')),
+  AuthEnable: changing('AuthEnableRequest', (_, node, caller) => enable(node, caller)),
   AuthDisable: changing('AuthDisableRequest', () => plain('DISABLE')),
   UserAdd: changing('UserAddRequest', (it) =>
     withPassword('ADDUSER', it.options?.noPassword === true ? { ...it, password: '' } : it),

@@ -72,7 +72,7 @@ test("the dashboard's routes name the level, and ACL CAT lacks the new categorie
   const put = { method: 'PUT', headers: { 'x-apex-kv': '1', 'if-match': '0' }, body: '1' };
   for (const [path, init] of [['search'], ['search?index=i'], ['document?key=j', put]] as const) {
     const answer = await (await fetch(node.url(`/api/v1/${path}`), init)).text();
-    expect(answer).toMatch(RAISE);
+    expect(answer).toMatch(raiseText(FEATURE_LEVEL_MAX));
   }
   expect(await node.run('ACL CAT')).not.toContain('json');
   expect(await node.run('ACL CAT write')).not.toContain('bf.add');

@@ -72,7 +72,7 @@ test.each([1, 3])(
   },
 );
 
-test('an undo warns of queues that have new jobs, and its advice keeps all jobs', async () => {
+test('an undo stops at queues that have new jobs, and its advice keeps all jobs', async () => {
   const { node, following, trail, undo } = await archived(2);
   const others = Array.from({ length: 20 }, (_, n) => `SET other:${n} 1`);
   await node.run(...others, 'RPUSH jobs old', 'FLUSHALL', 'RPUSH jobs new');
@@ -80,13 +80,18 @@ test('an undo warns of queues that have new jobs, and its advice keeps all jobs'
   await following.untilStored();
   const command = (await trail())[0]!.undo!;
   expect((await undo(`${command} --overwrite --dry-run`)).text).toContain('deletes the new jobs');
+  for (const flags of ['', ' --overwrite', ' --stop-at-queues']) {
+    expect((await undo(command + flags)).text).toContain('RESTORE_QUEUES_IN_USE');
+  }
   expect(await node.run('DBSIZE')).toBe(1);
   expect(await undo(`${command} --db 0 --to-db 14`)).toMatchObject({ status: 0 });
-  expect((await undo(command)).text).toMatch(
+  expect((await undo(`${command} --allow-job-loss`)).text).toMatch(
     /such as jobs\. The old jobs .* --db 0 --to-db 13\..*restored 20 keys.*RESTORE_CONFLICT/s,
   );
   const jobsIn = (db: number) => node.client.call(['LRANGE', 'jobs', 0, -1], { db });
   expect([await jobsIn(14), await jobsIn(0)]).toEqual([['old'], ['new']]);
+  expect(await undo(`${command} --overwrite --allow-job-loss`)).toMatchObject({ status: 0 });
+  expect(await jobsIn(0)).toEqual(['old']);
 });
 
 test('an archive that ends before the flush restores nothing, and says so', async () => {

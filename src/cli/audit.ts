@@ -62,8 +62,7 @@ function cellsOf({ time, user, address, kind, revisions, change, database }: Tra
 }
 
 const ABOUT_QUEUES =
-  'Old jobs cannot return to a queue that producers have created again. The command then shows how to keep both, and asks at a terminal.\n' +
-  'In a script it restores the other keys, unless you add --stop-at-queues.';
+  'Old jobs cannot return to a queue that producers have created again. The command then stops, and shows how to keep both.';
 
 /** Puts each undo command under its row. */
 function withUndo(table: string, entries: readonly TrailEntry[]): string {

@@ -65,6 +65,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly toDb?: number;
   readonly overwrite?: true;
   readonly stopAtQueues?: true;
+  readonly allowJobLoss?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
   readonly keepEtcdLeases?: true;
@@ -138,7 +139,13 @@ export function register(program: Command): void {
     )
     .option(
       '--stop-at-queues',
-      'with --match or --prefix: write nothing if queues may have new jobs, and do not ask',
+      'with --match or --prefix: if queues may have new jobs, stop without asking at a terminal',
+    )
+    .addOption(
+      new Option(
+        '--allow-job-loss',
+        'with --match or --prefix: go on although lists, sorted sets or streams have new contents, which --overwrite then deletes',
+      ).conflicts(['stopAtQueues', 'etcd']),
     )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
@@ -172,8 +179,8 @@ export function register(program: Command): void {
     if (match === undefined && flags.before !== undefined) {
       command.error('error: --before needs --match or --prefix');
     }
-    if (flags.stopAtQueues && match === undefined) {
-      command.error('error: --stop-at-queues needs --match or --prefix');
+    if ((flags.stopAtQueues || flags.allowJobLoss) && match === undefined) {
+      command.error('error: --stop-at-queues and --allow-job-loss need --match or --prefix');
     }
     if (toDb !== undefined && db === undefined) {
       command.error('error: --to-db needs --db, because two databases may have the same key');
@@ -268,12 +275,19 @@ async function restore(
       if (!job.isDryRun && !(await target.note(words))) {
         progress.say('note: without the right admin, this restore is not in the audit trail');
       }
-      const stopsAtQueues = async () =>
-        flags.stopAtQueues === true ||
-        (before !== undefined &&
-          !overwrites &&
-          (await askYesOrNo('Restore the other keys in place?')) === false);
-      const choices = { pattern, database, overwrites, move: moveOf(flags), stopsAtQueues };
+      const confirm = async () =>
+        !flags.stopAtQueues &&
+        !overwrites &&
+        (await askYesOrNo('Restore the other keys in place?')) === true;
+      const allowsJobLoss = flags.allowJobLoss === true;
+      const choices = {
+        pattern,
+        database,
+        overwrites,
+        move: moveOf(flags),
+        allowsJobLoss,
+        confirm,
+      };
       const etcd = {
         target: etcdTarget,
         isAlone: flags.etcd === true,
@@ -300,6 +314,7 @@ function choicesOf(flags: Flags): string[] {
   for (const name of skipEntry ?? []) words.push('--skip-entry', entryNameText(name));
   for (const name of beforeEntry ?? []) words.push('--before-entry', entryNameText(name));
   if (flags.etcd) words.push('--etcd');
+  if (flags.allowJobLoss) words.push('--allow-job-loss');
   if (flags.deleteNewer) words.push('--delete-newer');
   if (flags.keepEtcdLeases) words.push('--keep-etcd-leases');
   return overwrite ? [...words, '--overwrite'] : words;

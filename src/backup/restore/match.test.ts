@@ -99,11 +99,11 @@ test('a changed key is a conflict, until it is overwritten', async () => {
   await node.run('PERSIST expiring', 'HSET hash a 9', 'LSET list 1 z', 'SET set text');
   await node.run('ZINCRBY zset 1 b', 'XACK stream workers 3-0', 'SET new key');
   const changed = await dump(node.client);
-  expect(await restore()).toEqual({ ...NONE, conflict: 6, equal: 6 });
+  expect(await restore({ allowsJobLoss: true })).toEqual({ ...NONE, conflict: 6, equal: 6 });
   expect(progress.lines).toContain('conflict\t0\thash');
   expect(await restore({ overwrites: true, isDryRun: true })).toMatchObject({ overwritten: 6 });
   expect(await dump(node.client)).toEqual(changed);
-  await restore({ overwrites: true });
+  await restore({ overwrites: true, allowsJobLoss: true });
   expect(await dump(node.client)).toEqual({ ...before, '0 new': changed['0 new'] });
 });
 
@@ -125,7 +125,7 @@ test.each([1, 2000])(
     await node.run('DEL list');
     expect(await restore({ target: new Raced(node.client) })).toEqual({ ...NONE, conflict: 1 });
     expect(await dump(node.client)).toEqual({ '0 list': ['string', '-1', 'first'] });
-    await restore({ overwrites: true });
+    await restore({ overwrites: true, allowsJobLoss: true });
     expect(await dump(node.client)).toEqual(before);
   },
 );
@@ -142,22 +142,62 @@ test.each([4, 6])(
       pattern: Buffer.from('*'),
     };
     const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-    const restore = () => restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+    const target = new Target(node.client);
+    const restore = () => restoreMatching({ ...job, ...choices, target, allowsJobLoss: true });
     expect(await restore()).toEqual({ ...NONE, equal: 3 });
     await node.run('HSET hash 2000 other', 'ZINCRBY zset 0.5 2001');
     expect(await restore()).toEqual({ ...NONE, equal: 1, conflict: 2 });
   },
 );
 
-test('nothing is written if the operator stops at the warning of queues', async () => {
-  const node = await LoneNode.boot();
-  await node.run('SET other 1', 'RPUSH jobs old');
-  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
-  await node.run('FLUSHALL', 'RPUSH jobs new');
-  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-  const [target, stopsAtQueues] = [new Target(node.client), async () => true];
-  await expect(restoreMatching({ ...job, ...choices, target, stopsAtQueues })).rejects.toThrow(
-    /RESTORE_QUEUES_IN_USE/,
-  );
-  expect(await node.run('KEYS *')).toEqual(['jobs']);
+test.each([
+  ['RPUSH jobs old', 'RPUSH jobs new'],
+  ['ZADD jobs 1 old', 'ZADD jobs 2 new'],
+  ['XADD jobs 1-0 job old', 'XADD jobs 2-0 job new'],
+])('nothing is written if a queue has a new job after %s', async (old, recent) => {
+  const { node, restore } = await start('SET other 1', old);
+  await node.run('FLUSHALL', recent);
+  const present = await dump(node.client);
+  for (const overwrites of [false, true]) {
+    await expect(restore({ overwrites })).rejects.toThrow(/RESTORE_QUEUES_IN_USE/);
+  }
+  expect(await dump(node.client)).toEqual(present);
+  const confirmed = await restore({ confirm: async () => true });
+  expect(confirmed).toEqual({ ...NONE, restored: 1, conflict: 1 });
+});
+
+test.each([1, 3])(
+  'with %d groups, a queue that was empty at the moment keeps its new numbered jobs',
+  async (groupCount) => {
+    const node = await LoneNode.boot({ groupCount });
+    await node.run(
+      'SET bull:q:id 1',
+      'HSET bull:q:1 data done',
+      'SET user:7 old',
+      'RPUSH user:all 7',
+    );
+    const job = { plan: await node.backUp(), progress: new Transcript() };
+    const choices = { database: null, overwrites: true, isDryRun: false, move: null };
+    const target = new Target(node.client);
+    const restore = (pattern: string) =>
+      restoreMatching({ ...job, ...choices, target, pattern: Buffer.from(pattern) });
+    await node.run('HSET bull:q:1 data new', 'LPUSH bull:q:wait 1', 'SET user:7 new');
+    await expect(restore('*')).rejects.toThrow(/RESTORE_QUEUES_IN_USE/);
+    expect(await node.run('HGET bull:q:1 data')).toBe('new');
+    expect(await restore('user:*')).toEqual({ ...NONE, overwritten: 1, equal: 1 });
+  },
+);
+
+test('--overwrite spares a queue that a producer creates during the restore', async () => {
+  const { node, restore } = await start('RPUSH jobs old', 'SET text old');
+  class Raced extends Target {
+    override upload(...args: Parameters<Target['upload']>) {
+      void node.run('RPUSH jobs new');
+      return super.upload(...args);
+    }
+  }
+  await node.run('FLUSHALL', 'RPUSH text new');
+  const report = await restore({ target: new Raced(node.client), overwrites: true });
+  expect(report).toEqual({ ...NONE, conflict: 2 });
+  for (const key of ['jobs', 'text']) expect(await node.run(`LRANGE ${key} 0 -1`)).toEqual(['new']);
 });

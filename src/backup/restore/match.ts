@@ -2,6 +2,7 @@
 
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
+import { escapePattern } from '../../core/access/rights.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -24,7 +25,7 @@ import type { GroupPlan } from '../timeline.ts';
 import { countEtcdMatches, type EtcdChoices, EtcdRestore, literalStartOf } from './etcd-match.ts';
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
-import { ChangedQueues, mayBeQueue } from './queues.ts';
+import { ChangedQueues, isQueueType, mayHoldJobs } from './queues.ts';
 import { noteMissingIndexes } from './search-indexes.ts';
 import { type Job, type Target, Window } from './target.ts';
 
@@ -49,8 +50,10 @@ export interface MatchJob extends Job {
   readonly overwrites: boolean;
   /** Null: each key keeps its name and its database. */
   readonly move: Move | null;
-  /** It is called after the warning of queues with new contents. True: nothing is written. */
-  readonly stopsAtQueues?: () => Promise<boolean>;
+  /** Without it, nothing is written if queues may have new jobs, and no queue is ever replaced. */
+  readonly allowsJobLoss?: boolean;
+  /** Asks whether to go on after the warning of such queues. Even then no queue is replaced. */
+  readonly confirm?: () => Promise<boolean>;
   /** It collects the restored keys, for the caller's check. */
   readonly written?: WrittenKeys;
   /** Without it, etcd's keys are left out. */
@@ -111,7 +114,7 @@ async function demandLevel(target: Target, items: Iterable<Item>): Promise<void>
   if (later !== null && !(await target.hasCommand('JSON.SET'))) refuseLaterData(later);
 }
 
-/** Looks at all groups before the first write. It checks the feature level, and warns of queues. */
+/** Looks at all groups before the first write. It checks the feature level, and stops at queues. */
 async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
   const { plan, target, progress, move } = job;
   const [changed, used] = [new ChangedQueues(), new Set<number>()];
@@ -124,18 +127,27 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
     for (const stored of items()) {
       used.add(stored.database);
       const item = move === null ? stored : moved(stored, move);
-      if (!mayBeQueue(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
+      if (!mayHoldJobs(item) || isTooLong(item.key) || holdsLargePair(item)) continue;
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
-        if ((await restoreItem(looking, item)) === 'conflict') changed.add(stored);
+        changed.note(item, stored.database, (await restoreItem(looking, item)) === 'conflict');
         progress.show(`looking for queues with new jobs: ${++seen} keys read`, 0, 0);
       });
     }
     await window.drain();
   }
+  await changed.findNew(target, patternInCluster(job));
   if (changed.count === 0) return;
   for (const line of await changed.warning(target, used, job.overwrites)) progress.say(line);
-  if (job.isDryRun || !(await job.stopsAtQueues?.())) return;
+  if (job.allowsJobLoss) return;
+  if (job.isDryRun) return progress.say('Without --allow-job-loss, the restore stops here.');
+  if (await job.confirm?.()) return;
   throw new BackupError('RESTORE_QUEUES_IN_USE', 'nothing was written');
+}
+
+/** A pattern that matches all names which the restore writes. */
+function patternInCluster({ pattern, move }: MatchJob): Uint8Array {
+  if (move === null || move.prefix.length + move.cutBytes === 0) return pattern;
+  return Buffer.from(`${escapePattern(latin1(move.prefix))}*`, 'latin1');
 }
 
 async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
@@ -220,9 +232,12 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   }
   const found = await compare(target, item);
   if (found === 'equal') return found;
-  if (found === 'other' && !overwrites) return 'conflict';
-  if (!isDryRun && !(await write(job, item))) return 'conflict';
-  return found === 'other' ? 'overwritten' : 'restored';
+  // A producer may add a job at any time, so a missing queue is written only while it stays missing.
+  const isSpared = found === 'queue' || (found === 'missing' && mayHoldJobs(item));
+  const replaces = overwrites && (job.allowsJobLoss === true || isDryRun || !isSpared);
+  if (found !== 'missing' && !replaces) return 'conflict';
+  if (!isDryRun && !(await write(target, item, replaces))) return 'conflict';
+  return found === 'missing' ? 'restored' : 'overwritten';
 }
 
 function holdsLargePair(item: Item): boolean {
@@ -231,26 +246,30 @@ function holdsLargePair(item: Item): boolean {
   return false;
 }
 
-async function compare(target: Target, item: Item): Promise<'missing' | 'equal' | 'other'> {
+/** `queue`: the cluster's key differs too, and its type can hold jobs. */
+type Found = 'missing' | 'equal' | 'other' | 'queue';
+
+async function compare(target: Target, item: Item): Promise<Found> {
   const { database, key, value, expiresAt } = item;
   const [type, at] = (await target.write(database, [
     ['TYPE', key],
     ['PEXPIRETIME', key],
   ]))!;
   if (type === 'none') return 'missing';
+  const other = isQueueType(`${type}`) ? 'queue' : 'other';
   const ownType = value instanceof Uint8Array ? 'string' : value.type.name;
-  if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return 'other';
+  if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return other;
   const reading = digestsOf(target.reader(database), [latin1(key)]);
   const held = await reading.catch(expecting('TRANSACTION_TOO_LARGE'));
-  if (held instanceof BackupError) return 'other';
+  if (held instanceof BackupError) return other;
   const difference = differenceOf(digestOfItem(item, Date.now()), held.get(latin1(key)));
-  return difference === null ? 'equal' : 'other';
+  return difference === null ? 'equal' : other;
 }
 
 /** False: a client has created the key meanwhile. */
-async function write({ target, overwrites }: MatchJob, item: Item): Promise<boolean> {
+async function write(target: Target, item: Item, replaces: boolean): Promise<boolean> {
   const { database: db, key, value, expiresAt } = item;
-  const upload = target.upload({ db, key, onlyIfMissing: !overwrites });
+  const upload = target.upload({ db, key, onlyIfMissing: !replaces });
   if (value instanceof Uint8Array) await upload.add({ type: 'string', value });
   else for (const part of partsOf(value)) await upload.add(part);
   return await upload.finish(expiresAt === null ? {} : { expiresAtMs: expiresAt });

@@ -15,6 +15,8 @@ import { type Destination, Upload } from '../../transfer/writer.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { Plan } from '../timeline.ts';
 
+const SCAN_KEYS = 1000;
+
 export type Words = readonly Word[];
 
 /** What every restore needs. */
@@ -73,6 +75,22 @@ export class Target {
       .catch(asBackupError)
       .catch(expecting('FORBIDDEN', ...UNKNOWN));
     return !(reply instanceof BackupError && reply.code === 'FORBIDDEN');
+  }
+
+  /** The keys of one type that match a pattern. A user who may not scan gets none. */
+  async *keysOfType(db: number, pattern: Uint8Array, type: string): AsyncGenerator<Uint8Array> {
+    let cursor = '0';
+    do {
+      const words = ['SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_KEYS, 'TYPE', type];
+      const page = await this.#client
+        .call(words, { db, raw: true })
+        .catch(asBackupError)
+        .catch(expecting('FORBIDDEN'));
+      if (page instanceof BackupError) return;
+      const [next, keys] = page as [Buffer, Buffer[]];
+      cursor = next.toString();
+      yield* keys;
+    } while (cursor !== '0');
   }
 
   /** Its methods throw TransferFailure or AccessError. */

@@ -284,8 +284,8 @@ export const BACKUPS = {
   ),
   RESTORE_QUEUES_IN_USE: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'Lists, sorted sets or streams were written again after the flush or delete. If they are queues, an undo in place loses jobs.',
-    'Restore into an empty database with `--db` and `--to-db`. To restore only the missing keys in place, leave out `--stop-at-queues`, and answer yes if the command asks.',
+    'Lists, sorted sets or streams have changed since the moment of the restore. If they are queues, an undo in place loses jobs.',
+    'Restore into an empty database with `--db` and `--to-db`. If they are no queues, or their jobs may be lost, add `--allow-job-loss`.',
   ),
   RESTORE_INDEX_REFUSED: notApplied(
     EXIT.ERROR,
@@ -295,7 +295,7 @@ export const BACKUPS = {
   RESTORE_CONFLICT: applied(
     EXIT.PRECONDITION_FAILED,
     'Some keys exist with other values than in the backup, and were left as they are.',
-    'Check the listed keys. `--overwrite` replaces them.',
+    'Check the listed keys. `--overwrite` replaces them. For lists, sorted sets and streams it needs `--allow-job-loss` too.',
   ),
 } as const;
 

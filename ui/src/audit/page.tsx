@@ -16,7 +16,7 @@ const KIND_OPTIONS = [
   ...KINDS.map((kind) => [kind, capital(kind)] as const),
 ];
 const ABOUT_UNDO =
-  'For `ARCHIVE`, put the place that `kv backup follow` writes to. If producers have created their queues again, the command shows how to keep the old and the new jobs, and asks at a terminal. In a script it restores the other keys, unless you add `--stop-at-queues`.';
+  'For `ARCHIVE`, put the place that `kv backup follow` writes to. If producers have created their queues again, the command stops, and shows how to keep the old and the new jobs.';
 
 export function AuditPage() {
   const asked = useShared(route).query.get('kind');

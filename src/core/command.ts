@@ -31,7 +31,7 @@ export const COMMAND_FLAG = {
   /** With MAY_POSTPONE: an earlier attempt was postponed. */
   REPEATED: 32,
   /** From feature level 8 on: these COMMANDS record a job that a worker has taken. They may exceed the quota. */
-  RECORDS_JOB: 64,
+  RECORDS_JOB: 128,
 } as const;
 
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */

@@ -27,6 +27,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { HAS_REVOCATIONS, HAS_USERS } from '../../core/protocol/peer-frame.ts';
+import { lastIndex } from '../../core/raft/log.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
@@ -43,6 +44,8 @@ import type { RoutingView } from './view.ts';
 /** Rule 4 lasts this long, and at least until the next turn has routed its requests. */
 const CLOSING_MS = 100;
 const SEED_RETRY_MS = 500;
+/** A new cluster refuses proposals for a moment, until it has recorded its members' stores. */
+const SEED_REFUSED_MS = 10;
 
 /** The key digests of the revoked certificates, as of a revision of their record. */
 export interface RevokedKeys {
@@ -253,10 +256,12 @@ export function storeFirstUsers(node: RoutingView): void {
   const value = encodeCommandList(users.closing.map((words) => ({ words })));
   const source = encodeCommand({ operation, value });
   const group = findGroup(node, CATALOG_GROUP);
-  // A leader need not wait until it accepts the writes of clients.
+  // Unlike a client's write, this one does not wait for disk space or for slowed writers.
   if (group !== null && isLeading(group)) {
     const [entryKind, bytes] = [ENTRY_KIND.COMMANDS, entryOf(source)];
+    const before = lastIndex(group.raft.log);
     stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });
+    if (lastIndex(group.raft.log) === before) node.userWatch.seedAt = node.now + SEED_REFUSED_MS;
     return;
   }
   const request = { requester: new Errand(null), slot: 0, operation, source, at: 0 };

@@ -92,7 +92,8 @@ function serving(node: NodeState): Check {
   const outside = phase === 'serving' ? standingText(node) : null;
   const isGood = phase === 'serving' && !isStopping && outside === null;
   // Without a group, the other checks say what the node waits for.
-  if (isGood && !node.connections.logins.users.isKnown && catalogOf(node) !== null) {
+  const { users, accessControl } = node.connections.logins;
+  if (isGood && (!users.isKnown || accessControl.isSeeding) && catalogOf(node) !== null) {
     return { name: 'serving', isGood: false, detail: 'admits nobody until its users are current' };
   }
   const state = isStopping ? 'stopping' : (outside ?? phaseText(node));

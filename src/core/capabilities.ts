@@ -183,6 +183,8 @@ const FIRST_LEVELS = {
   popsNeedRoom: 8,
   /** WATCH sees a key that was created and deleted again. */
   watchedAbsence: 8,
+  /** A library's transaction changes nothing if one of its writes fails. */
+  requiredWrites: 8,
   /** The peers of a secured cluster prove a secret. */
   peerSecret: 8,
   /** etcd's `auth enable` secures every protocol, and no command removes the last admin. */

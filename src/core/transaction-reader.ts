@@ -41,6 +41,8 @@ export class TxReader {
   expectedBytes = 0;
   /** After `validate`: it has a FLUSH. */
   hasFlush = false;
+  /** After `validate`: a command has the flag REQUIRED. */
+  hasRequired = false;
   #at = 0;
   #end = 0;
 
@@ -94,10 +96,12 @@ export class TxReader {
     this.begin(bytes, at, end);
     const count = this.conditions + this.commands;
     this.hasFlush = false;
+    this.hasRequired = false;
     for (let position = 0; position < count; position++) {
       if (!this.next() || !hasValidFields(this)) return 'MALFORMED';
       if (isWriting(this.operation) && !mayWrite) return 'MALFORMED';
       this.hasFlush ||= this.operation === TX.FLUSH;
+      this.hasRequired ||= this.flags === TX_FLAG.REQUIRED;
       const isCheck = this.operation === TX.CHECK;
       if (position < this.conditions && (!isCheck || this.number !== 0)) return 'MALFORMED';
       if (isCheck && this.number >= count - position) return 'MALFORMED';
@@ -144,8 +148,11 @@ function hasValidOptions(command: TxReader): boolean {
       return isPlain && command.second > 0 && command.valueBytes <= PATTERN_BYTES_MAX;
     case TX.SET:
       return expiry <= EXPIRY.KEEP && flags === 0;
+    case TX.INCREMENT:
+    case TX.INCREMENT_FLOAT:
+    case TX.APPEND:
     case TX.SET_RANGE:
-      return isPlain && command.number >= 0;
+      return expiry === EXPIRY.NONE && (flags & ~TX_FLAG.REQUIRED) === 0 && command.number >= 0;
     case TX.EXPIRE:
       return (expiry === EXPIRY.AFTER || expiry === EXPIRY.AT) && flags < TX_FLAG.IF_NEW;
     case TX.RENAME:

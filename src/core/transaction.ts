@@ -43,6 +43,11 @@ export const CONDITION = {
   DIFFERS: 5,
 } as const;
 
+/** A condition on this number plus R holds if the key has been missing ever since revision R. */
+export const ABSENT_SINCE = 2 ** 52;
+/** No key has this revision. A CHECK of it fails, and reports the key's revision or its absence. */
+export const NO_SUCH_REVISION = Number.MAX_SAFE_INTEGER;
+
 export const EXPIRY = { NONE: 0, AFTER: 1, AT: 2, KEEP: 3 } as const;
 
 export const TX_FLAG = {
@@ -54,6 +59,8 @@ export const TX_FLAG = {
   IN_SECONDS: 16,
   /** The target of a RENAME or COPY must not exist. */
   IF_NEW: 32,
+  /** If this write fails, the whole transaction fails with its status, and changes nothing. */
+  REQUIRED: 64,
 } as const;
 
 export const TX_HEAD_BYTES = 8;

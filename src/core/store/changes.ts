@@ -11,11 +11,13 @@ import { copyBytes } from '../../base/copy.ts';
 import { crc32c, signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
 import { TYPE } from '../commands/collections/collection.ts';
+import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
 import { loadFence } from './fence.ts';
+import { removalId } from './removals.ts';
 import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import { nameIn } from './search/cells.ts';
 import type { Session } from './sessions/sessions.ts';
@@ -39,6 +41,8 @@ import type { ValueEdits } from './value-edits.ts';
 const NO_OFFSET = -1;
 /** The work of creating a table with its shards. */
 const TABLE_WORK = 64 * WORK.KEY;
+/** A flush notes each key of a table up to this size. A larger one must not take longer. */
+const NOTED_FLUSH_KEYS_MAX = 4096;
 const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 /** The key whose removal is being reported. It holds nothing between calls. */
 const REMOVED = { key: NO_KEY.key, keyAt: 0, keyBytes: 0 };
@@ -188,7 +192,29 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
   }
   savePreimage(state);
   if (state.indexes.isUsed) state.indexes.note(table, false);
+  if (state.removals.bucketsMax > 0 && table.database < DATABASES)
+    noteRemoval(state, table.address);
   table.remove();
+}
+
+/** Tells `removals` of a record of the selected table, whose hash the table has computed last. */
+function noteRemoval({ table, slab, scratch, removals }: StoreState, address: number): void {
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), scratch.record);
+  removals.note(removalId(table.database, table.hashHigh | 0), scratch.record.revision);
+}
+
+function noteFlushedKeys(state: StoreState): void {
+  const { table, removals, budget } = state;
+  if (table.keys > NOTED_FLUSH_KEYS_MAX) {
+    removals.raiseFloor(table.database, state.revision - 1);
+    return;
+  }
+  budget.spent += WORK.KEY * table.keys;
+  const walk = new TableIterator(table);
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    table.hashRecord(walk.address);
+    noteRemoval(state, walk.address);
+  }
 }
 
 /** Reports the located key, which has expired and is about to be overwritten. */
@@ -204,6 +230,7 @@ export function flushTable(state: StoreState): void {
   reportRemoval(state, CHANGE.FLUSH, NO_KEY);
   if (state.changes?.listsFlushedKeys === true) listKeys(state, state.changes);
   state.budget.spent += TABLE_WORK;
+  if (state.removals.bucketsMax > 0 && table.database < DATABASES) noteFlushedKeys(state);
   state.indexes.flush(table.database);
   retireTable(state, table);
   state.table = newTable(state, table.database);

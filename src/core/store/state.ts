@@ -34,6 +34,7 @@ import { LeaseClock } from './lease-clock.ts';
 import type { Notifier } from './notifier.ts';
 import type { QuotaRefusals } from './quota-refusals.ts';
 import type { ReadCursor } from './reads.ts';
+import { Removals } from './removals.ts';
 import type { RestoreView } from './restore.ts';
 import type { EntryEffects } from './scripts/entry-effects.ts';
 import { SearchIndexes } from './search/search-indexes.ts';
@@ -169,6 +170,7 @@ export interface StoreState {
   tables: Table[];
   table: Table;
   sessions: Sessions;
+  removals: Removals;
 
   readonly slab: Slab;
   readonly pages: Pages;
@@ -351,6 +353,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     tables: [table],
     table,
     sessions: new Sessions(),
+    removals: new Removals(),
     slab,
     pages: null,
     indexes: null,
@@ -457,8 +460,8 @@ export function logicalBytes({ tables }: Tables): number {
 }
 
 /** The same for the records as they are stored: about the size of a snapshot. */
-export function storedBytes({ tables }: Tables): number {
-  let bytes = 0;
+export function storedBytes({ tables, removals }: StoreState): number {
+  let bytes = removals.bytes;
   for (const table of tables) bytes += table.logicalBytes + table.surplusBytes;
   return bytes;
 }

@@ -201,15 +201,16 @@ class Run {
     if (draw.reference === 'Redis') await this.#send(pair, [draw.alone()]);
   }
 
-  /** One command of another connection cannot both create and delete a key. */
+  /** The other connection often deletes keys after its changes, so that some come and go. */
   async #watchOther(): Promise<void> {
     const draw = this.#draw;
     const watcher = draw.pick(this.#pairs);
     const other = draw.pick(this.#pairs.filter((pair) => pair !== watcher));
-    const change = draw.change();
+    const changes = draw.some(4, () => draw.change());
+    const deletes = draw.below(2) === 0 ? [['DEL', ...draw.some(8, draw.key)]] : [];
     const watches = draw.some(3, () => [draw.select(), ['WATCH', ...draw.some(8, draw.key)]]);
     await this.#send(watcher, watches.flat());
-    if (change.length === 1) await this.#send(other, change);
+    await this.#send(other, [...changes.filter(({ length }) => length === 1).flat(), ...deletes]);
     await this.#send(watcher, draw.transaction());
   }
 

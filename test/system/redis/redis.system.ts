@@ -32,6 +32,7 @@ import { pubSubDifferential } from './pubsub-differential.ts';
 import { rdbFiles } from './rdb-files.ts';
 import { rightsDifferential } from './rights.ts';
 import { streamState } from './stream-state.ts';
+import { watchedAbsence } from './watched-absence.ts';
 
 /** Of one seed. The other tests derive their sizes from it. */
 const COMMANDS = sized(10_000, 10_000, 400_000);
@@ -167,6 +168,9 @@ function searches(): void {
 function onSharedCluster(): void {
   describe('feature levels', atEachLevel);
   searches();
+  systemTest('watch: a key that came and went fails an EXEC just as in Redis', async () =>
+    watchedAbsence(await newest()),
+  );
   systemTest(
     'dumps-largest: the largest values pass through DUMP and RESTORE',
     async () => largestDumps(await newest()),

@@ -62,10 +62,10 @@ export interface Queue {
 }
 
 export interface Watch {
-  /** By database and key, with one character for the number and for each byte. 0: it was missing. */
+  /** By database and key, with one character for the number and for each byte. */
   readonly revisions: Map<string, number>;
   bytes: number;
-  /** One bit for each database in which a watched key was missing. */
+  /** One bit for each database in which a watched key was missing, below feature level 8. */
   missingIn: number;
   /** EXEC fails, whatever the store says. */
   isBroken: boolean;

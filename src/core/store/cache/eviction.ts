@@ -7,11 +7,13 @@
  *    So a write need not fail because the leader has misjudged it, or is still catching up.
  * 4. A leader that finds nothing to evict says so in the log. Rule 2 then holds until it takes that back.
  */
+import { SINCE } from '../../capabilities.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
 import type { NamedSettings } from '../../named-settings.ts';
 import { maxMemoryShare } from '../../settings.ts';
 import { CATALOG_GROUP, type Settings } from '../../types.ts';
 import { readCatalog } from '../catalog.ts';
+import { bucketsMaxOf } from '../removals.ts';
 import { clientKeys, type StoreState } from '../state.ts';
 import { Census } from './census.ts';
 import { LeasedKeys } from './leased-keys.ts';
@@ -52,6 +54,8 @@ export function setSettings(state: StoreState, settings: Settings): void {
   if (state.settings !== settings) state.eviction?.census.restart();
   state.settings = settings;
   for (const table of state.tables) table.setLevel(settings.featureLevel);
+  const remembers = settings.featureLevel >= SINCE.watchedAbsence;
+  state.removals.bucketsMax = remembers ? bucketsMaxOf(groupCount) : 0;
   const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
   const share = maxMemoryShare(settings);
   const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;

@@ -3,6 +3,7 @@
  *
  * A snapshot is a sequence of blocks: HEAD, then any number of RECORDS and SESSIONS in any order,
  * then END. From feature level 4 on, a RESULT block follows a session for each large result.
+ * From level 8 on, REMOVALS blocks before END have what the group remembers of removed keys.
  * A block is a 32-byte header and a body whose length is a multiple of 8:
  *
  *    0  u32 magic "APXS"        16  u32 body bytes
@@ -33,7 +34,14 @@ export const SNAPSHOT_VERSION = 1;
 export const BLOCK_HEADER_BYTES = 32;
 /** A block is sealed at 1 MiB, but its last record can add up to 8 MiB. */
 export const BLOCK_BODY_BYTES_MAX = 16 * 1024 * 1024;
-export const BLOCK_KIND = { HEAD: 1, RECORDS: 2, SESSIONS: 3, END: 4, RESULT: 5 } as const;
+export const BLOCK_KIND = {
+  HEAD: 1,
+  RECORDS: 2,
+  SESSIONS: 3,
+  END: 4,
+  RESULT: 5,
+  REMOVALS: 6,
+} as const;
 
 const MAGIC = 0x5358_5041;
 const HEAD_BYTES = 80;

@@ -14,6 +14,7 @@ import type { GroupId } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
 import { SESSION_WINDOW } from '../../types.ts';
 import type { LeaseClock } from '../lease-clock.ts';
+import { Removals } from '../removals.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
 import { allocateRecord } from '../table/large-records.ts';
@@ -56,6 +57,7 @@ export class SnapshotReader {
   /** That of database 0, and of each other that has keys. Empty until the head has been read. */
   readonly tables: Table[] = [];
   readonly sessions = new Sessions();
+  readonly removals = new Removals();
   readonly rebuild: boolean;
   fault: SnapshotFault | null = null;
   readonly #options: ReaderOptions;
@@ -171,6 +173,9 @@ export class SnapshotReader {
       case BLOCK_KIND.RESULT:
         this.#readLargeResult(bytes, bodyAt, end);
         return;
+      case BLOCK_KIND.REMOVALS:
+        if (!this.removals.readPart(bytes, bodyAt, end)) this.fault = 'DAMAGED';
+        return;
       default:
         this.#readEnd(bytes, bodyAt, end);
     }
@@ -180,7 +185,9 @@ export class SnapshotReader {
   #isExpected(kind: number): boolean {
     const isFirst = this.#blocks === 1;
     if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
-    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= SINCE.wholeResults;
+    const { featureLevel } = this.head!.settings;
+    if (kind === BLOCK_KIND.RESULT) return featureLevel >= SINCE.wholeResults;
+    if (kind === BLOCK_KIND.REMOVALS) return featureLevel >= SINCE.watchedAbsence;
     return kind > 0 && kind <= BLOCK_KIND.END;
   }
 
@@ -315,6 +322,7 @@ export class SnapshotReader {
       liveKeys(this) === head.keys &&
       logicalBytes(this) === head.logicalBytes &&
       sessions.count === head.sessions &&
+      this.removals.isWhole &&
       digest.low === head.digestLow &&
       digest.high === head.digestHigh
     );

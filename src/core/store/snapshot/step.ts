@@ -20,7 +20,7 @@ import { SnapshotReader } from './reader.ts';
 import { SnapshotWriter } from './writer.ts';
 
 export function beginSnapshot(state: StoreState, meta: SnapshotMeta): void {
-  const { config, tables, sessions } = state;
+  const { config, tables, sessions, removals } = state;
   state.snapshotCount++;
   state.snapshotAbandoned = false;
   state.snapshot = new SnapshotWriter({
@@ -28,6 +28,7 @@ export function beginSnapshot(state: StoreState, meta: SnapshotMeta): void {
     head: headOf(state, meta),
     tables: [...tables],
     sessions,
+    removals,
     pendingBytesMax: config.preimageBytesMax,
   });
 }
@@ -126,6 +127,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.chainLow = head.chainLow;
   state.lineage = head.lineage;
   state.sessions = reader.sessions;
+  state.removals = reader.removals;
   state.clockOffset = head.clockOffset;
   state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
   replaceTables(state, tables);

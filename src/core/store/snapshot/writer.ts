@@ -20,6 +20,7 @@ import { assert } from '../../../base/assert.ts';
 import { concatBytes, putU32, putU64 } from '../../../base/bytes.ts';
 import { PAGES } from '../../types.ts';
 import { Sum } from '../digest.ts';
+import type { Removals } from '../removals.ts';
 import type { Session, Sessions } from '../sessions/sessions.ts';
 import { TableIterator } from '../table/iterator.ts';
 import { newRecordView, type RecordView, readRecord } from '../table/record.ts';
@@ -45,6 +46,7 @@ export interface SnapshotSource {
   readonly head: SnapshotHead;
   readonly tables: readonly Table[];
   readonly sessions: Sessions;
+  readonly removals: Removals;
   readonly pendingBytesMax: number;
 }
 
@@ -55,6 +57,7 @@ export class SnapshotWriter {
   readonly #serial: number;
   readonly #sessions: Sessions;
   readonly #sessionIds: Float64Array;
+  readonly #removals: Iterator<Uint8Array>;
   readonly #pendingBytesMax: number;
   readonly #record: RecordView = newRecordView();
   readonly #recordSink = new BlockSink(BLOCK_KIND.RECORDS);
@@ -76,18 +79,15 @@ export class SnapshotWriter {
   #recordsWritten = 0;
   #sessionsWritten = 0;
 
-  constructor({ serial, head, tables, sessions, pendingBytesMax }: SnapshotSource) {
+  constructor({ serial, head, tables, sessions, removals, pendingBytesMax }: SnapshotSource) {
     this.sources = tables;
     this.head = head;
     this.#serial = serial;
     this.#sessions = sessions;
     this.#sessionIds = sessions.sortedIds();
     this.#pendingBytesMax = pendingBytesMax;
-    const body = encodeHead(head);
-    const sink = new BlockSink(BLOCK_KIND.HEAD);
-    const at = sink.reserve(body.length);
-    sink.bytes.set(body, at);
-    this.#seal(sink);
+    this.#removals = removals.parts();
+    this.#writeWhole(BLOCK_KIND.HEAD, encodeHead(head));
   }
 
   /** Bytes of pre-images and sealed blocks that the caller has not taken yet. */
@@ -150,7 +150,7 @@ export class SnapshotWriter {
     return part;
   }
 
-  /** Seals one more block: pre-images first, then the main scan, then END. */
+  /** Seals one more block: pre-images first, then the main scan, then the removals, then END. */
   #writeBlock(bytesWanted: number): void {
     const target = Math.min(
       Math.max(bytesWanted - BLOCK_HEADER_BYTES, BLOCK_TARGET_BYTES_MIN),
@@ -165,8 +165,20 @@ export class SnapshotWriter {
     while (this.#recordSink.bodyBytes === 0 && this.#sourceAt < this.sources.length) {
       this.#writeRecords(this.sources[this.#sourceAt]!, target);
     }
-    if (this.#recordSink.bodyBytes > 0) this.#seal(this.#recordSink);
-    else this.#writeEnd();
+    if (this.#recordSink.bodyBytes > 0) {
+      this.#seal(this.#recordSink);
+      return;
+    }
+    const part = this.#removals.next();
+    if (part.done === true) this.#writeEnd();
+    else this.#writeWhole(BLOCK_KIND.REMOVALS, part.value);
+  }
+
+  #writeWhole(kind: number, body: Uint8Array): void {
+    const sink = new BlockSink(kind);
+    const at = sink.reserve(body.length);
+    sink.bytes.set(body, at);
+    this.#seal(sink);
   }
 
   #writeSessions(target: number): void {

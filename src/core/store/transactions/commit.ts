@@ -3,7 +3,7 @@
 import { WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import type { ResultLane } from '../../results.ts';
-import { CATALOG, HELD_MARK, STATUS } from '../../types.ts';
+import { CATALOG, DATABASES, HELD_MARK, STATUS } from '../../types.ts';
 import { setSettings } from '../cache/eviction.ts';
 import { CHANGE } from '../change-lane.ts';
 import {
@@ -18,6 +18,7 @@ import {
 } from '../changes.ts';
 import { select } from '../databases.ts';
 import { loadFence } from '../fence.ts';
+import { removalId } from '../removals.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft } from './draft.ts';
@@ -52,7 +53,7 @@ export function commit(state: StoreState, draft: Draft): boolean {
   if (state.revision < draft.revision) {
     state.endedLeases.settle(draft);
     // Only restores and importers skip revisions.
-    state.revision = draft.revision - 1;
+    if (state.revision < draft.revision - 1) skipRevisions(state, draft.revision - 1);
     nextRevision(state);
   }
   state.pages.commit();
@@ -61,6 +62,15 @@ export function commit(state: StoreState, draft: Draft): boolean {
   select(state, selected);
   if (isDone && draft.settings !== null) setSettings(state, draft.settings);
   return isDone;
+}
+
+/** The skipped revisions are another cluster's, so any key may have come and gone in them. */
+function skipRevisions(state: StoreState, revision: number): void {
+  state.revision = revision;
+  if (state.removals.bucketsMax === 0) return;
+  for (let database = 0; database < DATABASES; database++) {
+    state.removals.raiseFloor(database, revision);
+  }
 }
 
 function prepareKeys(state: StoreState, draft: Draft): boolean {
@@ -113,6 +123,9 @@ function commitKeys(state: StoreState, draft: Draft): boolean {
 function flushTables(state: StoreState, draft: Draft): void {
   // Their keys go with the tables. A pause for them would flush a second time.
   if (draft.changedCount === 0) state.endedLeases.forget();
+  if (draft.flushedChanges !== null && state.removals.bucketsMax > 0) {
+    for (const id of draft.flushedChanges) state.removals.note(id, state.revision);
+  }
   for (let database = 0; draft.flushed >>> database !== 0; database++) {
     if (!draft.isFlushed(database)) continue;
     select(state, database);
@@ -127,6 +140,14 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);
     else state.budget.spent += WORK.KEY;
+    // The request itself has created the key, or has taken its record for another name.
+    if (
+      (!isStored || key.wasExpired) &&
+      state.removals.bucketsMax > 0 &&
+      key.database < DATABASES
+    ) {
+      state.removals.note(removalId(key.database, key.hashHigh), state.revision);
+    }
     if (taken.size > 0 && taken.has(key)) noteDeleted(state, key);
     return;
   }

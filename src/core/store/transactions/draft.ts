@@ -39,6 +39,7 @@ import { tableOf } from '../databases.ts';
 import { DraftOrder } from '../indexes/draft-order.ts';
 import type { KeyIndexes } from '../indexes/key-indexes.ts';
 import type { Notifier } from '../notifier.ts';
+import { removalId } from '../removals.ts';
 import { DraftSearch } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
@@ -100,6 +101,8 @@ export class Draft {
   committedCount = 0;
   /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
   readonly taken = new Map<DraftKey, number>();
+  /** The ids (removals.ts) of the keys that it has changed and then flushed. Null: there are none. */
+  flushedChanges: number[] | null = null;
   /** Null: the request has used too few keys for packing to pay. */
   packed: PackedBytes | null = null;
   notifier: Notifier | null = null;
@@ -131,6 +134,10 @@ export class Draft {
   /** Another draft with the same budget, which has none of this one's changes. */
   newSibling(): Draft {
     return new Draft(this.budget);
+  }
+
+  get store(): StoreState {
+    return this.#state!;
   }
 
   get table(): Table {
@@ -241,6 +248,7 @@ export class Draft {
     this.#index.clear();
     this.changedCount = 0;
     this.changeBuckets = null;
+    this.flushedChanges = null;
     this.packed = null;
     this.settings = null;
     this.search = null;
@@ -536,6 +544,10 @@ export class Draft {
       const key = keys[row]!;
       if ((databases & (1 << key.database)) !== 0) {
         this.addedBytes -= key.logicalBytes - key.storedBytes;
+        if (key.isChanged) {
+          this.flushedChanges ??= [];
+          this.flushedChanges.push(removalId(key.database, key.hashHigh));
+        }
         makeMissing(key);
         if (!key.isObserved) {
           forgotten[key.database]!++;

@@ -7,6 +7,7 @@ import {
 } from '../../../base/long-double.ts';
 import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type Job, TYPE } from '../../commands/collections/collection.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
@@ -73,6 +74,13 @@ function set(context: TxContext, key: DraftKey): void {
     rows.push(STATUS.OK, draft.revision);
   } else if (key.exists) {
     draft.remove(key);
+    rows.push(STATUS.OK, draft.revision);
+  } else if (draft.table.level >= SINCE.watchedAbsence) {
+    // The key comes and goes, which fails a WATCH as in Redis. It has no event.
+    const { notifier } = draft;
+    draft.notifier = null;
+    draft.remove(key);
+    draft.notifier = notifier;
     rows.push(STATUS.OK, draft.revision);
   } else {
     rows.push(STATUS.OK, 0);

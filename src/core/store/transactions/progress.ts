@@ -15,6 +15,8 @@ export const RUN = {
   OUT_OF_FUEL: 3,
   OUT_OF_MEMORY: 4,
   POSTPONED: 5,
+  /** A step with the flag REQUIRED has failed. */
+  FAILED: 6,
 } as const;
 
 export class Progress {

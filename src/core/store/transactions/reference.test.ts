@@ -51,7 +51,11 @@ test.each([1_000, 6_000, SETTINGS.quotaBytes])('under a quota of %d bytes', (quo
     const stamp = reference.time + stream.pick([0, 0, 1, 10, 300]);
     const isWrite = stream.permille(800);
     const setting = { prefix: '{k}', wall: stamp, revisions, cursor, mayFlush: 'all' } as const;
-    const { commands, conditions } = drawTransaction(stream, setting, isWrite);
+    const { commands, conditions } = drawTransaction(
+      stream,
+      { ...setting, mayRequire: true },
+      isWrite,
+    );
     const value = encodeTransaction(commands, conditions);
     const database = drawDatabase(stream);
     const isChanged = stream.permille(200);

@@ -15,6 +15,8 @@ const BYTES_KEPT = 256 * 1024;
 export class TxRows {
   bytes = new Uint8Array(BYTES_FIRST);
   used = 0;
+  /** The status of the last row. */
+  status = 0;
   #lengthAt = 0;
   #view = new DataView(this.bytes.buffer);
   readonly #copier = new Copier();
@@ -37,6 +39,7 @@ export class TxRows {
   /** Adds a row with an empty value. `append` extends that value. */
   push(status: number, revision: number): void {
     const at = this.used;
+    this.status = status;
     if (!this.#reserve(TX_ROW_BYTES)) return;
     const view = this.#view;
     view.setUint32(at, status << 24);

@@ -17,6 +17,7 @@ import {
   CONDITION,
   isWriting,
   TX,
+  TX_FLAG,
   TX_WORK_BYTES_MAX,
   usesKey,
 } from '../../transaction.ts';
@@ -27,6 +28,7 @@ import { noteRefusal } from '../quota-refusals.ts';
 import { concernsIndexes } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { noteFlush } from '../trail.ts';
+import { hasRevision, reportedRevision } from './absence.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
@@ -53,7 +55,8 @@ export function runTransaction(
   const context = state.scratch.transaction;
   const { command, draft, progress } = context;
   const end = valueAt + valueBytes;
-  if (command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION) !== null) {
+  const fault = command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION);
+  if (fault !== null || (command.hasRequired && !hasCapability(state, SINCE.requiredWrites))) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     command.bytes = NONE;
     return;
@@ -86,7 +89,8 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     command.next();
     budget.spent += WORK.KEY;
     const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
-    if (!holds(command, key)) return pushFailedCondition(context, key, lane);
+    if (holds(context, key)) continue;
+    return pushFailedCondition(context, reportedRevision(state, key, command.second), lane);
   }
   if (progress.phase !== PHASE.COMMIT) {
     let run = progress.phase === PHASE.INDEX ? RUN.DONE : runSteps(context);
@@ -102,11 +106,11 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
 
 export function pushFailedCondition(
   { rows, progress }: TxContext,
-  key: DraftKey,
+  revision: number,
   lane: ResultLane,
 ): true {
   putU32BE(rows.bytes, 0, progress.conditions);
-  lane.push(STATUS.CONDITION_FAILED, key.revision, rows.bytes, 0, 4);
+  lane.push(STATUS.CONDITION_FAILED, revision, rows.bytes, 0, 4);
   return true;
 }
 
@@ -120,8 +124,9 @@ export function indexChanges(state: StoreState): number {
 
 /** Moves on to the commit, or pushes why the transaction does not fit. */
 export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
-  const { draft, progress } = state.scratch.transaction;
+  const { draft, progress, rows } = state.scratch.transaction;
   if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.POSTPONED) lane.push(STATUS.POSTPONED, 1, NONE, 0, 0);
@@ -164,6 +169,7 @@ export function runSteps(context: TxContext): number {
     if (progress.isInStep) return RUN.PAUSED;
     draft.notifier?.endStep(command);
     if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
+    if (command.flags === TX_FLAG.REQUIRED && rows.status > STATUS.SKIPPED) return RUN.FAILED;
   }
   return RUN.DONE;
 }
@@ -192,8 +198,8 @@ function continueCopy(context: TxContext): boolean {
 function runOnKey(context: TxContext): boolean {
   const { command, draft, rows } = context;
   const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
-  if (!holds(command, key)) {
-    rows.push(STATUS.CONDITION_FAILED, key.revision);
+  if (!holds(context, key)) {
+    rows.push(STATUS.CONDITION_FAILED, reportedRevision(draft.store, key, command.second));
     return false;
   }
   if (command.operation === TX.CHECK) rows.push(STATUS.OK, key.revision);
@@ -225,7 +231,7 @@ function runOnGroup(context: TxContext): boolean {
 const namesAllDatabases = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
   equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
 
-function holds(command: TxReader, key: DraftKey): boolean {
+function holds({ command, draft }: TxContext, key: DraftKey): boolean {
   switch (command.condition) {
     case CONDITION.ABSENT:
       return !key.exists;
@@ -236,7 +242,7 @@ function holds(command: TxReader, key: DraftKey): boolean {
     case CONDITION.DIFFERS:
       return !hasExpectedValue(command, key);
     case CONDITION.REVISION:
-      return key.revision === command.second;
+      return hasRevision(draft.store, key, command.second);
     default:
       return true;
   }

@@ -23,6 +23,7 @@ import { ReadKeys } from '../scripts/read-keys.ts';
 import { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
 import { noteCommand } from '../trail.ts';
+import { hasRevision, reportedRevision } from './absence.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
@@ -129,8 +130,8 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;
       progress.observed.push(key);
-    } else if (key.revision !== list.revision || hasExpiredFields(key, draft.logTime)) {
-      return pushFailedCondition(context, key, lane);
+    } else if (!hasRevision(state, key, list.revision) || hasExpiredFields(key, draft.logTime)) {
+      return pushFailedCondition(context, reportedRevision(state, key, list.revision), lane);
     }
   }
   if (progress.phase !== PHASE.COMMIT) {

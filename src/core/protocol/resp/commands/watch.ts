@@ -1,8 +1,11 @@
 /**
  * WATCH records each key's revision, and EXEC makes them the conditions of its transaction.
  *
- * A missing key has revision 0, so the store cannot tell that one was created and deleted again.
- * The connection therefore checks the results of its own commands: if one finds or changes a key
+ * From feature level 8 on, the store reports a missing key as absent since its present revision,
+ * and sees by itself whether the key came and went (store/transactions/absence.ts).
+ *
+ * Below that level a missing key has revision 0, so the store cannot tell.
+ * The connection then checks the results of its own commands: if one finds or changes a key
  * that was missing at WATCH, the watch is broken. Such a command blocks, so that a pipelined EXEC
  * waits for that check.
  */
@@ -11,7 +14,14 @@ import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments
 import { CONDITION_KIND } from '../../../commands/payload.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../../commands/row.ts';
-import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';
+import {
+  CONDITION,
+  hasTarget,
+  NO_SUCH_REVISION,
+  TX,
+  TX_COMMAND_BYTES,
+  usesKey,
+} from '../../../transaction.ts';
 import { STATUS } from '../../../types.ts';
 import type { Answer, AnyCommand } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
@@ -49,12 +59,13 @@ export const watch: Answer = (call, state) => {
     if (watched.revisions.has(key)) continue;
     keys.push(key);
     watched.bytes += key.length + TX_COMMAND_BYTES;
-    payload.add(TX.LENGTH, args, word);
+    payload.add(TX.CHECK, args, word).condition(CONDITION.REVISION).second(NO_SUCH_REVISION);
   }
   call.blocks = keys.length > 0;
   return (out, rows) => {
     for (const key of keys) {
-      if (rows.next() === STATUS.NOT_FOUND) watched.missingIn |= 1 << key.charCodeAt(0);
+      rows.next();
+      if (rows.revision === 0) watched.missingIn |= 1 << key.charCodeAt(0);
       watched.revisions.set(key, rows.revision);
     }
     OK(out, rows);

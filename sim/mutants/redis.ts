@@ -54,6 +54,45 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
+    id: 'ABSENT1',
+    tier: 2,
+    violates: ['LIN', 'SMS'],
+    note: 'the store forgets a key that came and went',
+    edits: [
+      {
+        file: 'src/core/store/changes.ts',
+        find: 'removals.note(removalId(table.database, table.hashHigh | 0), scratch.record.revision);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'ABSENT2',
+    tier: 2,
+    violates: ['LIN', 'SMS'],
+    note: 'a store that loads a snapshot forgets the keys that came and went before it',
+    edits: [
+      {
+        file: 'src/core/store/snapshot/step.ts',
+        find: '  state.removals = reader.removals;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'ABSENT3',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'EXEC asks only that a watched key is missing again',
+    edits: [
+      {
+        file: `${RESP}/commands/watch.ts`,
+        find: 'watched.revisions.set(key, rows.revision);',
+        replace: 'watched.revisions.set(key, rows.revision < 2 ** 52 ? rows.revision : 0);',
+      },
+    ],
+  },
+  {
     id: 'RESP5',
     tier: 2,
     violates: ['LIVE'],

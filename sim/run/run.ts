@@ -10,6 +10,7 @@
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { allMembers } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { checkLinearizable, type Limits } from '../check/linearizable/check.ts';
@@ -157,6 +158,7 @@ class Run {
   readonly #calls: CallClient;
   readonly #redis: readonly RedisClient[];
   readonly #redisReader: RedisClient;
+  readonly #lockWatchers: readonly RedisClient[];
   #verdict: Verdict | null = null;
   #safetyMs: number | null = null;
   /** Whether the user chose the fault classes. */
@@ -208,7 +210,7 @@ class Run {
     const checked = { cluster: this.#cluster, nodes: this.#scenario.reachable, mayFlush: false };
     this.#transactions = ['x0', 'x1'].map((name) => new TransactionClient({ name, ...checked }));
     this.#calls = new CallClient({ name: 'y0', ...checked });
-    const redisClient = (name: string, isReading: boolean): RedisClient => {
+    const redisClient = (name: string, isReading: boolean, watchesLocks = false): RedisClient => {
       const { reachable: nodes, history } = this.#scenario;
       const nextOrder = (): number => this.#scenario.nextOrder();
       return new RedisClient({
@@ -218,10 +220,15 @@ class Run {
         history,
         nextOrder,
         isReading,
+        watchesLocks,
       });
     };
     this.#redis = ['r0', 'r1'].map((name) => redisClient(name, false));
     this.#redisReader = redisClient('r2', true);
+    const seesAbsence = config.node.settings.featureLevel >= SINCE.watchedAbsence;
+    this.#lockWatchers = (seesAbsence ? ['r3', 'r4'] : []).map((it) =>
+      redisClient(it, false, true),
+    );
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
     const setBacks = new SetBackFaults(this.#cluster, () => this.#nemesis.isOver);
@@ -328,7 +335,7 @@ class Run {
     this.#calls.start(world.streams.stream('calls').pick(CALL_INTERVALS_MS));
     startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
     const redisMs = world.streams.stream('redis').pick(REDIS_INTERVALS_MS);
-    for (const client of this.#redis) client.start(redisMs);
+    for (const client of [...this.#redis, ...this.#lockWatchers]) client.start(redisMs);
     const readingMs = world.streams.stream('reading').pick(READING_INTERVALS_MS);
     if (this.#hasReadingClients()) this.#redisReader.start(readingMs);
     this.#nemesis.start();
@@ -375,7 +382,7 @@ class Run {
     for (const workload of this.#workloads) workload.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
-    this.#redisReader.end();
+    for (const client of [this.#redisReader, ...this.#lockWatchers]) client.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);

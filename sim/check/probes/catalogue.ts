@@ -90,6 +90,8 @@ const CLUSTER = {
   'expiry-over-failover': 'A deadline set under one leader passed under another.',
   'fields-expired-in-parts':
     'A hash was stored with expired fields, which later entries must remove.',
+  'watched-lock-failed-exec':
+    'An EXEC failed after a WATCH of a lock that other clients take and free.',
   'transaction-condition-failed': 'A client’s transaction did not run, because a condition failed.',
   'transaction-across-groups': 'A client received CROSSSLOT.',
   'call-retried': 'A CALL whose outcome was unknown got its result after a retry.',

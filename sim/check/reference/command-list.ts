@@ -138,10 +138,12 @@ export function runCommandList(
   const hasExpiredFields = ({ database, key }: Place): boolean =>
     firstDeadlineOf(draft.find(key, database)?.value ?? '') < draft.time;
   const failed = conditions.findIndex(
-    (it, at) =>
-      it.kind !== OBSERVED && (it.revision !== BigInt(revisions[at]!) || hasExpiredFields(it)),
+    (it) => it.kind !== OBSERVED && (!draft.hasRevision(it, it.revision) || hasExpiredFields(it)),
   );
-  if (failed >= 0) return answer(STATUS.CONDITION_FAILED, revisions[failed], bigEndian(failed, 4));
+  if (failed >= 0) {
+    const revision = draft.reportedRevision(conditions[failed]!, conditions[failed]!.revision);
+    return answer(STATUS.CONDITION_FAILED, revision, bigEndian(failed, 4));
+  }
   const replies = commands.map(({ database, protocol, words }) => {
     draft.database = database;
     const reply = replyTo(draft, words, protocol);

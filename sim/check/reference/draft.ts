@@ -3,6 +3,7 @@
  * and can undo that. The real store works the other way round.
  */
 
+import { SINCE } from '../../../src/core/capabilities.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { bytesOf } from './commands.ts';
 import type { ReferenceEtcd } from './etcd/store.ts';
@@ -23,6 +24,7 @@ import {
 import { Lease } from './lease.ts';
 import type { Action } from './trail.ts';
 
+const ABSENT_SINCE = 2n ** 52n;
 const PAGE_KEYS_MAX = 65_536;
 const PAGE_BYTES_MAX = 1024 * 1024;
 
@@ -78,7 +80,9 @@ export class Draft {
   readonly #before: Before;
   readonly #now: number;
   #draws = 0;
-  readonly #changes: (Place & { readonly old: StoredKey | null })[] = [];
+  /** The databases that it has flushed while they had keys, or for one database after any change. */
+  readonly #flushed = new Set<number>();
+  readonly #changes: (Place & { readonly old: StoredKey | null; readonly isWrite: boolean })[] = [];
 
   /** `now`: the time that TTL counts from. */
   /** Also the keys that got an expiry in the past. */
@@ -163,6 +167,39 @@ export class Draft {
     return this.#written.some((place) => place.database === database && place.key === key);
   }
 
+  /** Whether a condition on this revision holds. It may say since when the key is absent. */
+  hasRevision({ database, key }: Place, wanted: bigint): boolean {
+    const stored = this.find(key, database);
+    if (!this.#isAboutAbsence(stored, wanted)) return BigInt(stored?.revision ?? 0) === wanted;
+    const since = wanted - ABSENT_SINCE;
+    const { keys, revision } = this.#before;
+    const isChanged = this.#changes.some((it) => it.database === database && it.key === key);
+    const written = keys.lastWrites[database]!.get(key) ?? 0;
+    if (isChanged || this.#flushed.has(database) || since > revision) return false;
+    return Math.max(written, keys.skippedRevision) <= since;
+  }
+
+  /** What a condition on the revision `wanted` reports if it fails. */
+  reportedRevision({ database, key }: Place, wanted: bigint): number {
+    const stored = this.find(key, database);
+    if (!this.#isAboutAbsence(stored, wanted)) return stored?.revision ?? 0;
+    return Number(ABSENT_SINCE) + this.#before.revision;
+  }
+
+  #isAboutAbsence(stored: StoredKey | null, wanted: bigint): boolean {
+    return stored === null && wanted >= ABSENT_SINCE && this.level >= SINCE.watchedAbsence;
+  }
+
+  /** Call it when the changes are final. */
+  noteWrites(): void {
+    if (this.level < SINCE.watchedAbsence) return;
+    const { keys, revision } = this.#before;
+    if (this.revision > revision + 1) keys.skippedRevision = this.revision - 1;
+    for (const { database, key, isWrite } of this.#changes) {
+      if (isWrite) keys.lastWrites[database]!.set(key, this.revision);
+    }
+  }
+
   undo(): void {
     this.hasPublished = false;
     this.changedSettings = null;
@@ -232,6 +269,8 @@ export class Draft {
   /** A deadline that is not in the future deletes the key. Returns whether anything changed. */
   putUntil(key: string, value: Value, deadline: number): boolean {
     this.#written.push({ database: this.database, key });
+    const comesAndGoes = this.level >= SINCE.watchedAbsence && this.find(key) === null;
+    if (deadline <= this.time && comesAndGoes) this.put(key, value, NEVER);
     if (deadline <= this.time) return this.remove(key);
     this.put(key, value, deadline);
     return true;
@@ -249,6 +288,10 @@ export class Draft {
     for (const [database, keys] of this.#before.keys.databases.entries()) {
       if (scope === 'database' ? database !== this.database : database >= DATABASES) continue;
       const { length } = this.ended;
+      const wasChanged = this.#changes.some(
+        (it) => scope === 'database' || it.database === database,
+      );
+      if (keys.size > 0 || wasChanged) this.#flushed.add(database);
       for (const key of [...keys.keys()]) this.#change(database, key, null);
       this.ended.length = length;
     }
@@ -318,7 +361,7 @@ export class Draft {
   #change(database: number, key: string, stored: StoredKey | null): void {
     const isSame = stored !== null && this.find(key, database)?.value === stored.value;
     const old = this.#before.keys.set(database, key, stored);
-    this.#changes.push({ database, key, old });
+    this.#changes.push({ database, key, old, isWrite: stored !== null });
     if (old?.value instanceof Lease && !isSame) this.ended.push({ database, old });
   }
 

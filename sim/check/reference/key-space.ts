@@ -80,6 +80,10 @@ export class KeySpace {
   readonly digest = new Sum();
   readonly collections = new Map<StoredKey, Place>();
   hasHadCollections = false;
+  /** The revision of each key's last committed write, also if the key is gone. It forgets nothing. */
+  readonly lastWrites = Array.from({ length: TABLES }, () => new Map<string, number>());
+  /** The last revision that a restore or an importer has skipped. */
+  skippedRevision = 0;
   /** Hears of each call of `set`, after it. */
   onSet: (
     place: Place,

@@ -2,7 +2,7 @@
  * Checks reads on a replica against the reference store (checker: linearizable). GET returns
  * exactly the unexpired keys, with their values and revisions. A READ of their TTLs and
  * their count equals the reference's. A scan returns each once, at any page size. Each index gives the
- * reference's ranges.
+ * reference's ranges. A key that came and went fails a condition from before its last write, and no later one.
  */
 
 import { encodeCommand } from '../../../src/core/command.ts';
@@ -15,7 +15,7 @@ import {
   timesAt,
 } from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
-import { TX } from '../../../src/core/transaction.ts';
+import { ABSENT_SINCE, CONDITION, TX } from '../../../src/core/transaction.ts';
 import {
   decodePage,
   decodeRows,
@@ -65,6 +65,7 @@ function checkOpen(state: StoreState, reference: ReferenceStore): void {
   });
   checkGet(ABSENT, null, lane, asked.length);
   checkTtlsAndCount(state, reference, database, asked);
+  checkAbsences(state, reference, database);
   checkRanges(state, reference, asked[state.appliedIndex % asked.length] ?? '');
   checkScan(
     state,
@@ -130,6 +131,24 @@ function checkTtlsAndCount(
   if (valueIn(readOf(state, [readCommandOf(database, payload)], stampNow), 0) === expected.value)
     return;
   violate('linearizable', 'the TTLs or the number of keys differ from the reference');
+}
+
+function checkAbsences(state: StoreState, reference: ReferenceStore, database: number): void {
+  const stored = reference.keys.databases[database]!;
+  const gone = [...reference.keys.lastWrites[database]!].filter(([key]) => !stored.has(key));
+  const checks = gone.slice(0, KEYS_MAX).flatMap(([key, written]) =>
+    [written - 1, reference.revision].map((since) => ({
+      operation: TX.CHECK,
+      key: bytesOf(key),
+      condition: CONDITION.REVISION,
+      second: ABSENT_SINCE + since,
+    })),
+  );
+  if (checks.length === 0) return;
+  const payload = encodeTransaction(checks);
+  const expected = reference.read(textIn(payload, 0, payload.length), { database });
+  if (valueIn(readOf(state, [readCommandOf(database, payload)]), 0) === expected.value) return;
+  violate('linearizable', 'a key that came and went is judged differently than in the reference');
 }
 
 function checkRanges(state: StoreState, reference: ReferenceStore, bound: string): void {

@@ -37,7 +37,7 @@ import { ReferenceSearch } from './search.ts';
 import { ReferenceSessions } from './sessions.ts';
 import { record } from './trail.ts';
 import { runTransaction } from './transaction.ts';
-import { transactionOf } from './transaction-payload.ts';
+import { isRequired, transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
 import { attemptIn, refusalOf } from './words/backup.ts';
 import { fenceRefusalOf, isFollowing, refusesWrites } from './words/follow.ts';
@@ -246,6 +246,8 @@ export class ReferenceStore {
         if (this.refusesWrites) return READ_ONLY;
         const transaction = transactionOf(value);
         if (transaction === null) return MALFORMED;
+        const isEarly = this.settings.featureLevel < SINCE.requiredWrites;
+        if (isEarly && transaction.commands.some(isRequired)) return MALFORMED;
         return this.#write(command, (draft) => runTransaction(draft, transaction));
       }
       case OPERATION.COMMANDS: {
@@ -292,6 +294,7 @@ export class ReferenceStore {
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     for (const { database, old } of draft.ended) this.#release(database, old);
     if (!draft.isChanged) return result;
+    draft.noteWrites();
     this.revision = draft.revision;
     this.settings = draft.settings;
     record(this, command, draft.actions);

@@ -33,7 +33,8 @@ interface Rule {
 const KEY_BYTES_MAX = 65_536;
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 const PATTERN_BYTES_MAX = 1024;
-const WITH_VALUE: Rule = { fields: ['value'] };
+const REQUIRED = 64;
+const WITH_VALUE: Rule = { fields: ['value'], flags: REQUIRED };
 const WITH_TARGET: Rule = { fields: ['value'], flags: 32 };
 
 const RULES = new Map<number, Rule>([
@@ -51,13 +52,15 @@ const RULES = new Map<number, Rule>([
   [TX.INCREMENT, WITH_VALUE],
   [TX.INCREMENT_FLOAT, WITH_VALUE],
   [TX.APPEND, WITH_VALUE],
-  [TX.SET_RANGE, { fields: ['value', 'number'] }],
+  [TX.SET_RANGE, { fields: ['value', 'number'], flags: REQUIRED }],
   [TX.EXPIRE, { expiries: [1, 2], flags: 31 }],
   [TX.PERSIST, {}],
   [TX.RENAME, WITH_TARGET],
   [TX.COPY, WITH_TARGET],
   [TX.FLUSH, {}],
 ]);
+
+export const isRequired = ({ flags }: TextTxCommand): boolean => flags === REQUIRED;
 
 /** Null: the payload is malformed. */
 export function transactionOf(payload: string): TextTransaction | null {

@@ -10,7 +10,7 @@ import { type Answer, answer } from './answer.ts';
 import type { Draft } from './draft.ts';
 import { NEVER, type StoredKey } from './key-space.ts';
 import { noteFlush } from './trail.ts';
-import type { TextTransaction, TextTxCommand } from './transaction-payload.ts';
+import { isRequired, type TextTransaction, type TextTxCommand } from './transaction-payload.ts';
 import { bigEndian, floatSum, integerSum, overwritten, rangeOf } from './values.ts';
 
 /** The key of a FLUSH that acts on every database. */
@@ -25,7 +25,7 @@ const ON_STRINGS: readonly number[] = [
 export function runTransaction(draft: Draft, { conditions, commands }: TextTransaction): Answer {
   const failed = conditions.findIndex((condition) => !holds(draft, condition));
   if (failed >= 0) {
-    const revision = revisionOf(draft, conditions[failed]!.key);
+    const revision = reportedFor(draft, conditions[failed]!);
     return answer(STATUS.CONDITION_FAILED, revision, bigEndian(failed, 4));
   }
   const rows: string[] = [];
@@ -33,6 +33,11 @@ export function runTransaction(draft: Draft, { conditions, commands }: TextTrans
     if (position < rows.length) continue;
     const isSkipping = command.operation === TX.CHECK && !holds(draft, command);
     rows.push(execute(draft, command));
+    const status = rows.at(-1)!.charCodeAt(0);
+    if (isRequired(command) && status !== STATUS.VALUE && status !== STATUS.CONDITION_FAILED) {
+      draft.undo();
+      return answer(status);
+    }
     for (let n = 0; isSkipping && n < command.number; n++) rows.push(row(STATUS.SKIPPED));
   }
   return answer(STATUS.VALUE, draft.isChanged ? draft.revision : 0, rows.join(''));
@@ -48,6 +53,9 @@ const done = (draft: Draft, isChanged: boolean): string =>
 
 const revisionOf = (draft: Draft, key: string): number => draft.find(key)?.revision ?? 0;
 
+const reportedFor = (draft: Draft, { key, second }: TextTxCommand): number =>
+  draft.reportedRevision({ database: draft.database, key }, second);
+
 /** Empty for a missing key and for a collection. */
 function textOf(draft: Draft, key: string): string {
   const value = draft.find(key)?.value;
@@ -60,7 +68,9 @@ function holds(draft: Draft, { condition, key, expected, second }: TextTxCommand
   if (condition === CONDITION.PRESENT) return stored !== null;
   if (condition === CONDITION.EQUALS) return stored?.value === expected;
   if (condition === CONDITION.DIFFERS) return stored?.value !== expected;
-  return condition !== CONDITION.REVISION || BigInt(revisionOf(draft, key)) === second;
+  return (
+    condition !== CONDITION.REVISION || draft.hasRevision({ database: draft.database, key }, second)
+  );
 }
 
 /** Returns the command's row. */
@@ -68,7 +78,7 @@ function execute(draft: Draft, command: TextTxCommand): string {
   const { operation, key, value } = command;
   const stored = draft.find(key);
   const revision = stored?.revision ?? 0;
-  if (!holds(draft, command)) return row(STATUS.CONDITION_FAILED, revision);
+  if (!holds(draft, command)) return row(STATUS.CONDITION_FAILED, reportedFor(draft, command));
   if (typeof stored?.value === 'object' && ON_STRINGS.includes(operation)) {
     return row(STATUS.WRONG_TYPE, revision, stored.value.type);
   }

@@ -18,6 +18,8 @@ export interface TransactionSetting {
   readonly cursor: bigint;
   /** What a FLUSH may empty. It also removes the keys of other clients. */
   readonly mayFlush: 'database' | 'all' | null;
+  /** Some transactions get the flag REQUIRED, which is malformed below its feature level. */
+  readonly mayRequire?: boolean;
 }
 
 export interface DrawnTransaction {
@@ -65,8 +67,14 @@ export function drawTransaction(
   });
   if (isWrite && stream.permille(25)) commands.unshift(...drawBulk(stream, setting));
   if (isWrite && stream.permille(LARGE_PERMILLE)) commands.unshift(...drawLarge(stream, setting));
-  return { conditions, commands };
+  const isAllOrNothing = setting.mayRequire === true && commands.length % 3 === 0;
+  return { conditions, commands: isAllOrNothing ? commands.map(required) : commands };
 }
+
+const required = (command: TxCommand): TxCommand =>
+  command.operation >= TX.INCREMENT && command.operation <= TX.SET_RANGE
+    ? { ...command, flags: TX_FLAG.REQUIRED }
+    : command;
 
 /** Steps on two more keys. A far offset makes their values large, so they are changed in place. */
 function drawLarge(stream: Stream, { prefix }: TransactionSetting): TxCommand[] {

@@ -222,7 +222,11 @@ export class EdgeCaseCommands {
   #drawTransaction(wall: number): Uint8Array {
     const stream = this.#stream;
     const setting = { prefix: 'u', wall, revisions: new Map(), cursor: 0n, mayFlush: null };
-    const { commands, conditions } = drawTransaction(stream, setting, true);
+    const { commands, conditions } = drawTransaction(
+      stream,
+      { ...setting, mayRequire: true },
+      true,
+    );
     const payload = encodeTransaction(commands, conditions);
     // The counts, and the first condition, expiry and flags. Other bytes could select other keys.
     if (stream.permille(100)) payload[stream.pick([3, 7, 9, 10, 11])] = stream.below(8);

@@ -20,6 +20,7 @@ import type { ClientConnection } from '../../world/net-clients.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';
 import type { History } from '../replies/history.ts';
+import { LockWatchers } from './lock-watchers.ts';
 import { type RedisRequest, RedisRequests, wrong } from './redis-requests.ts';
 
 const REDIS_EVENT = eventKind('redis');
@@ -39,6 +40,8 @@ export interface RedisClientOptions {
   readonly nextOrder: () => number;
   /** It sends little but GET and MGET, so that a node's reader answers it. */
   readonly isReading: boolean;
+  /** It sends only the commands of lock-watchers.ts. */
+  readonly watchesLocks?: boolean;
 }
 
 /** What the client knows about its current connection. */
@@ -61,6 +64,7 @@ export class RedisClient {
   readonly #options: RedisClientOptions;
   readonly #stream: Stream;
   readonly #requests: RedisRequests;
+  readonly #lockWatchers: LockWatchers | null;
   #conversation: Conversation | null = null;
   #requestsLeft = REQUESTS_MAX;
   #isOver = false;
@@ -72,6 +76,8 @@ export class RedisClient {
     const { keys } = cluster.config.workload;
     const order = (): number => this.#conversation!.order;
     this.#requests = new RedisRequests({ name, stream: this.#stream, history, keys, order });
+    const ofLocks = { name, stream: this.#stream, order, probes: cluster.probes };
+    this.#lockWatchers = options.watchesLocks === true ? new LockWatchers(ofLocks) : null;
   }
 
   /** Acts about every `meanMs`; never if that is 0. */
@@ -140,7 +146,8 @@ export class RedisClient {
       requests.push({ words, pending: [], served: () => {} });
     }
     for (let n = stream.between(1, 3); n > 0; n--) {
-      requests.push(...(isReading ? this.#requests.drawRead() : this.#requests.draw()));
+      if (this.#lockWatchers !== null) requests.push(...this.#lockWatchers.draw());
+      else requests.push(...(isReading ? this.#requests.drawRead() : this.#requests.draw()));
     }
     let text = '';
     for (const request of requests) {
@@ -175,11 +182,11 @@ export class RedisClient {
     if (talk.reader.isBroken) wrong('a malformed reply');
   }
 
-  #failed({ words, pending }: RedisRequest, reply: RespReply): void {
+  #failed({ words, pending, mayFail }: RedisRequest, reply: RespReply): void {
     const { history } = this.#options;
     const text = textOf(reply)!;
     const isUnknown = text.startsWith('UNCERTAIN ');
-    if (!isUnknown && !REFUSALS.test(text)) {
+    if (!isUnknown && mayFail !== true && !REFUSALS.test(text)) {
       wrong(`${words.join(' ')} is refused with ${text}`);
     }
     for (const call of pending) {

@@ -18,6 +18,8 @@ export interface RedisRequest {
   readonly pending: readonly Pending[];
   /** Gets any reply but an error. */
   readonly served: (reply: RespReply) => void;
+  /** Any error is a valid reply. */
+  readonly mayFail?: boolean;
 }
 
 /** A command on one key, and the model's view of it. */

@@ -150,7 +150,6 @@ func testCommands(t *testing.T, ctx context.Context, client *Client) {
 	expect(Check{"a", Present()}.OrSkip(1), StatusConditionFailed)
 	expect(Flush(), StatusSkipped)
 	expect(Length("b"), "6")
-	expect(Increment("b", 1), "NOT_AN_INTEGER")
 	expect(IncrementFloat("f", 1e-7), "0.0000001")
 	expect(Count(), "2")
 	for _, result := range must(client.Transaction(ctx, nil, commands...)).Results {

@@ -33,6 +33,11 @@ const (
 	opFlush          = 26
 
 	expiryAfter, expiryAt, expiryKeep = 1, 2, 3
+
+	// flagRequired makes the failure of a write undo its transaction.
+	flagRequired = 64
+	// A check of noSuchRevision always fails, and reports a key's revision or since when it is missing.
+	noSuchRevision = 1<<53 - 1
 )
 
 // Condition is what must hold for a key.

@@ -170,8 +170,13 @@ export interface Page {
   keys: Buffer[];
 }
 
+export interface TransactionOptions extends ReadOptions {
+  /** A write that fails only gets that status in `results`, and the others take effect, as in MULTI. */
+  partial?: boolean | undefined;
+}
+
 export interface TransactionResult {
-  /** The conditions held, and the commands ran. Check `results`: one may still have failed. */
+  /** The conditions held, and the commands ran. */
   succeeded: boolean;
   /** The position of the first failed condition, if it is known. */
   failedCondition: number | null;
@@ -224,6 +229,7 @@ export interface WordsOptions<Raw extends boolean = false> extends ReadOptions {
 /** The key has this revision, which is 0 for a missing key. */
 export interface RevisionCondition {
   key: Bytes;
+  is?: 'revision' | undefined;
   revision: number;
   /** Default: the call's. */
   db?: number | undefined;
@@ -471,11 +477,22 @@ export declare class ApexClient {
   scanBytes(options?: ReadOptions & ScanFilter): AsyncGenerator<Buffer, void>;
   /** One page, which may be empty before the end. Start with 0n. */
   scanPage(cursor: bigint, options?: ReadOptions & ScanFilter): Promise<Page>;
-  /** If all conditions hold, runs all commands atomically. `stale` needs commands that only read. */
+  /**
+   * Conditions for `transaction` or `callAll` that hold until one of the keys changes, like Redis' WATCH.
+   * From feature level 8 on, a missing key that is created and removed again has changed too.
+   */
+  unchanged(
+    keys: readonly Bytes[],
+    options?: ReadOptions,
+  ): Promise<{ key: Bytes; is: 'revision'; revision: number }[]>;
+  /**
+   * If all conditions hold, runs all commands atomically. `stale` needs commands that only read.
+   * From feature level 8 on, a write that fails rejects the call with its code, and nothing changes.
+   */
   transaction(
     conditions: readonly KeyCondition[],
     commands: readonly Command[],
-    options?: ReadOptions,
+    options?: TransactionOptions,
   ): Promise<TransactionResult>;
   /**
    * Runs a Redis command exactly once, such as `['SETBIT', 'seen', 7, 1]`. Needs feature level 4.

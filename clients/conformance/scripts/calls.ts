@@ -181,12 +181,32 @@ export const CALLS: Script[] = [
       await client.expect(transfer, { succeeded: true, values });
       await client.expect(transfer, { succeeded: false, values: [] });
       await client.expect({ op: 'getMany', keys: [from, to] }, ['7', '3']);
-      // A command that fails stops no other, and `succeeded` is about the conditions.
-      const partly = [put(to, 'text'), increment(to), increment(from)];
-      await client.expect(
-        { op: 'transaction', conditions: [], commands: partly },
-        { succeeded: true, values: [null, null, hex('8')] },
-      );
+      // A write that fails undoes the others.
+      const failing = [increment(from), put(to, 'text'), increment(to)];
+      const undone = { op: 'transaction', conditions: [], commands: failing };
+      await client.expect(undone, 'NOT_AN_INTEGER not-applied');
+      await client.expect({ op: 'getMany', keys: [from, to] }, ['7', '3']);
+    },
+  },
+  {
+    name: 'unchanged sees a key that came and went',
+    on: 'real',
+    async run({ open, key }) {
+      const client = await open();
+      const [lock, other] = [`${key}lock`, `${key}other`];
+      const commands = [put(key, 'mine')];
+      const guarded = { op: 'transaction', conditions: [], commands, ifUnchanged: true };
+      const rounds = [
+        { calls: [put(other, 'v'), { op: 'delete', key: other }], succeeded: true },
+        { calls: [put(lock, 'v'), { op: 'delete', key: lock }], succeeded: false },
+        { calls: [put(key, 'theirs')], succeeded: false },
+        { calls: [], succeeded: true },
+      ];
+      for (const { calls, succeeded } of rounds) {
+        await client.must({ op: 'unchanged', keys: [key, lock] });
+        for (const call of calls) await client.must(call);
+        await client.expect(guarded, { succeeded, values: succeeded ? [null] : [] });
+      }
     },
   },
 ];

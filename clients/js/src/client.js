@@ -9,11 +9,13 @@ const { evalWords } = require('./script.js');
 const { TopicFeed } = require('./topics.js');
 const {
   amountText,
+  canFail,
   checkPositive,
   decodeTransaction,
   EXPIRE_FLAGS,
   encodeTransaction,
   int64,
+  NO_SUCH_REVISION,
   PUT_EXPIRY,
   SCAN_FILTER,
 } = require('./transactions.js');
@@ -199,8 +201,28 @@ class ApexClient {
   }
 
   /** @type {Client['transaction']} */
-  transaction(conditions, commands, options) {
-    return this.#transact('transaction', conditions, commands, options);
+  async transaction(conditions, commands, options) {
+    const [own, call] = split(options, ['partial']);
+    if (own?.partial !== true) {
+      try {
+        return await this.#transact('transaction', conditions, commands, call, true);
+      } catch (error) {
+        // A cluster below feature level 8 cannot undo a transaction, and has run nothing.
+        const isRefused = error instanceof ApexError && error.outcome === 'not-applied';
+        if (!isRefused || error.code !== 'MALFORMED' || !commands.some(canFail)) throw error;
+      }
+    }
+    return await this.#transact('transaction', conditions, commands, call);
+  }
+
+  /** @type {Client['unchanged']} */
+  async unchanged(keys, options) {
+    if (!Array.isArray(keys)) throw badArgument('unchanged takes a list of keys');
+    if (keys.length === 0) return [];
+    const never = /** @type {const} */ ({ is: 'revision', revision: NO_SUCH_REVISION });
+    const checks = keys.map((key) => /** @type {Api.Command} */ ({ op: 'check', key, if: never }));
+    const { results } = await this.#transact('unchanged', [], checks, options);
+    return results.map(({ revision }, at) => ({ key: keys[at], is: 'revision', revision }));
   }
 
   /**
@@ -371,9 +393,10 @@ class ApexClient {
   /**
    * @param {string} operation @param {readonly Api.KeyCondition[]} conditions
    * @param {readonly Api.Command[]} commands @param {Api.ReadOptions} [options]
+   * @param {boolean} [isAllOrNothing]
    */
-  async #transact(operation, conditions, commands, options) {
-    const request = encodeTransaction(conditions, commands);
+  async #transact(operation, conditions, commands, options, isAllOrNothing = false) {
+    const request = encodeTransaction(conditions, commands, isAllOrNothing);
     const ops = commands.map(({ op }) => op);
     const result = await this.#call(operation, request, options).catch(asFailedCondition);
     try {

@@ -25,6 +25,11 @@ const { COMMAND, checkPayload, keyLength, putString, valueLength } = require('./
 const STEP_BYTES = 32;
 const FIRST_WRITE = 16;
 const SCAN_COUNT = 1000;
+/** A check of this revision always fails, and reports a key's revision or since when it is missing. */
+const NO_SUCH_REVISION = Number.MAX_SAFE_INTEGER;
+/** The writes that can fail, and the flag with which such a failure undoes their transaction. */
+const FALLIBLE = ['increment', 'incrementFloat', 'append', 'setRange'];
+const REQUIRED = 64;
 
 const PUT_EXPIRY = ['ttlMs', 'expiresAtMs', 'keepTtl'];
 const EXPIRE_FLAGS = ['ifNoExpiry', 'ifExpiry', 'ifLater', 'ifEarlier', 'inSeconds'];
@@ -190,17 +195,26 @@ function conditionOf(given) {
   }
 }
 
+/** @param {Api.Command} command */
+const canFail = (command) => FALLIBLE.includes(command.op);
+
 /**
  * @param {readonly Api.KeyCondition[]} conditions
  * @param {readonly Api.Command[]} commands
+ * @param {boolean} [isAllOrNothing]
  * @returns {Request}
  */
-function encodeTransaction(conditions, commands) {
+function encodeTransaction(conditions, commands, isAllOrNothing = false) {
   if (!Array.isArray(conditions) || !Array.isArray(commands)) {
     throw badArgument('a transaction takes a list of conditions and a list of commands');
   }
   const checks = conditions.map((given) => stepOf({ op: 'check', key: given?.key, if: given }));
-  const steps = checks.concat(commands.map(stepOf));
+  const steps = checks.concat(
+    commands.map((command) => {
+      const step = stepOf(command);
+      return isAllOrNothing && canFail(command) ? { ...step, flags: REQUIRED } : step;
+    }),
+  );
   if (steps.length === 0) throw badArgument('a transaction needs a condition or a command');
   let length = 8;
   for (const { key, value, expected } of steps) {
@@ -256,6 +270,8 @@ module.exports = {
   PUT_EXPIRY,
   EXPIRE_FLAGS,
   SCAN_FILTER,
+  NO_SUCH_REVISION,
+  canFail,
   int64,
   checkPositive,
   amountText,

@@ -45,7 +45,7 @@ function encodeWords(given, { conditions, db, isStale }) {
   const commands = given.map(bytesOf);
   let length = 12 + 8 * commands.length;
   for (const condition of conditions) {
-    checkNames(condition, ['key', 'revision', 'db']);
+    checkNames(condition, ['key', 'is', 'revision', 'db']);
     length += 16 + keyLength(condition.key);
   }
   for (const words of commands) for (const word of words) length += 4 + valueLength(word);

@@ -208,6 +208,7 @@ describe('with a node', () => {
     const { results } = await client.transaction(
       [],
       steps.map(([command]) => command),
+      { partial: true },
     );
     const answers = results.map(({ status, value }) => `${value ?? status}`);
     assert.deepEqual(

@@ -47,6 +47,8 @@ const subscriptions = new Map();
 const kept = new Map();
 /** @type {Map<number, AbortController>} */
 const running = new Map();
+/** Each client's conditions from its last call of `unchanged`. */
+const unchanged = new WeakMap();
 
 /** @param {Buffer | null} bytes */
 const hex = (bytes) => bytes?.toString('hex') ?? null;
@@ -115,8 +117,13 @@ const CALLS = {
     return keys;
   },
   count: (client, _, options) => client.count(options),
-  transaction: async (client, { conditions, commands }, options) => {
-    const { succeeded, results } = await client.transaction(conditions, commands, options);
+  unchanged: async (client, { keys }, options) => {
+    unchanged.set(client, await client.unchanged(keys, options));
+    return null;
+  },
+  transaction: async (client, { conditions, commands, ifUnchanged }, options) => {
+    const all = ifUnchanged ? [...unchanged.get(client), ...conditions] : conditions;
+    const { succeeded, results } = await client.transaction(all, commands, options);
     return { succeeded, values: results.map(({ value }) => hex(value)) };
   },
   call: (client, { words }, options) =>

@@ -19,6 +19,9 @@ CHECK, GET, LENGTH, GET_RANGE, TTL, EXPIRE_TIME, COUNT, SCAN, RANDOM_KEY = range
 SET, DELETE, INCREMENT, INCREMENT_FLOAT, APPEND, SET_RANGE, EXPIRE, PERSIST = range(16, 24)
 RENAME, COPY, FLUSH = 24, 25, 26
 KEYLESS = COUNT, SCAN, RANDOM_KEY, FLUSH
+NO_SUCH_REVISION = 2**53 - 1
+"""A check of it always fails, and reports a key's revision or since when it is missing."""
+_REQUIRED = 64
 _EXPIRY_AFTER, _EXPIRY_AT, _EXPIRY_KEEP = 1, 2, 3
 _FIELDS = struct.Struct(">BBBBqQ")
 _ROW_ERRORS = {
@@ -256,6 +259,12 @@ class Command:
         if self._operation < SET:
             raise bad_argument("Only a command that writes can have a condition.")
         return replace(self, _condition=condition)
+
+
+def required(command: Command) -> Command:
+    """The same command, whose failure undoes its transaction if it is a write."""
+    can_fail = INCREMENT <= command._operation <= SET_RANGE
+    return replace(command, _flags=command._flags | _REQUIRED) if can_fail else command
 
 
 def encode(command: Command) -> bytes:

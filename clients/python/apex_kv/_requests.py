@@ -40,11 +40,11 @@ class TransactionResult:
     """What a transaction did."""
 
     succeeded: bool
-    """Whether all conditions held. If not, no command ran. If so, check `results` for errors."""
+    """Whether all conditions held. If not, no command ran."""
     revision: int
     """The transaction's, or 0 if it changed nothing. If a condition failed, that of its key."""
     results: list[Result | ApexError]
-    """One for each command. A command that fails does not stop the others."""
+    """One for each command. A read of a collection gives an error here."""
 
 
 @dataclass(slots=True)
@@ -55,6 +55,14 @@ class Request(Generic[T]):
     payload: bytes
     read: Callable[[Answer], T]
     stale: bool = False
+    fallback: Callable[[], Request[T]] | None = None
+    """Makes the same request for a cluster below feature level 8."""
+
+    def after(self, error: NotAppliedError) -> Request[T]:
+        """The fallback, if the error says that the cluster needs it. Otherwise it raises the error."""
+        if self.fallback is None or error.code != "MALFORMED":
+            raise error
+        return self.fallback()
 
     @property
     def writes(self) -> bool:
@@ -259,6 +267,19 @@ def scan(cursor: int, prefix: Data, pattern: Data, stale: bool) -> Request[tuple
 Conditions = Mapping[str, Condition] | Mapping[bytes, Condition] | Iterable[tuple[Data, Condition]]
 
 
+def unchanged(keys: Iterable[Data]) -> Request[list[tuple[bytes, Condition]]] | None:
+    if isinstance(keys, (str, bytes)):
+        raise bad_argument("unchanged takes a list of keys.")
+    names = [to_key(key) for key in keys]
+    steps = [Command.check(key, Condition.revision(_commands.NO_SUCH_REVISION)) for key in names]
+
+    def read(answer: Answer) -> list[tuple[bytes, Condition]]:
+        revisions = [_checked(row).revision for row in _rows(answer, len(steps))]
+        return list(zip(names, map(Condition.revision, revisions), strict=True))
+
+    return _transaction("unchanged", steps, read) if steps else None
+
+
 def transaction(
     commands: Iterable[Command], when: Conditions, stale: bool
 ) -> Request[TransactionResult]:
@@ -273,7 +294,14 @@ def transaction(
         rows = _rows(answer, len(steps)) if succeeded else []
         return TransactionResult(succeeded, answer.revision, rows)
 
-    return _transaction("transaction", checks + steps, read, stale, len(checks))
+    def request_of(commands: list[Command]) -> Request[TransactionResult]:
+        return _transaction("transaction", checks + commands, read, stale, len(checks))
+
+    required = [_commands.required(step) for step in steps]
+    request = request_of(required)
+    if required != steps:
+        request.fallback = lambda: request_of(steps)
+    return request
 
 
 def ping() -> Request[None]:

@@ -49,7 +49,6 @@ def test_every_command_runs_in_a_transaction(client: ApexClient) -> None:
         (Command.check("a", Condition.present(), skip=1), Status.CONDITION_FAILED),
         (Command.flush(), Status.SKIPPED),
         (Command.length("b"), "6"),
-        (Command.increment("b"), "NOT_AN_INTEGER"),
         (Command.increment_float("f", 1e-3), "0.001"),
         (Command.count(), "2"),
     ]

@@ -100,6 +100,8 @@ RESULTS: dict[str, Callable[[Any], Any]] = {
         "values": [hexed(row.value) if isinstance(row, Result) else None for row in it.results],
     },
 }
+UNCHANGED: dict[Any, Any] = {}
+"""The conditions from each client's last call of `unchanged`."""
 
 
 def arguments(line: Json) -> Json:
@@ -293,6 +295,10 @@ async def perform(line: Json) -> Any:
     if op == "transaction":
         named["commands"] = map(command, line["commands"])
         named["when"] = [(unhex(it["key"]), condition(it)) for it in line["conditions"]]
+        named["when"] += UNCHANGED[client] if line.get("ifUnchanged") else []
+    if op == "unchanged":
+        UNCHANGED[client] = await call(client, op, **named)
+        return None
     result = await call(client, snake(op), **named)
     return RESULTS[op](result) if op in RESULTS else result
 

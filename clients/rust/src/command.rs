@@ -5,6 +5,11 @@ use std::time::{Duration, SystemTime};
 
 use crate::{Error, Result, wire};
 
+/// A check of it always fails, and reports a key's revision or since when it is missing.
+pub(crate) const NO_SUCH_REVISION: u64 = (1 << 53) - 1;
+/// The flag with which the failure of a write undoes its transaction.
+const REQUIRED: u8 = 64;
+
 /// Operations from `Set` on write.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub(crate) enum Operation {
@@ -267,6 +272,15 @@ impl Command {
 
     pub(crate) fn writes(&self) -> bool {
         self.operation >= Operation::Set
+    }
+
+    /// Whether it is a write that can fail.
+    pub(crate) fn can_fail(&self) -> bool {
+        (Operation::Increment..=Operation::SetRange).contains(&self.operation)
+    }
+
+    pub(crate) fn required(self) -> Self {
+        if self.can_fail() { Self { flags: self.flags | REQUIRED, ..self } } else { self }
     }
 
     pub(crate) fn has_key(&self) -> bool {

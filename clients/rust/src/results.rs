@@ -113,11 +113,11 @@ pub enum Ttl {
 /// What a transaction did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionResult {
-    /// Whether all conditions held. If not, no command ran. If so, check `rows` for errors.
+    /// Whether all conditions held. If not, no command ran.
     pub succeeded: bool,
     /// 0 if it changed nothing. If a condition failed, the revision of its key.
     pub revision: u64,
-    /// One for each command. A command that fails does not stop the others.
+    /// One for each command. A read of a collection gives an error here.
     pub rows: Vec<Result<Row>>,
 }
 

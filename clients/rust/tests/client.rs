@@ -111,7 +111,6 @@ fn every_command_runs_in_a_transaction() {
         (Command::check("a", Condition::Present, 1), "ConditionFailed"),
         (Command::flush(), "Skipped"),
         (Command::length("b"), "6"),
-        (Command::increment("b", 1), "NOT_AN_INTEGER"),
         (Command::increment_float("f", 1e-7), "0.0000001"),
         (Command::count(), "2"),
     ]

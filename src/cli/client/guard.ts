@@ -32,7 +32,9 @@ export async function runGuarded(
   { conditions, steps, keys }: Guarded,
   options: { readonly db: number; readonly stale?: boolean },
 ): Promise<TransactionResult | 'collection' | 'busy'> {
-  if (keys.length === 0) return await client.transaction(conditions, steps, options);
+  // As in Redis, a command that fails stops no other.
+  const partly = { ...options, partial: true };
+  if (keys.length === 0) return await client.transaction(conditions, steps, partly);
   const reads = keys.map((key) => ({ op: 'length', key }) as const);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const { results } = await client.transaction([], reads, options);
@@ -40,12 +42,12 @@ export async function runGuarded(
     const pins = results.map(
       ({ revision }, at): KeyCondition => ({ key: keys[at]!, is: 'revision', revision }),
     );
-    const result = await client.transaction([...conditions, ...pins], steps, options);
+    const result = await client.transaction([...conditions, ...pins], steps, partly);
     if (result.succeeded || result.failedCondition! < conditions.length) return result;
   }
   const hasCollections = await client.call(['TYPE', keys[0]!], { db: options.db }).then(
     () => true,
     (error) => !(error instanceof ApexError && error.code === 'FEATURE_LEVEL_TOO_LOW'),
   );
-  return hasCollections ? 'busy' : await client.transaction(conditions, steps, options);
+  return hasCollections ? 'busy' : await client.transaction(conditions, steps, partly);
 }

@@ -17,7 +17,6 @@ import { printable } from '../../terminal/quoting.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import { commandNamed } from './commands/table.ts';
-import type { KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { guardedKeysOf, runGuarded } from './guard.ts';
 import { helpOn } from './help.ts';
@@ -184,9 +183,10 @@ export class Interpreter {
           ? NOTHING_RAN
           : await this.#connector.client.transaction(checks, reads, { db });
       if (!test.succeeded) return transaction.failureOf(test);
-      const conditions = test.results.map(({ revision }, at) => ({
-        key: reads[at]!.key,
-        revision,
+      // A watch keeps its own number, which also says since when a key is missing.
+      const conditions = checks.map((check, at) => ({
+        key: check.key,
+        revision: check.is === 'revision' ? Number(check.revision) : test.results[at]!.revision,
       }));
       const raws = await this.#connector.client.callAll(commands, { db, conditions, raw: true });
       if (raws !== null) return await transaction.replyOfCalls(raws, (call) => this.#call(call));
@@ -237,11 +237,7 @@ export class Interpreter {
   }
 
   async #watch(keys: readonly Uint8Array[]): Promise<Reply> {
-    const reads = keys.map((key) => ({ op: 'length', key }) as const);
-    const { results } = await this.#connector.client.transaction([], reads, { db: this.#database });
-    const checks = results.map(
-      ({ revision }, at): KeyCondition => ({ key: keys[at]!, is: 'revision', revision }),
-    );
+    const checks = await this.#connector.client.unchanged(keys, { db: this.#database });
     return this.#transaction.watch(checks) ?? OK;
   }
 

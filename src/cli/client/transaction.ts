@@ -1,6 +1,11 @@
 /** The watches and queued commands of the next EXEC. They fit one request. */
 import type { TransactionResult } from '../../../clients/js/apex_kv.mjs';
-import { TX_BYTES_MAX, TX_COMMAND_BYTES, TX_HEAD_BYTES } from '../../core/transaction.ts';
+import {
+  ABSENT_SINCE,
+  TX_BYTES_MAX,
+  TX_COMMAND_BYTES,
+  TX_HEAD_BYTES,
+} from '../../core/transaction.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { type Call, type Steps, steps } from './commands/command.ts';
 import { whyFailed } from './commands/options.ts';
@@ -119,8 +124,9 @@ export class Transaction {
     return { kind: 'list', status: 'VALUE', items, revision };
   }
 
-  failureOf({ failedCondition, revision }: TransactionResult): Reply {
-    const at = failedCondition!;
+  failureOf(result: TransactionResult): Reply {
+    const at = result.failedCondition!;
+    const revision = result.revision < ABSENT_SINCE ? result.revision : 0;
     const check = this.conditions[at]!;
     const why = at < this.#watches ? 'changed after WATCH' : whyFailed(check, revision);
     const key = printable(Buffer.from(check.key));

@@ -34,6 +34,7 @@ func (d *data) UnmarshalText(text []byte) error {
 
 // line has the fields of all operations, commands and conditions.
 type line struct {
+	IfUnchanged                   bool
 	ID, Target                    int
 	Op, Client, Is, Source        string
 	Addresses, Channels, Patterns []string
@@ -262,6 +263,10 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 		return scan(ctx, client, l)
 	case "pipeline":
 		return pipeline(ctx, client, l), nil
+	case "unchanged":
+		checks, err := client.Unchanged(ctx, texts(l.Keys)...)
+		unchanged.Store(client, checks)
+		return nil, err
 	case "transaction":
 		return transaction(ctx, client, l)
 	}
@@ -351,10 +356,16 @@ func pipeline(ctx context.Context, client *apexkv.Client, l line) []object {
 	return outcomes
 }
 
+// unchanged has each client's checks from its last call of Unchanged.
+var unchanged sync.Map
+
 func transaction(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 	checks := each(l.Conditions, func(it line) apexkv.Check {
 		return apexkv.Check{Key: string(it.Key), Condition: it.condition()}
 	})
+	if kept, ok := unchanged.Load(client); ok && l.IfUnchanged {
+		checks = append(checks, kept.([]apexkv.Check)...)
+	}
 	done, err := client.Transaction(ctx, checks, each(l.Commands, line.command)...)
 	values := each(done.Results, func(result apexkv.Result) any {
 		if result.Status != apexkv.StatusValue {

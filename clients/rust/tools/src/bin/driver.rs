@@ -129,9 +129,14 @@ fn command(given: &Value) -> Command {
     }
 }
 
+/// Each client's conditions from its last call of `unchanged`, by its name.
+static UNCHANGED: Mutex<BTreeMap<String, Transaction>> = Mutex::new(BTreeMap::new());
+
 fn transaction(line: &Value) -> Transaction {
+    let kept = || UNCHANGED.lock().unwrap()[text(&line["client"])].clone();
+    let first = if line["ifUnchanged"] == true { kept() } else { Transaction::new() };
     let when = |it: Transaction, given: &Value| it.when(unhex(&given["key"]), condition(given));
-    let conditions = list(&line["conditions"]).fold(Transaction::new(), when);
+    let conditions = list(&line["conditions"]).fold(first, when);
     list(&line["commands"]).map(command).fold(conditions, Transaction::then)
 }
 
@@ -408,6 +413,12 @@ macro_rules! perform {
                     let commands: Vec<_> = list(&line["calls"]).map(command).collect();
                     let rows = client.pipeline(&commands)$(.$await)?;
                     list(&line["calls"]).zip(rows).map(piped).collect()
+                }
+                "unchanged" => {
+                    let keys: Vec<_> = list(&line["keys"]).map(unhex).collect();
+                    let conditions = client.unchanged(&keys)$(.$await)??;
+                    UNCHANGED.lock().unwrap().insert(text(&line["client"]).into(), conditions);
+                    Value::Null
                 }
                 "transaction" => {
                     let done = client.transaction(&transaction(line))$(.$await)??;

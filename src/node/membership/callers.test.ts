@@ -9,8 +9,8 @@ import type { MembershipView } from './view.ts';
 const [SELF, LISTED, STRANGER] = [nodeId(1), nodeId(2), nodeId(3)];
 const HOUR = millis(3_600_000);
 
-function startEmpty(cluster: string | null): MembershipView {
-  const config = { ...NODE_DEFAULTS, id: SELF, ids: [SELF, LISTED], addresses: new Map() };
+function startEmpty(cluster: string | null, ids = [SELF, LISTED]): MembershipView {
+  const config = { ...NODE_DEFAULTS, id: SELF, ids, addresses: new Map() };
   const parts = { config, roster: new Roster(config), memberWatch: newMemberWatch() };
   const node = { ...parts, cluster, now: millis(1) } as unknown as MembershipView;
   noteEmptyStart(node);
@@ -30,7 +30,7 @@ test('an unlisted caller is suspected until its frames show that it has no clust
 
 test.each([
   [STRANGER, 'old-peer', STRANGER],
-  [NOBODY, 'silent', NOBODY],
+  [NOBODY, 'silent', null],
   [STRANGER, 'silent', null],
   [STRANGER, 'foreign', null],
   [LISTED, 'old-leader', null],
@@ -51,4 +51,17 @@ test('only a leader claims an older cluster, and only while it calls', () => {
   expect(claimant(node)).toBe(STRANGER);
   node.now = millis(2 * HOUR);
   expect(claimant(node)).toBeNull();
+});
+
+test('a TLS handshake holds up a node with listed peers for a while, and a lone one for good', () => {
+  const [listing, lone, formed] = [
+    startEmpty(null),
+    startEmpty(null, [SELF]),
+    startEmpty('own', [SELF]),
+  ];
+  for (const node of [listing, lone, formed]) noteCaller(node, NOBODY, 'silent');
+  expect(suspectedPeers(listing)).toEqual([NOBODY]);
+  for (const node of [listing, lone, formed]) node.now = HOUR;
+  expect([suspectedPeers(listing), suspectedPeers(lone)]).toEqual([[], [NOBODY]]);
+  expect(claimant(formed)).toBe(NOBODY);
 });

@@ -12,7 +12,9 @@
  *    it restarts.
  * 3. After that, only the other cluster's leader does so, and only while it calls: both clusters
  *    would take writes. A leftover node without a quorum must not stop a restored cluster.
- * 4. None of this concerns a node with a record of members, which an admin or its cluster gave it.
+ * 4. A TLS handshake does not name its caller. At a node that lists peers it may come from one of
+ *    them with wrong flags. There it counts only for rule 1, and only while such calls go on.
+ * 5. None of this concerns a node with a record of members, which an admin or its cluster gave it.
  */
 import { type Millis, millis, NOBODY, type NodeId } from '../../base/units.ts';
 import type { MembershipView } from './view.ts';
@@ -20,6 +22,8 @@ import type { MembershipView } from './view.ts';
 const YOUNG_MS = 60_000;
 /** Rule 3 ends this many election timeouts after the leader's last frame. */
 const LEADER_SILENT_TIMEOUTS = 10;
+/** Rule 4 ends this long after the last handshake. */
+const TLS_SILENT_MS = 10_000;
 /** Further unlisted callers are not recorded. */
 const CALLERS_MAX = 64;
 
@@ -39,17 +43,26 @@ export type Sign =
 export interface Callers {
   /** Rule 1: the last sign of each unlisted caller. NOBODY stands for all that need TLS. */
   readonly signs: Map<NodeId, Sign>;
+  /** When the last of those has called. */
+  tlsCallAt: Millis;
   /** Rule 2 holds until then. It is 0 unless the node started empty. */
   youngUntil: Millis;
   /** The caller that keeps this node out of service, and until when. */
   claim: { readonly by: NodeId; readonly until: number } | null;
 }
 
-export const newCallers = (): Callers => ({ signs: new Map(), youngUntil: millis(0), claim: null });
+export const newCallers = (): Callers => ({
+  signs: new Map(),
+  tlsCallAt: millis(0),
+  youngUntil: millis(0),
+  claim: null,
+});
 
 export function noteEmptyStart({ memberWatch, now }: MembershipView): void {
   memberWatch.callers.youngUntil = millis(now + YOUNG_MS);
 }
+
+const isLone = ({ roster }: MembershipView): boolean => roster.ids.length === 1;
 
 export function noteCaller(node: MembershipView, id: NodeId, sign: Sign): void {
   const { roster, now, config } = node;
@@ -57,8 +70,9 @@ export function noteCaller(node: MembershipView, id: NodeId, sign: Sign): void {
   if (roster.record !== null || roster.ids.includes(id)) return;
   const isKnown = callers.signs.has(id);
   if (isKnown ? sign !== 'silent' : callers.signs.size < CALLERS_MAX) callers.signs.set(id, sign);
+  if (id === NOBODY) callers.tlsCallAt = now;
   if (node.cluster === null || callers.claim?.until === Number.POSITIVE_INFINITY) return;
-  const isOld = sign === 'old-peer' || sign === 'old-leader' || id === NOBODY;
+  const isOld = sign === 'old-peer' || sign === 'old-leader' || (id === NOBODY && isLone(node));
   if (isOld && now < callers.youngUntil) {
     callers.claim = { by: id, until: Number.POSITIVE_INFINITY };
   } else if (sign === 'old-leader') {
@@ -67,8 +81,11 @@ export function noteCaller(node: MembershipView, id: NodeId, sign: Sign): void {
 }
 
 /** The callers that keep an empty node from forming a cluster (rule 1), sorted. */
-export function suspectedPeers({ memberWatch }: MembershipView): NodeId[] {
-  const suspects = [...memberWatch.callers.signs].filter(([, sign]) => sign !== 'empty');
+export function suspectedPeers(node: MembershipView): NodeId[] {
+  const { signs, tlsCallAt } = node.memberWatch.callers;
+  const isOver = (id: NodeId): boolean =>
+    id === NOBODY && !isLone(node) && node.now - tlsCallAt >= TLS_SILENT_MS;
+  const suspects = [...signs].filter(([id, sign]) => sign !== 'empty' && !isOver(id));
   return suspects.map(([id]) => id).sort((left, right) => left - right);
 }
 

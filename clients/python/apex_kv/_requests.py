@@ -55,11 +55,11 @@ class Request(Generic[T]):
     payload: bytes
     read: Callable[[Answer], T]
     stale: bool = False
-    fallback: Callable[[], Request[T]] | None = None
+    fallback: Callable[[], "Request[T]"] | None = None
     """Makes the same request for a cluster below feature level 8."""
 
-    def after(self, error: NotAppliedError) -> Request[T]:
-        """The fallback, if the error says that the cluster needs it. Otherwise it raises the error."""
+    def after(self, error: NotAppliedError) -> "Request[T]":
+        """The fallback, if the error says that the cluster needs it. Otherwise it raises."""
         if self.fallback is None or error.code != "MALFORMED":
             raise error
         return self.fallback()

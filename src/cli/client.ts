@@ -12,6 +12,7 @@ import { type Address, addressText, parseAddresses } from '../client/address.ts'
 import { routesOf } from '../client/endpoints.ts';
 import { exitOnClosedStdout, type OutputForm } from '../terminal/output.ts';
 import { ClusterConnector } from './client/connect.ts';
+import { withTextValues } from './client/dashed-values.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
 import { Interpreter } from './client/interpreter.ts';
@@ -48,7 +49,9 @@ interface ClientFlags extends AccessFlags {
 }
 
 export function register(program: Command): void {
+  // Otherwise the program would take its own flags, such as --version, out of the values.
   const command = program
+    .enablePositionalOptions()
     .command('client')
     .description('talk to a cluster: a prompt, one command, or a script on standard input')
     .argument('[addresses]', 'HOST:PORT, or several with commas to try in turn (env: APEX_NODES)')
@@ -63,16 +66,22 @@ export function register(program: Command): void {
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
     .option(
       '--files',
-      'always read a value @name of PUT, SET or EVAL from that file, also in a script',
+      'read a value @name of PUT, SET or EVAL from that file, and - from standard input',
     )
-    .option('--no-files', 'take the values @name and - as text, not as a file and standard input');
+    .option(
+      '--no-files',
+      'take the values @name and - as text, which is the default, and print no note',
+    );
   const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = (args) =>
-    parseOptions(args.map((arg) => arg.replace(LOWEST_SCORE, '\0$1')));
+  command.parseOptions = (args) => {
+    const marked = args.map((arg) => arg.replace(LOWEST_SCORE, '\0$1'));
+    const plain = withTextValues(marked, command.options);
+    return typeof plain === 'string' ? command.error(`error: ${plain}.`) : parseOptions(plain);
+  };
   withAccess(command)
     .addHelpText(
       'after',
-      '\nPut -- before arguments that begin with a dash. Type HELP at the prompt for the commands.',
+      '\nPut -- before a command whose values may begin with a dash. Type HELP at the prompt for the commands.',
     )
     .action(async (first: string | undefined, rest: readonly string[], flags: ClientFlags) => {
       const { to, words } = splitArguments(first, rest, flags);

@@ -65,7 +65,7 @@ export class Arguments {
     const bytes = isQuoted ? null : this.#source(text);
     if (bytes !== null) return Buffer.from(bytes).toString('latin1');
     if (isQuoted || !text.startsWith('@')) return text;
-    throw new BadArguments(`the file ${quoted(text.slice(1))} was not read; nothing was sent`);
+    throw new BadArguments(`the file ${quoted(text.slice(1))} is read only with --files`);
   }
 
   /** A bare (nil) is null. Single quotes are text here, as in the rest of a line that stored them. */

@@ -31,7 +31,7 @@ function open(form: Form = 'text', input: 'prompt' | 'script' = 'script', isTTY 
   );
   const streams = { stdout: Object.assign(stdout!, { isTTY }), stderr: stderr! };
   const printer = new Printer({ form, ...streams, isOneShot: false });
-  const source = valueSource({ input, hasFiles: null, note: () => {} });
+  const source = valueSource({ input, hasFiles: input === 'prompt', note: () => {} });
   return {
     said,
     client: connector.client,
@@ -99,14 +99,16 @@ describe('a script', () => {
     );
   });
 
-  test('the prompt reads a file, and a pipe does not', async () => {
+  test('a file is read only with --files', async () => {
     const file = join(stage.directory, 'a.lua');
     writeFileSync(file, '-- a comment\nreturn ARGV[1] .. "!"\n');
     const { said, input, done } = atPrompt();
     input.end(`EVAL @${file} 0 a\r`);
     await done;
     expect(said.out).toBe('a!\n');
-    expect(await piped(`EVAL @${file} 0 a\n`)).toMatch(/^MALFORMED the file .* was not read/);
+    expect(await piped(`EVAL @${file} 0 a\n`)).toMatch(
+      /^MALFORMED the file .* is read only with --files/,
+    );
   });
 });
 

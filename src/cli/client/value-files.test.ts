@@ -1,4 +1,4 @@
-/** `@file` and `-`, through the real command and a real node. */
+/** Values such as `@file`, `-` and `--help`, through the real command and a real node. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -36,20 +36,30 @@ async function outcomeOf(line: string) {
 }
 
 test.each([
-  ['kv PUT k @photo', BYTES, 0, /read 4 bytes from the file "photo"/],
-  ['kv --files SET k @photo XX', BYTES, 0, /^$/],
-  ['kv PUT k @alice', '@alice', 0, /the value is this text/],
+  ['kv PUT k @photo', '@photo', 0, /is taken as text; with --files it names a file/],
+  ['kv SET k @./missing', '@./missing', 0, /is taken as text/],
   ['kv --no-files PUT k @photo', '@photo', 0, /^$/],
-  ['kv PUT k @./missing', 'old', 2, /does not exist; nothing was sent/],
+  ['kv --files SET k @photo XX', BYTES, 0, /^$/],
+  ['kv PUT k @photo --files', BYTES, 0, /^$/],
   ['kv --files PUT k @missing', 'old', 2, /does not exist; nothing was sent/],
-  ['kv PUT k @/dev/zero', 'old', 2, /over 8 MiB/],
-  ['cat photo | kv PUT k -', BYTES, 0, /from standard input/],
-  ['kv PUT k - < empty', '', 0, /from standard input/],
-  ['kv PUT k -', '-', 0, /the value is this text/],
-  ['true | kv PUT k -', '-', 0, /the value is this text/],
-  ['echo PUT k @photo | kv', '@photo', 0, /--files would read that file/],
+  ['kv --files PUT k @/dev/zero', 'old', 2, /over 8 MiB/],
+  ['kv EVAL @photo 0', 'old', 2, /is read only with --files/],
+  ['cat photo | kv PUT k -', '-', 0, /with --files it names standard input/],
+  ['cat photo | kv --files PUT k -', BYTES, 0, /^$/],
+  ['kv --files PUT k - < empty', '', 0, /^$/],
+  ['echo PUT k @photo | kv', '@photo', 0, /is taken as text/],
   ['echo PUT k @photo | kv --files', BYTES, 0, /^$/],
   ['echo PUT k - | kv --files', '-', 0, /^$/],
+  ['kv SET k --help', '--help', 0, /^$/],
+  ['kv SET k --version', '--version', 0, /^$/],
+  ['kv --db 0 PUT k --files', '--files', 0, /^$/],
+  ['kv SET k --', '--', 0, /^$/],
+  ['kv SET k -inf', '-inf', 0, /^$/],
+  ['kv SET k -5 EX 600 --db 0 -o json', '-5', 0, /^$/],
+  ['kv SET k --files @photo', 'old', 2, /could be a flag or a value/],
+  ['kv MSET k v other --db=1', 'old', 2, /could be a flag or a value/],
+  ['kv -- MSET other v k --db=1', '--db=1', 0, /^$/],
+  ['kv SET k -- -x', '-x', 0, /^$/],
 ])('%s', async (line, value, exit, complaints) => {
   expect(await outcomeOf(line)).toEqual({
     value,
@@ -58,12 +68,15 @@ test.each([
   });
 });
 
-test('at the prompt a file is read unless its name is quoted', () => {
-  const source = valueSource({ input: 'prompt', hasFiles: null, note: () => {} });
+test('at the prompt a file is read only with --files, and unless its name is quoted', () => {
+  const sourceWith = (hasFiles: boolean | null) =>
+    valueSource({ input: 'prompt', hasFiles, note: () => {} });
+  const source = sourceWith(true);
   const name = `@${join(stage.directory, 'photo')}`;
   const holding = (text: string) => ({
     request: { value: new Uint8Array(Buffer.from(text, 'latin1')) },
   });
+  expect(parseLine(`PUT k ${name}`, sourceWith(null)).action).toMatchObject(holding(name));
   expect(parseLine(`PUT k ${name}`, source).action).toMatchObject(holding(BYTES));
   expect(parseLine(`PUT k "${name}"`, source).action).toMatchObject(holding(name));
 });

@@ -1,12 +1,8 @@
 /**
- * `@file` and `-` as the value of PUT or SET. Both are also valid text, so:
- *
- * 1. With `--files` they always name a file or standard input. With `--no-files` they never do.
- * 2. Otherwise they are text in a script, whose values often come from other people.
- * 3. Otherwise they are read if there is something to read, and are text if not. A note says which
- *    happened. A missing file that is clearly a path is an error.
+ * `@file` and `-` as the value of PUT or SET, or as a script. Both are also valid text, which often
+ * comes from other people. So they name a file and standard input only with `--files`.
  */
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { homeFolder } from '../../terminal/home.ts';
 import { type ByteString, toByteString } from '../../terminal/quoting.ts';
@@ -14,64 +10,32 @@ import { BadArguments, quoted, TEXT_ONLY, type ValueSource } from './arguments.t
 
 export interface ValueFileOptions {
   readonly input: 'command' | 'prompt' | 'script';
-  /** `--files` or `--no-files`; null without either. */
+  /** `--files` or `--no-files`; null without either, which is `--no-files` with a note. */
   readonly hasFiles: boolean | null;
   readonly note: (line: string) => void;
 }
 
 const STANDARD_INPUT = 0;
-const CLEAR_PATH = /^@(?:\.{0,2}|~)\//;
 const RETRY_MS = 5;
 
 export function valueSource({ input, hasFiles, note }: ValueFileOptions): ValueSource {
   if (hasFiles === false) return TEXT_ONLY;
+  let hasNoted = false;
   return (text) => {
     const isFile = text.length > 1 && text.startsWith('@');
     if (!isFile && (text !== '-' || input !== 'command')) return null;
     if (hasFiles) return isFile ? readFile(text) : readAll(STANDARD_INPUT, 'standard input');
-    if (input === 'script') return textInScript(text, note);
-    const bytes = isFile ? fileIfAny(text, input, note) : standardInputIfAny(note);
-    if (bytes === null) note(`nothing to read for ${quoted(text)}; the value is this text`);
-    return bytes;
+    // The note must not depend on the file, or it would tell the text's author which files exist.
+    const origin = isFile ? 'a file' : 'standard input';
+    if (!hasNoted) note(`${quoted(text)} is taken as text; with --files it names ${origin}`);
+    hasNoted = true;
+    return null;
   };
-}
-
-type Note = ValueFileOptions['note'];
-
-function textInScript(text: ByteString, note: Note): null {
-  if (exists(text)) note(`the value is the text ${quoted(text)}; --files would read that file`);
-  return null;
-}
-
-function fileIfAny(text: ByteString, input: string, note: Note): Uint8Array | null {
-  if (!exists(text) && !CLEAR_PATH.test(text)) return null;
-  const bytes = readFile(text);
-  const remedy = input === 'prompt' ? 'quotes keep' : '--no-files keeps';
-  note(`read ${bytes.length} bytes from the file ${quoted(text.slice(1))}; ${remedy} the text`);
-  return bytes;
-}
-
-/** A terminal, /dev/null and a pipe without data are what programs get when nobody sends a value. */
-function standardInputIfAny(note: Note): Uint8Array | null {
-  const stats = fstatSync(STANDARD_INPUT);
-  if (stats.isCharacterDevice()) return null;
-  // Before the read, which waits until the pipe closes.
-  note('reading the value from standard input; --no-files keeps the text "-"');
-  const bytes = readAll(STANDARD_INPUT, 'standard input');
-  return bytes.length > 0 || stats.isFile() ? bytes : null;
 }
 
 function pathOf(text: ByteString): Buffer {
   const path = text.startsWith('@~/') ? toByteString(homeFolder()) + text.slice(2) : text.slice(1);
   return Buffer.from(path, 'latin1');
-}
-
-function exists(text: ByteString): boolean {
-  try {
-    return !statSync(pathOf(text)).isDirectory();
-  } catch {
-    return false;
-  }
 }
 
 function readFile(text: ByteString): Uint8Array {
@@ -116,5 +80,5 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
 
 function unreadable(name: string, error: unknown): BadArguments {
   const cause = CAUSES.get(codeOf(error)) ?? `cannot be read (${codeOf(error)})`;
-  return new BadArguments(`${name} ${cause}; nothing was sent (--no-files keeps the text)`);
+  return new BadArguments(`${name} ${cause}; nothing was sent`);
 }

@@ -26,11 +26,11 @@ export function withCommand(
   // Arguments after `--` are never flags.
   const end = args.indexOf('--');
   const rest = end < 0 ? [] : args.slice(end);
-  const spread = args.slice(0, args.length - rest.length).flatMap(splitFlag);
+  const flags = args.slice(0, args.length - rest.length);
   for (const [flag, command] of COMMAND_OF_FLAG) {
-    const at = spread.indexOf(flag);
+    const at = flags.findIndex((arg) => splitFlag(arg)[0] === flag);
     if (at < 0 || !commands.includes(command)) continue;
-    return [command, ...spread.toSpliced(at, 1), ...rest];
+    return [command, ...flags.toSpliced(at, 1, ...splitFlag(flags[at]!).slice(1)), ...rest];
   }
   return [DEFAULT_COMMAND, ...args];
 }

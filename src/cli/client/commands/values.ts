@@ -35,7 +35,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
     name: 'PUT',
     trait: 'json',
     words: 'key value',
-    does: 'sets the key to the rest of the line, a "…" with \\n \\" \\xHH \\u{…}, or an @file',
+    does: 'sets the key to the rest of the line, a "…" with \\n \\" \\xHH \\u{…}, or with --files an @file',
     parse: (args) => put(args.keyBeforeRest(), args.value('rest')),
   },
   {

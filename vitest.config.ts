@@ -40,7 +40,7 @@ const LONG = [
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
   'src/**/{before,catching-up,encryption,large-pairs,races,standby,whole,upkeep}.test.ts',
-  'src/cli/{audit,completion,copies,serve,user,client/value-files}.test.ts',
+  'src/cli/{audit,completion,copies,serve,user,bench/own-keys,client/value-files}.test.ts',
   'src/cli/{descriptor-limit,http-users,serve-environment}.test.ts',
   'src/backup/{archiving/archiver,cold,entries/omissions,long-keys,restart-check,set-back,standby/lost-source,standby/set-back}.test.ts',
   'src/backup/restore/{etcd,etcd-match,match,quota,tags}.test.ts',

@@ -92,7 +92,9 @@ export const KV_MIXES = {
 export async function sendKv(server: Server, shape: KvShape, flags: readonly string[]) {
   const { connections: threads, pipeline, ops, keys, valueBytes } = shape;
   const numbers = flagsOf('--', { threads, pipeline, ops, keys, 'value-bytes': valueBytes });
-  const args = ['bench', addressText(addressOf(server)), ...numbers, ...flags, '--json'];
+  // A later run reads what an earlier one has written.
+  const kept = ['--keep-keys', 'key:', '--force'];
+  const args = ['bench', addressText(addressOf(server)), ...numbers, ...kept, ...flags, '--json'];
   const { opsPerSecond, p50us, p99us } = await lastJsonOf(KV, args);
   return { requests: ops, rate: opsPerSecond, p50us, p99us };
 }

@@ -144,6 +144,8 @@ napi_value load_start(napi_env env, napi_callback_info info) {
   napi_value access = arguments[3];
   const Span login = bytes_of(env, property(env, access, "login"));
   plan.login.assign(login.data, login.data + login.size);
+  const Span prefix = bytes_of(env, property(env, access, "keyPrefix"));
+  plan.key_prefix.assign(prefix.data, prefix.data + prefix.size);
   if (napi_value settings = property(env, access, "tls"); !is_null(env, settings)) {
     std::string problem;
     plan.tls = context_of(env, settings, &problem);

@@ -35,7 +35,6 @@ class KeyDraw final {
 };
 
 inline constexpr size_t kKeyDigits = 12;
-inline constexpr size_t kKeyBytes = 4 + kKeyDigits;
 
 // Writes the digits that follow `key:`.
 void write_key_digits(uint8_t* digits, uint64_t number);

@@ -29,6 +29,8 @@ struct Plan {
   bool is_zipfian;
   Zipf zipf;
   uint32_t keys;
+  // Each key is this text and twelve digits.
+  std::string key_prefix = "key:";
   // Requests in flight on a connection.
   uint32_t pipeline;
   uint32_t value_bytes;

@@ -11,7 +11,6 @@ namespace {
 
 using Bytes = std::vector<uint8_t>;
 
-constexpr std::string_view kKeyPrefix = "key:";
 // What values consist of, as in src/cli/bench/load.ts.
 constexpr uint8_t kValueByte = 0x76;
 constexpr std::array<uint8_t, kOperations> kCommands = {1, 2, 3};
@@ -29,9 +28,11 @@ void append_u32(Bytes& bytes, size_t value) {
   }
 }
 
+size_t key_bytes(const Plan& plan) { return plan.key_prefix.size() + kKeyDigits; }
+
 // Appends a key with placeholder digits. Returns their offset.
-size_t append_key(Bytes& bytes) {
-  append(bytes, kKeyPrefix);
+size_t append_key(Bytes& bytes, const Plan& plan) {
+  append(bytes, plan.key_prefix);
   const size_t at = bytes.size();
   bytes.resize(at + kKeyDigits, '0');
   return at;
@@ -61,10 +62,10 @@ Requests::Template Requests::frame(const Plan& plan, size_t operation) {
   bytes.push_back(kCommands[operation]);
   bytes.push_back(plan.is_stale && operation == kGet ? kStaleFlag : 0);
   bytes.resize(bytes.size() + 2, 0);
-  append_u32(bytes, 4 + kKeyBytes + (has_value ? 4 + plan.value_bytes : 0));
+  append_u32(bytes, 4 + key_bytes(plan) + (has_value ? 4 + plan.value_bytes : 0));
   append_u32(bytes, 0);
-  append_u32(bytes, kKeyBytes);
-  made.digits_at = append_key(bytes);
+  append_u32(bytes, key_bytes(plan));
+  made.digits_at = append_key(bytes, plan);
   made.seq_at = kSeqAt;
   if (has_value) {
     append_u32(bytes, plan.value_bytes);
@@ -81,8 +82,8 @@ Requests::Template Requests::resp(const Plan& plan, size_t operation) {
   append_resp_length(bytes, '$', kWords[operation].size());
   append(bytes, kWords[operation]);
   append(bytes, "\r\n");
-  append_resp_length(bytes, '$', kKeyBytes);
-  made.digits_at = append_key(bytes);
+  append_resp_length(bytes, '$', key_bytes(plan));
+  made.digits_at = append_key(bytes, plan);
   append(bytes, "\r\n");
   if (has_value) {
     append_resp_length(bytes, '$', plan.value_bytes);

@@ -1,11 +1,11 @@
 /**
  * `kv bench HOST:PORT[,…]`: load and latencies, from native threads where the helper is built.
  *
- * Keys are `key:` and twelve digits. Nothing is warmed up. Reads of keys that were never written are
- * counted as misses; --fill writes every key first.
+ * Keys are a prefix (bench/own-keys.ts) and twelve digits. Nothing is warmed up. Reads of keys that
+ * were never written are counted as misses; --fill writes every key first.
  */
 import { availableParallelism } from 'node:os';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { type Access, isDenial } from '../client/access.ts';
@@ -21,12 +21,14 @@ import {
   type Implementation,
 } from '../runtime/native/choice.ts';
 import { type LoadedAddon, loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
-import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
+import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
 import { DISTRIBUTIONS } from './bench/keys.ts';
 import { runNativeShares } from './bench/native-run.ts';
+import { newRunId, OwnKeys, prefixOfRun, RUN_ID, watchRun } from './bench/own-keys.ts';
 import { fillSharesOf, type Plan, parseMix, type Share, sharesOf, WIRES } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
-import { type Finding, runShares } from './bench/run.ts';
+import { type Finding, runShares, STOPPED } from './bench/run.ts';
+import { STOP_SIGNALS, statusAfter } from './lock/program.ts';
 import { type AccessFlags, accessOf, TARGET_FLAGS, withAccess } from './options/access-flags.ts';
 import {
   addresses,
@@ -57,6 +59,9 @@ interface BenchFlags extends AccessFlags, PlanFlags {
   readonly load?: Implementation;
   readonly loadThreads?: number;
   readonly json?: true;
+  readonly keepKeys?: string;
+  readonly removeRun?: string;
+  readonly force?: true;
 }
 
 export function register(program: Command): void {
@@ -122,12 +127,18 @@ export function register(program: Command): void {
         .choices(WIRES)
         .default('client'),
     )
+    .option(
+      '--keep-keys <prefix>',
+      'overwrite the keys with this prefix and twelve digits, and leave them (default: new keys, which are removed)',
+    )
+    .option('--force', 'start even if the keys may not fit beside the other data')
+    .option('--remove-run <id>', 'only remove the keys key:bench-ID:* of an earlier run', runId)
     .option('--json', 'print the results as one JSON object on the last line')
     .action(run);
 }
 
 async function run(given: readonly Address[] | undefined, flags: BenchFlags, command: Command) {
-  // APEX_NODES does not count, because a benchmark leaves its keys in the cluster.
+  // APEX_NODES does not count, because a benchmark slows the cluster's other clients.
   const to =
     givenOnce(command, given) ??
     command.error('error: name the cluster as HOST:PORT, or with --to');
@@ -137,7 +148,49 @@ async function run(given: readonly Address[] | undefined, flags: BenchFlags, com
   const choice = choiceOf(flags, access.tls === null ? loadAddon : loadAddonWithTls);
   if ('code' in choice) command.error(`error: ${choice.detail}`, { exitCode: EXIT.USAGE });
   if (!isPlain) await Promise.all(to.map((node) => tryAccess(node, access, flags.timeout)));
-  process.exitCode = await bench({ ...planOf(to, flags), access }, flags, runnerOf(choice.addon));
+  const id = flags.removeRun ?? newRunId();
+  const plan = { ...planOf(to, flags), access, keyPrefix: flags.keepKeys ?? prefixOfRun(id) };
+  const keys = new OwnKeys(plan, flags.removeRun === undefined ? plan.keyPrefix : prefixOfRun(id));
+  const measure = (stop?: AbortSignal) => bench(plan, flags, runnerOf(choice.addon, stop));
+  try {
+    if (flags.removeRun !== undefined) return await keys.remove(true);
+    const written = flags.fill ? plan.keys : plan.mix.put > 0 ? Math.min(plan.keys, flags.ops) : 0;
+    const leavesNone = written === 0 || flags.keepKeys !== undefined;
+    if (!leavesNone) await keys.checkRights();
+    if (written > 0 && !flags.force) await keys.checkRoom(written);
+    process.exitCode = await (leavesNone ? measure() : measureAndRemove(id, keys, measure));
+  } finally {
+    keys.close();
+  }
+}
+
+/** A first signal stops the load. A second one ends the process, and the watchdog removes the keys. */
+async function measureAndRemove(
+  id: string,
+  keys: OwnKeys,
+  measure: (stop: AbortSignal) => Promise<ExitStatus>,
+): Promise<number> {
+  const endWatch = watchRun(id);
+  const stopping = new AbortController();
+  for (const signal of STOP_SIGNALS) {
+    process.on(signal, () => {
+      if (stopping.signal.aborted) process.exit(statusAfter(signal));
+      stopping.abort(signal);
+    });
+  }
+  let status: ExitStatus | null = null;
+  try {
+    status = await measure(stopping.signal);
+    return stopping.signal.aborted ? statusAfter(stopping.signal.reason) : status;
+  } finally {
+    await keys
+      .remove(status !== EXIT.OK)
+      .catch((error) => {
+        note(`keys may be left. Remove them with \`kv bench NODES --remove-run ${id}\``);
+        throw error;
+      })
+      .finally(endWatch);
+  }
 }
 
 /** Throws AccessError. The load reports a node that cannot be reached. */
@@ -151,6 +204,11 @@ async function tryAccess(node: Address, access: Access, timeoutMs: number): Prom
 
 const mix = parserOf(parseMix);
 
+function runId(text: string): string {
+  if (RUN_ID.test(text)) return text;
+  throw new InvalidArgumentError('It must be the twelve hex digits after key:bench-.');
+}
+
 /** Chooses the load generator. Fails if the flags or this machine rule it out. */
 function choiceOf({ load, wire, read }: BenchFlags, find: () => LoadedAddon): Choice | Failure {
   if (wire === 'client') return chooseImplementation('--load', load ?? null, find);
@@ -161,11 +219,11 @@ function choiceOf({ load, wire, read }: BenchFlags, find: () => LoadedAddon): Ch
 
 type Runner = (plan: Plan, shares: readonly Share[]) => Promise<Finding | string>;
 
-function runnerOf(addon: Addon | null): Runner {
-  if (addon === null) return runShares;
+function runnerOf(addon: Addon | null, stop?: AbortSignal): Runner {
+  if (addon === null) return (plan, shares) => runShares(plan, shares, stop);
   return (plan, shares) => {
     const total = shares.reduce((sum, { operations }) => sum + operations, 0);
-    return runNativeShares(addon, plan, shares, (answered) => showProgress(answered, total));
+    return runNativeShares(addon, plan, shares, (answered) => showProgress(answered, total), stop);
   };
 }
 
@@ -205,9 +263,11 @@ async function bench(plan: Plan, { fill, json }: BenchFlags, runThem: Runner): P
     const denial = denialOf(filled);
     if (denial !== null) return printFailure(denial);
     const problem = problemOf(filled);
+    if (problem === STOPPED) return EXIT.ERROR;
     if (problem !== null) return printError(`filling: ${problem}`);
   }
   const finding = await runThem(plan, sharesOf(plan));
+  if (finding === STOPPED) return EXIT.ERROR;
   if (typeof finding === 'string') return printError(finding);
   const report = tableReport(plan, finding);
   if (json === true) process.stderr.write(report);

@@ -161,10 +161,18 @@ describe('bench', () => {
   });
 
   test.skipIf(addon === null)(
-    `a native load leaves its keys in the store (skipped without it: ${reason})`,
+    `with --keep-keys a native load leaves its keys (skipped without it: ${reason})`,
     async () => {
       const args = ['--keys', '40', '--value-bytes', '3', '--mix', 'put=1', '--load', 'native'];
-      const ended = await kv(['bench', allAddresses(), ...shape.slice(0, 4), ...args, '--fill']);
+      const ended = await kv([
+        'bench',
+        allAddresses(),
+        ...shape.slice(0, 4),
+        ...args,
+        '--fill',
+        '--keep-keys',
+        'key:',
+      ]);
       expect(ended).toMatchObject({ exit: 0, complaints: '' });
       expect(ended.out).toMatch(/^put +600 .* 0 +0$/m);
       const keys = [0, 17, 39].map((key) => `key:${`${key}`.padStart(12, '0')}`);

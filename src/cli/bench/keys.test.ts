@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { decodeUtf8 } from '../../base/text.ts';
-import { KEY_BYTES, newKeyDraw, writeKey, zipfOf } from './keys.ts';
+import { newKey, newKeyDraw, writeKey, zipfOf } from './keys.ts';
 
 const KEYS = 1000;
 const DRAWS = 50_000;
@@ -61,7 +61,7 @@ test('the draws are those that native/load/draws_test.cc pins', () => {
 });
 
 test('a key is "key:" and twelve digits', () => {
-  const key = new Uint8Array(KEY_BYTES);
+  const key = newKey();
   writeKey(key, 99_999_999);
   expect(decodeUtf8(key)).toBe('key:000099999999');
 });

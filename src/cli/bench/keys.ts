@@ -77,15 +77,18 @@ function greatestCommonDivisor(left: number, right: number): number {
   return right === 0 ? left : greatestCommonDivisor(right, left % right);
 }
 
-const DIGITS = 12;
-const PREFIX = 'key:';
-export const KEY_BYTES = PREFIX.length + DIGITS;
+export const DIGITS = 12;
+export const KEY_PREFIX = 'key:';
+export const KEY_BYTES = KEY_PREFIX.length + DIGITS;
 
-/** Writes `key:000000000042` into `key`, which has KEY_BYTES bytes. */
+/** Returns a key with this prefix, and room for the digits. */
+export const newKey = (prefix = KEY_PREFIX): Uint8Array =>
+  new TextEncoder().encode(prefix + '0'.repeat(DIGITS));
+
+/** Writes the number into the last twelve bytes of `key`, as in `key:000000000042`. */
 export function writeKey(key: Uint8Array, number: number): void {
-  for (let at = 0; at < PREFIX.length; at++) key[at] = PREFIX.charCodeAt(at);
   let rest = number;
-  for (let at = KEY_BYTES - 1; at >= PREFIX.length; at--) {
+  for (let at = key.length - 1; at >= key.length - DIGITS; at--) {
     key[at] = 0x30 + (rest % 10);
     rest = Math.floor(rest / 10);
   }

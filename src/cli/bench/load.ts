@@ -21,7 +21,7 @@ import { NO_STATUS, ReplyReader, readRefusal } from '../../core/protocol/replies
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { STATUS } from '../../core/types.ts';
 import { dial } from './dial.ts';
-import { KEY_BYTES, type KeyDraw, newKeyDraw, writeKey } from './keys.ts';
+import { type KeyDraw, newKey, newKeyDraw, writeKey } from './keys.ts';
 import { OPERATIONS, type Plan, type Share } from './plan.ts';
 import { Tally } from './tally.ts';
 
@@ -61,7 +61,7 @@ export class Load {
     this.#drawKey = newKeyDraw(plan.distribution, plan.keys, share.number);
     this.#sentAt = new Float64Array(plan.pipeline);
     this.#operationOf = new Uint8Array(plan.pipeline);
-    this.#view.key = new Uint8Array(KEY_BYTES);
+    this.#view.key = newKey(plan.keyPrefix);
     this.#view.value = new Uint8Array(plan.valueBytes).fill(0x76);
   }
 

@@ -14,9 +14,9 @@ import type { Addon, LoadAccess, LoadHandle } from '../../runtime/native/addon.t
 import { clientSettings } from '../../runtime/native/tls.ts';
 import { authFrame } from './dial.ts';
 import { BUCKETS } from './histogram.ts';
-import { zipfOf } from './keys.ts';
+import { KEY_PREFIX, zipfOf } from './keys.ts';
 import { OPERATIONS, type Plan, type Share, WIRES } from './plan.ts';
-import type { Finding } from './run.ts';
+import { type Finding, STOPPED } from './run.ts';
 import { Tally } from './tally.ts';
 
 const HEAD_NUMBERS = 4;
@@ -33,17 +33,22 @@ export async function runNativeShares(
   plan: Plan,
   shares: readonly Share[],
   onProgress: OnProgress = () => {},
+  stop?: AbortSignal,
 ): Promise<Finding | string> {
   const hosts = await addressesOf(shares, plan.timeoutMs);
   if (typeof hosts === 'string') return hosts;
+  if (stop?.aborted) return STOPPED;
   const access = loadAccess(plan, shares);
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | null = null;
-    const onEnd = () => {
+    const end = (result: Finding | string) => {
       if (timer !== null) clearInterval(timer);
-      resolve(read(addon, handle as LoadHandle));
+      stop?.removeEventListener('abort', onStop);
+      resolve(result);
       addon.loadClose(handle as LoadHandle);
     };
+    const onEnd = () => end(read(addon, handle as LoadHandle));
+    const onStop = () => end(STOPPED);
     const handle = addon.loadStart(planNumbers(plan), shareNumbers(shares), hosts, access, onEnd);
     if (typeof handle === 'string') {
       resolve(`the native load cannot use TLS: ${handle}`);
@@ -58,12 +63,14 @@ export async function runNativeShares(
       addon.loadLatencies(handle, counts);
       return counts;
     };
+    stop?.addEventListener('abort', onStop);
     timer = setInterval(() => onProgress(addon.loadAnswered(handle), latencies), PROGRESS_EVERY_MS);
   });
 }
 
 /** Files are read once for the whole load. Throws AccessError. */
-function loadAccess({ access = ANONYMOUS, wire }: Plan, shares: readonly Share[]): LoadAccess {
+function loadAccess(plan: Plan, shares: readonly Share[]): LoadAccess {
+  const { access = ANONYMOUS, wire, keyPrefix = KEY_PREFIX } = plan;
   const { tls, login } = access;
   const pems: { ca?: string; cert?: string; key?: string } | null = tls && pemsOf(tls);
   const encode = wire === 'resp' ? authCommand : authFrame;
@@ -71,6 +78,7 @@ function loadAccess({ access = ANONYMOUS, wire }: Plan, shares: readonly Share[]
     tls: pems && clientSettings(pems.ca ?? getCACertificates().join('\n'), pems.cert, pems.key),
     serverNames: shares.map(({ address }) => tls?.serverName ?? address.host),
     login: login === null ? new Uint8Array(0) : encode(login),
+    keyPrefix: Buffer.from(keyPrefix),
   };
 }
 

@@ -25,6 +25,8 @@ export interface Plan {
   readonly valueBytes: number;
   readonly mix: Mix;
   readonly keys: number;
+  /** Absent: `key:`. */
+  readonly keyPrefix?: string;
   readonly distribution: Distribution;
   readonly isStale: boolean;
   /** Requests per second over all connections; null: as fast as answers come. */

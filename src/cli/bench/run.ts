@@ -3,6 +3,7 @@
  *
  * All connections are made before the first request leaves.
  */
+import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { Implementation } from '../../runtime/native/choice.ts';
 import type { Plan, Share } from './plan.ts';
@@ -24,19 +25,31 @@ export interface Finding {
 
 type Done = Extract<WorkerMessage, { kind: 'done' }>;
 
-/** Runs the shares. Returns an error message if it cannot connect. */
-export async function runShares(plan: Plan, shares: readonly Share[]): Promise<Finding | string> {
+export const STOPPED = 'the load was stopped';
+
+/** Runs the shares. Returns an error message if it cannot connect, or is stopped. */
+export async function runShares(
+  plan: Plan,
+  shares: readonly Share[],
+  stop = new AbortController().signal,
+): Promise<Finding | string> {
+  if (stop.aborted) return STOPPED;
+  const stopped = once(stop, 'abort').then(() => STOPPED);
   const count = Math.min(shares.length, plan.threads.node);
   const workers = Array.from({ length: count }, (_, at) => {
     const own = shares.filter(({ number }) => number % count === at);
     return startWorker({ plan, shares: own });
   });
   try {
-    const complaints = await Promise.all(workers.map((worker) => worker.connected));
-    const problem = complaints.find((one) => one !== null) ?? null;
+    const complaints = Promise.all(workers.map((worker) => worker.connected));
+    const first = complaints.then((all) => all.find((one) => one !== null) ?? null);
+    const problem = await Promise.race([first, stopped]);
     if (problem !== null) return problem;
     for (const { thread } of workers) thread.postMessage('go');
-    return sum(await Promise.all(workers.map((worker) => worker.done)));
+    return await Promise.race([
+      Promise.all(workers.map((worker) => worker.done)).then(sum),
+      stopped,
+    ]);
   } finally {
     await Promise.all(workers.map(({ thread }) => thread.terminate()));
   }

@@ -73,6 +73,7 @@ export function serverStatus(node: AdminView): ServerStatus {
     storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
     peakBytes: peakBytesOf(node),
     largestGroupBytes: figures.reduce((most, { bytes }) => Math.max(most, bytes), 0),
+    dataGroups: dataGroupCount(routes.length),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };
 }

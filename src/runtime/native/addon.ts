@@ -22,6 +22,8 @@ export interface LoadAccess {
   readonly serverNames: readonly string[];
   /** The first request; empty: no login. */
   readonly login: Uint8Array;
+  /** The start of every key that it uses. */
+  readonly keyPrefix: Uint8Array;
 }
 
 /** The arguments of the key lookup's `find` that describe the keys. */

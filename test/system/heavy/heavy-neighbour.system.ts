@@ -113,7 +113,15 @@ async function prepareExpiry(address: Address): Promise<Input> {
 }
 
 async function longestWaitBesideBench(address: Address, ms: number): Promise<number> {
-  const args = ['bench', addressText(address), '--ops', '1000000000'];
+  const args = [
+    'bench',
+    addressText(address),
+    '--ops',
+    '1000000000',
+    '--keep-keys',
+    'key:',
+    '--force',
+  ];
   const bench = spawn(LAUNCHER, args, { stdio: 'ignore' });
   const ended = once(bench, 'exit');
   try {

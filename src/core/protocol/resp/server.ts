@@ -147,6 +147,8 @@ export interface ServerStatus {
   /** The highest `storeBytes` since the node started. */
   readonly peakBytes: number;
   readonly largestGroupBytes: number;
+  /** The number of groups that share the keys, the quota and `maxmemory`. */
+  readonly dataGroups: number;
   readonly quotaBytes: number;
 }
 
@@ -209,6 +211,7 @@ export const NO_SERVER: Server = {
     storeBytes: 0,
     peakBytes: 0,
     largestGroupBytes: 0,
+    dataGroups: 1,
     quotaBytes: 0,
   }),
 };

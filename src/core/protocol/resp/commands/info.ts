@@ -108,6 +108,7 @@ function sectionsOf(
       maxmemory_human: maxmemory === 0 ? '0B' : mebibytes(maxmemory),
       maxmemory_policy: maxmemoryPolicy,
       apex_quota: status.quotaBytes,
+      apex_data_groups: status.dataGroups,
       apex_largest_group: status.largestGroupBytes,
     },
     Persistence: {

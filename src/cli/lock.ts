@@ -16,7 +16,8 @@ const TTL_MS = 15_000;
 const TIMEOUT_MS = 15_000;
 const CLOSE_WITHIN_MS = 1000;
 /** The library reports a loss a fifth of the time to live before the lock can expire. */
-const KILL_AFTER_SHARE = 1 / 10;
+const KILL_AFTER_SHARE_MAX = 1 / 5;
+const KILL_AFTER_SHARE = KILL_AFTER_SHARE_MAX / 2;
 
 interface Flags extends ClusterFlags {
   readonly db: number;
@@ -57,7 +58,7 @@ export function register(program: Command): void {
     .option('--no-wait', 'give up at once if another client holds the lock')
     .option(
       '--kill-after <duration>',
-      'how long the program has between SIGTERM and SIGKILL when the lock is lost (default: a tenth of --ttl)',
+      'how long the program has between SIGTERM and SIGKILL when the lock is lost; at most a fifth of --ttl (default: a tenth)',
       duration,
     )
     .option(
@@ -110,7 +111,10 @@ async function run(
     return statusAfter(stopping.signal.reason);
   }
   if (lease === null) return printFailure(failure('LOCK_HELD', await holderText(client, name)));
-  const { killAfter: killAfterMs = KILL_AFTER_SHARE * flags.ttl, pauseFor: pauseForMs = 0 } = flags;
+  const { killAfter = KILL_AFTER_SHARE * flags.ttl, pauseFor: pauseForMs = 0 } = flags;
+  const killAfterMs = Math.min(killAfter, KILL_AFTER_SHARE_MAX * flags.ttl);
+  if (killAfterMs < killAfter)
+    note('--kill-after counts as a fifth of --ttl, so that the program cannot outlive its lock');
   const status = await (words.length === 0
     ? hold(lease, pauseForMs, stopping.signal)
     : runGuarded(words, lease, { killAfterMs, pauseForMs }));

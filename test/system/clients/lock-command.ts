@@ -17,6 +17,12 @@ const STUBBORN = ['--', 'sh', '-c', 'trap "" TERM; sleep 300 & echo started; wai
  */
 const ENDS_ON_HUP = ['--', 'sh', '-c', 'trap "exit 3" HUP; (echo started; exec sleep 300) & wait'];
 
+const WAYS_TO_LEAVE = {
+  'in the background': '',
+  'without an environment': 'env -i',
+  'in a new session': 'setsid',
+};
+
 function kvLock(fixture: Fixture, site: Site, args: readonly string[]) {
   const command = [LAUNCHER, 'lock', '--timeout', '90s', ...args];
   const it = fixture.start(command, { env: site.environment(), input: null });
@@ -26,6 +32,7 @@ function kvLock(fixture: Fixture, site: Site, args: readonly string[]) {
     stdout: () => it.stdout,
     started: (text = '\n') =>
       until('it has started', () => it.stdout.includes(text) || !it.isRunning),
+    said: (text: string) => until(`it has said "${text}"`, () => it.stderr.includes(text)),
     async ended() {
       const name = `kv lock ${args.join(' ')}`;
       await until(`${name} has exited`, () => (child.exitCode ?? child.signalCode) !== null);
@@ -109,5 +116,34 @@ export function lockCommandTests(): void {
     it.child.kill('SIGKILL');
     await it.ended();
   });
+  for (const [kind, start] of Object.entries(WAYS_TO_LEAVE)) {
+    const leaving = (script: string) => [
+      '--',
+      'sh',
+      '-c',
+      `exec 3<&0; ${start} sh -c '${script}' <&3 & exit 4`,
+    ];
+    lockTest(`it holds the lock until a child ${kind} has ended`, async (kv, client) => {
+      const it = kv(`wait ${kind}`, ...LONG, ...leaving('echo started; read x'));
+      await it.said('until its children end');
+      assert.notEqual(await client.holder(`wait ${kind}`), null);
+      it.child.stdin.end('\n');
+      assert.equal((await it.ended()).status, 4);
+      assert.equal(await client.holder(`wait ${kind}`), null);
+    });
+    lockTest(`a signal, a kill and a loss each end a child ${kind}`, async (kv, client) => {
+      for (const signal of ['SIGINT', 'SIGTERM', 'SIGKILL'] as const) {
+        const it = kv(`${signal} ${kind}`, ...LONG, ...leaving('exec sleep 300'));
+        await it.said('until its children end');
+        it.child.kill(signal);
+        await it.ended();
+      }
+      const flags = ['--ttl', '6s', '--kill-after', '1h'];
+      const it = kv(`lost ${kind}`, ...flags, ...leaving('trap "" TERM; echo started; sleep 300'));
+      await it.started();
+      await client.delete(`lost ${kind}`);
+      assert.equal((await it.ended()).status, EXIT.OUTCOME_UNKNOWN);
+    });
+  }
   systemTest('kv-lock: --pause-for goes on after an outage', outage);
 }

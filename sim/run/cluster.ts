@@ -353,7 +353,7 @@ export class Cluster {
     for (const group of state.groups) {
       const hasStepped = steppedMachines.has(group.raft);
       this.#online.afterTurn(group, state.now, { hasStepped, isStateChecked });
-      if (hasStepped && this.config.zones > 0 && group.raft.leading !== null) {
+      if (hasStepped && this.config.zones > 1 && group.raft.leading !== null) {
         checkZones(group, (id) => zoneOf(this.config, id));
       }
     }

@@ -1,7 +1,7 @@
 /**
  * membership: groups move safely.
  *
- * 1. No group has two voters in one zone.
+ * 1. No group has two voters in one zone, if there are several.
  * 2. A replica is dropped only at a committed position at which it is no member, and that its log
  *    has not passed. It keeps its term and vote.
  * 3. A dropped replica returns only after a leader has added it again.

@@ -101,6 +101,12 @@ describe('placement', () => {
     expect(scenario.wait(hasBoth, LIMIT)).toBe(true);
   });
 
+  test('nodes that all name the same zone still keep three replicas', () => {
+    const { groups, blocked } = statusOf(start({ nodes: 4, zones: 1 }));
+    expect(groups.slice(1).map(({ voters }) => voters.length)).toEqual([3, 3, 3]);
+    expect(blocked).toBeNull();
+  });
+
   test('fewer zones than replicas give fewer replicas, and the status says so', () => {
     const { groups, blocked } = statusOf(start({ nodes: 3, zones: 2 }));
     expect(groups.map(({ voters }) => voters.length)).toEqual([3, 2, 2, 2]);

@@ -50,7 +50,7 @@ describe('the planner', () => {
   });
 
   test('no move puts two replicas into one zone, and leaving nodes end empty', () => {
-    const numbers = [fc.integer({ min: 3, max: 8 }), fc.integer({ min: 1, max: 4 })] as const;
+    const numbers = [fc.integer({ min: 3, max: 8 }), fc.integer({ min: 2, max: 4 })] as const;
     const property = fc.property(
       ...numbers,
       fc.integer({ min: 1, max: 8 }),

@@ -51,6 +51,10 @@ const zoneOf = ({ id, zone }: Host): string => zone || ` ${id}`;
 
 export const zoneCount = (hosts: readonly Host[]): number => new Set(hosts.map(zoneOf)).size;
 
+/** One for each zone. A single zone separates nothing, and one replica would die with one disk. */
+export const replicasMax = (hosts: readonly Host[]): number =>
+  zoneCount(hosts) === 1 ? hosts.length : zoneCount(hosts);
+
 /** The catalog has an odd number of voters, and no zone has a majority if that can be avoided. */
 function catalogShape(hosts: readonly Host[]): Shape {
   const zones = hosts.map(zoneOf);
@@ -86,8 +90,9 @@ class Planner {
   constructor(layout: Layout) {
     this.#layout = layout;
     const staying = layout.hosts.filter(({ isLeaving }) => !isLeaving);
-    const count = Math.min(layout.replicas, zoneCount(staying));
-    this.#shapes = [catalogShape(staying), { count, perZone: 1 }];
+    const count = Math.min(layout.replicas, replicasMax(staying));
+    const perZone = zoneCount(staying) === 1 ? layout.replicas : 1;
+    this.#shapes = [catalogShape(staying), { count, perZone }];
     for (const { id } of layout.hosts) this.#held.set(id, []);
     for (const [group, ids] of layout.homes.entries()) {
       if (group !== CATALOG_GROUP) for (const id of ids) this.#held.get(id)!.push(group as GroupId);

@@ -3,7 +3,7 @@
 import { type Failure, failure } from '../../base/errors.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
-import { type Host, zoneCount } from '../../core/placement/planner.ts';
+import { type Host, replicasMax } from '../../core/placement/planner.ts';
 import type { CatalogChange, Login, Refusal } from '../../core/protocol/logins.ts';
 import type { ListedMember } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -116,8 +116,8 @@ export function replicaShortage(
   if (placement === null || typeof next === 'string') return null;
   const hosts = hostsOf(node, placement).filter(({ isLeaving }) => !isLeaving);
   const stays = ({ id }: Host): boolean => lineOf(next, id)?.role === 'voter';
-  const after = zoneCount(hosts.filter(stays));
-  const before = zoneCount(hosts.filter((host) => host.state === 'up' || stays(host)));
+  const after = replicasMax(hosts.filter(stays));
+  const before = replicasMax(hosts.filter((host) => host.state === 'up' || stays(host)));
   if (after >= Math.min(before, placement.replicas)) return null;
   const cause = `groups have ${placement.replicas} replicas, but there would be room for ${after}`;
   return failure('UNSAFE_CHANGE', `${cause}; add a node first, or set fewer replicas`);

@@ -5,6 +5,7 @@ import {
   allMoves,
   type Host,
   type Layout,
+  replicasMax,
   withMove,
   zoneCount,
 } from '../../core/placement/planner.ts';
@@ -130,13 +131,15 @@ function whyBlocked({ hosts, homes, replicas }: Layout): string | null {
     const group = homes.findIndex((ids) => ids.includes(id));
     if (group >= 0) return `group ${group} cannot leave node ${id}: ${cause}`;
   }
-  const zones = zoneCount(hosts.filter(({ isLeaving }) => !isLeaving));
+  const staying = hosts.filter(({ isLeaving }) => !isLeaving);
+  const zones = zoneCount(staying);
   for (const [group, ids] of [...homes.entries()].slice(1)) {
-    if (zoneCount(hosts.filter(({ id }) => ids.includes(id))) < ids.length) {
+    if (zones > 1 && zoneCount(hosts.filter(({ id }) => ids.includes(id))) < ids.length) {
       return `group ${group} has two replicas in one zone: ${cause}`;
     }
     if (ids.length >= replicas) continue;
-    const why = zones < replicas ? 'there are no more nodes in different zones' : cause;
+    const why =
+      replicasMax(staying) < replicas ? 'there are no more nodes in different zones' : cause;
     return `group ${group} has ${ids.length} of ${replicas} replicas: ${why}`;
   }
   return null;

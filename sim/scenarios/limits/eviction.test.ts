@@ -293,3 +293,33 @@ test('replicas evict as the reference does while policies change, and nodes catc
   scenario.finish();
   expect(evicted).toBeGreaterThan(5);
 });
+
+test('a policy without a scope spares job queues, and the prefix * does not', () => {
+  const { client } = start('maxmemory 20000 maxmemory-policy allkeys-lru');
+  const writes = [
+    'RPUSH mail job',
+    'ZADD schedule 1 job',
+    'XADD events * job 1',
+    'HSET rq:job:1 data job',
+    'HSET unacked 1 job',
+    'HSET {shop}:mail:meta version 5',
+    'HSET {shop}:mail:1 data job',
+    'SET {shop}:mail:1:lock token EX 9999',
+    'SET {shop}:mail:id 1',
+  ];
+  const jobs = writes.map((line) => line.split(' ')[1]!);
+  client.ask(...writes, 'HSET user:7:page html text', 'RPUSH recent page', 'EXPIRE recent 9999');
+  client.fill(names('a', 0, 1500));
+  expect([client.count(jobs), client.count(['user:7:page', 'recent'])]).toEqual([jobs.length, 0]);
+  expect(client.say('CONFIG SET maxmemory-prefixes *')).toBe('OK');
+  client.fill(names('b', 0, 1500));
+  expect(client.count(jobs)).toBe(0);
+});
+
+test('a backlog that fills a cache without a scope is refused, and none of it is evicted', () => {
+  const { client } = start('maxmemory 5000 maxmemory-policy allkeys-lru');
+  let pushed = 0;
+  while (pushed < 500 && !client.say(`RPUSH mail ${VALUE}`).startsWith('OOM')) pushed++;
+  expect(pushed).toBeLessThan(500);
+  expect(client.say('LLEN mail')).toBe(`${pushed}`);
+});

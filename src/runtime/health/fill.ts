@@ -38,7 +38,9 @@ export function fillWarnings(node: NodeState): string[] {
   return emptyScope === null ? warnings : [...warnings, `EVICTION_SCOPE_EMPTY: ${emptyScope}`];
 }
 
-/** Null: the node has no keys, eviction is off or unlimited, or some key is in its scope. */
+const OUTSIDE_QUEUES = "is unlike those of a job queue. maxmemory-prefixes '*' lets all keys go";
+
+/** Null: the node has no keys, eviction is off, or some key is in its scope. */
 export function emptyScopeText(node: NodeState): string | null {
   const stores = replicasWithKeys(node).flatMap(({ store }) =>
     clientKeys(store) > 0 ? store : [],
@@ -50,6 +52,7 @@ export function emptyScopeText(node: NodeState): string | null {
     ...(scope.hasPrefixes ? ['matches maxmemory-prefixes'] : []),
     ...(named.maxmemoryDatabases.length > 0 ? ['is in maxmemory-databases'] : []),
     ...(scope.isVolatile ? ['has a time to live'] : []),
+    ...(scope.hasAllNames && !scope.isVolatile ? [OUTSIDE_QUEUES] : []),
   ];
   if (needs.length === 0) return null;
   const hasStar = named.maxmemoryPrefixes.some((prefix) => prefix.endsWith('*'));

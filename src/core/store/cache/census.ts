@@ -30,7 +30,8 @@ class Tally {
     const { featureLevel } = state.settings!;
     this.revision = state.revision;
     this.walk = new Walk((record, database) => {
-      if (scope.allows(database, record) && !leased.has(record.revision)) this.evictableKeys++;
+      const mayGo = scope.allows(database, record) && !leased.has(record.revision);
+      if (mayGo && !scope.spares(state.tables[database]!, record)) this.evictableKeys++;
       else {
         this.pinnedKeys++;
         this.pinned[database]! += logicalBytesOf(record, featureLevel);
@@ -116,6 +117,6 @@ export class Census {
 
   #isMixed({ leaseKeys }: Table): boolean {
     const { scope } = this.#state.eviction!;
-    return scope.hasPrefixes || scope.isVolatile || leaseKeys > 0;
+    return scope.hasPrefixes || scope.hasAllNames || scope.isVolatile || leaseKeys > 0;
   }
 }

@@ -6,6 +6,8 @@ import { DATABASES, type Settings } from '../../types.ts';
 import type { ChangedKey } from '../change-lane.ts';
 import { HAS_FIELD_DEADLINES, ownDeadlineOf, TYPED } from '../collections/typed-value.ts';
 import { isLease, NO_DEADLINE, type RecordView } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
+import { belongsToQueue } from './queues.ts';
 
 export class Scope {
   /** Whether only keys with a time to live may be evicted. */
@@ -47,6 +49,11 @@ export class Scope {
   allows(database: number, record: RecordView): boolean {
     if (isLease(record) || (this.isVolatile && keyDeadlineOf(record) === NO_DEADLINE)) return false;
     return this.hasDatabase(database) && this.#hasName(record.bytes, record.keyAt, record.keyBytes);
+  }
+
+  /** Whether the leader leaves a record that `allows` admits. Without a scope, it leaves job queues. */
+  spares(table: Table, record: RecordView): boolean {
+    return this.hasAllNames && belongsToQueue(table, record);
   }
 
   #hasName(bytes: Uint8Array, at: number, length: number): boolean {

@@ -108,7 +108,8 @@ export class Sweep {
     return this.#record;
   }
 
-  #visit(eviction: Eviction, { shards, database }: Table, to: number, isPicky: boolean): number {
+  #visit(eviction: Eviction, table: Table, to: number, isPicky: boolean): number {
+    const { shards, database } = table;
     const from = this.#hand;
     const shard = shards[shardOf(from)]!;
     if (shard.count === 0) return 0;
@@ -127,6 +128,8 @@ export class Sweep {
       else rank = isRandom ? shuffled(id + this.#rounds) : counts.rankOf(id);
       const isLow = this.count < CANDIDATES_MAX || rank < this.#ranks[CANDIDATES_MAX - 1]!;
       if (isLow && this.chosen.has(id)) continue;
+      // Only candidates are tested, so that the sweep need not read every record.
+      if (isLow && eviction.scope.spares(table, this.#read(slots[at + 1]!))) continue;
       this.#evictable++;
       if (!isLow) continue;
       const place = this.#makePlace(rank);

@@ -202,6 +202,18 @@ export class Table {
     return this.#hasValidLookup(row) ? this.#useLookup(row) : this.#find(bytes, from, to);
   }
 
+  /** Whether the key has a record, which may have expired. The last `locate` stays valid. */
+  contains(key: Uint8Array): boolean {
+    const { hashHigh, slot, address } = this;
+    this.#hash.hash(key, 0, key.length);
+    this.hashHigh = this.#hash.high;
+    const isFound = this.#find(key, 0, key.length);
+    this.hashHigh = hashHigh;
+    this.slot = slot;
+    this.address = address;
+    return isFound;
+  }
+
   /** Like `locate`, for a key whose hash is known. */
   locateHashed(key: HashedKey): boolean {
     this.hashHigh = key.hashHigh;

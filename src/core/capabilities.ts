@@ -191,6 +191,8 @@ const FIRST_LEVELS = {
   securedEntrances: 8,
   /** Scripts count subscribers, and may do more work. */
   fullerScripts: 8,
+  /** The raise to this level sets `outage-reply` to `loading`, as a new cluster has it. */
+  loadingAfterRaise: 8,
 };
 
 /** The first feature level that has each capability. */

@@ -198,6 +198,16 @@ describe('settings', () => {
     expect(checkSettings({ ...changed, featureLevel: 3 })).not.toBeNull();
   });
 
+  test('say LOADING in an outage after the raise to level 8, unless that is changed again', () => {
+    const raise = (value: number) => ({ name: 'featureLevel', value }) as const;
+    const old = { name: 'outageReply', value: 'clusterdown' } as const;
+    const level7 = changeSettings({ ...SETTINGS, featureLevel: 6, named: USUAL_NAMED }, [raise(7)]);
+    expect(level7.named.outageReply).toBe('clusterdown');
+    expect(changeSettings(level7, [raise(8)]).named.outageReply).toBe('loading');
+    const kept = changeSettings(level7, [raise(8), old]);
+    expect(changeSettings(kept, [raise(8)]).named.outageReply).toBe('clusterdown');
+  });
+
   test('have read leases only at feature level 4, in the durability’s byte', () => {
     const on: SettingChange[] = [{ name: 'readLeases', value: 1 }];
     const changed = changeSettings(SETTINGS, on);

@@ -264,12 +264,18 @@ export function checkEtcdReserve(
   return badSetting('etcd-reserve must be less than the quota. Raise the quota, or reserve less');
 }
 
+/** Workers of Celery and RQ exit on the word that an upgraded cluster has kept. */
+const SAYS_LOADING = { name: 'outageReply', value: 'loading' } as const;
+
 /** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */
 export function changeSettings(settings: Settings, changes: readonly SettingChange[]): Settings {
   assert(checkChanges(settings, changes) === null, 'internal', 'settings change not checked');
   const numbers = changes.filter((change): change is NumberChange => !isNamed(change));
   const values = new Map(numbers.map(({ name, value }) => [name, value]));
   const after = (name: SettingName): number => values.get(name) ?? settingValue(settings, name);
+  const level = SINCE.loadingAfterRaise;
+  const isRaise = settings.featureLevel < level && after('featureLevel') >= level;
+  const named = changeNamed(settings.named, isRaise ? [SAYS_LOADING] : []);
   return {
     clusterId: settings.clusterId,
     groupCount: settings.groupCount,
@@ -283,7 +289,7 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     scriptBudget: after('scriptBudget'),
     readLeases: after('readLeases') === 1,
     awaitsRestore: settings.awaitsRestore,
-    named: changeNamed(settings.named, changes.filter(isNamed)),
+    named: changeNamed(named, changes.filter(isNamed)),
   };
 }
 

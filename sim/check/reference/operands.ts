@@ -146,6 +146,9 @@ export function settingsAfter(
     const setting = field.name === 'durability' ? DURABILITIES[amount] : amount;
     if (field.name === 'readLeases' && before.featureLevel < SINCE.fastReads) return null;
     after = { ...after, [field.name]: field.name === 'readLeases' ? amount === 1 : setting };
+    const level = SINCE.loadingAfterRaise;
+    if (field.name === 'featureLevel' && before.featureLevel < level && amount >= level)
+      after = { ...after, named: { ...after.named, outageReply: 'loading' } };
     const name = field.name.replace('quotaBytes', 'quota').replace(/[A-Z]/g, '-$&');
     words.push(name.toLowerCase(), `${after[field.name]}`);
     last = number;

@@ -39,7 +39,7 @@ describe('without a quorum', () => {
   });
 
   test.each([
-    ['an upgraded cluster', { outageReply: 'clusterdown' }],
+    ['outage-reply clusterdown', { outageReply: 'clusterdown' }],
     ['cluster mode', { clusterMode: 'on' }],
   ] as const)('%s keeps CLUSTERDOWN', (_, changes) => {
     const { connect, near } = startCutOff({

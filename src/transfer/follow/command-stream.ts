@@ -1,4 +1,5 @@
 /** Replays a stream of Redis commands into a cluster. */
+import type { Change } from '../../core/commands/replayed/stream-words.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { route } from './routing.ts';
 import type { CommandSink } from './sink.ts';
@@ -7,6 +8,8 @@ import { type OnSkipped, type Unit, UnitReader } from './units.ts';
 
 /** Sees the units of a chunk before they are written. It may replace them, or throw. */
 export type Filter = (units: Iterable<Unit>) => Iterable<Unit> | Promise<Iterable<Unit>>;
+
+export const isFlushAll = ({ command }: Change): boolean => command.name === 'flushall';
 
 export class CommandStream {
   readonly #sink: CommandSink | null;
@@ -33,11 +36,15 @@ export class CommandStream {
     return this.#reader.mark;
   }
 
-  /** The chunk may end anywhere, and must not change. Throws StreamFault or TransferFailure. */
-  async feed(chunk: Uint8Array): Promise<void> {
+  /**
+   * The chunk may end anywhere, and must not change. Throws StreamFault or TransferFailure.
+   * `beforeFlush` runs before a unit with FLUSHALL is written, and may throw to prevent that.
+   */
+  async feed(chunk: Uint8Array, beforeFlush?: (unit: Unit) => Promise<void>): Promise<void> {
     const sink = this.#sink;
     for (const unit of await this.#filter(this.#reader.units(chunk))) {
       if (sink === null) continue;
+      if (beforeFlush !== undefined && unit.changes.some(isFlushAll)) await beforeFlush(unit);
       const mayLackKey = this.#skipsModuleData && hasRenaming(unit);
       const routing = route(sink, mayLackKey ? await withoutModuleKeys(sink, unit) : unit);
       if (routing !== null) await routing;

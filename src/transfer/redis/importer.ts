@@ -15,7 +15,7 @@ import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { isPassing, notesOn, TransferFailure } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
-import { CommandStream, type Filter } from '../follow/command-stream.ts';
+import { CommandStream, type Filter, isFlushAll } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
 import { type Attempt, type Feed, follow, type Occasion } from '../follow/loop.ts';
 import { SKIP_ADVICE } from '../follow/module-data.ts';
@@ -32,6 +32,7 @@ import {
 } from '../follow/units.ts';
 import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
+import { guardDeletion } from '../safety/guard.ts';
 import { demandKeys } from '../safety/second-check.ts';
 import { bytesOfWords, commandsBetween, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
@@ -71,7 +72,8 @@ export async function followRedis({ origin, fence, isForced }: Following, progre
     async open({ signal, isFirst, needsSnapshot }) {
       // This throws for a Redis Cluster whose slots are moving.
       const masters = await origin.settledMasters();
-      const terms = { masters, signal, needsSnapshot, isForced: isForced && isFirst };
+      const forcing = { isForced: isForced && isFirst, followsFlushes: isForced };
+      const terms = { masters, signal, needsSnapshot, ...forcing };
       return (sink) => new RedisAttempt(origin, sink, progress, terms);
     },
     setbackOf(error) {
@@ -101,6 +103,8 @@ async function checkSource(origin: RedisOrigin, fence: Fence, progress: Progress
 
 interface Terms extends Omit<Occasion, 'isFirst'>, Pick<Following, 'isForced'> {
   readonly masters: readonly Master[];
+  /** Unlike `isForced`, it holds beyond the first attempt. */
+  readonly followsFlushes: boolean;
 }
 
 class RedisAttempt implements Attempt {
@@ -109,6 +113,7 @@ class RedisAttempt implements Attempt {
   readonly #progress: Progress;
   readonly #note: ReturnType<typeof notesOn>;
   readonly #isForced: boolean;
+  readonly #followsFlushes: boolean;
   /** The link to each master, by the name of its source. */
   readonly #links = new Map<string, ReplicaLink>();
   readonly #files: FileHandle[] = [];
@@ -118,6 +123,7 @@ class RedisAttempt implements Attempt {
 
   constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress, terms: Terms) {
     this.#isForced = terms.isForced;
+    this.#followsFlushes = terms.followsFlushes;
     this.#masters = terms.masters;
     this.#needsSnapshot = terms.needsSnapshot;
     this.#origin = origin;
@@ -242,8 +248,9 @@ class RedisAttempt implements Attempt {
       const link = this.#links.get(master.source)!;
       const from = { ...mark, history: link.history };
       const stream = new CommandStream(this.#sink, from, this.#filterFor(master), this.#onSkipped);
+      const beforeFlush = (unit: Unit) => this.#guardFlush(master, unit);
       try {
-        for await (const chunk of link.commands()) await stream.feed(chunk);
+        for await (const chunk of link.commands()) await stream.feed(chunk, beforeFlush);
       } catch (error) {
         if (!(error instanceof LinkLost) || this.#isClosed) throwFault(error);
         this.#progress.say(`note: ${(error as Error).message} Trying again.`);
@@ -251,6 +258,17 @@ class RedisAttempt implements Attempt {
       mark = stream.mark;
       master = await this.#redial(mark);
     }
+  }
+
+  /** Stops before a FLUSHALL, when the cluster has every earlier change of that master. */
+  async #guardFlush({ isInCluster }: Master, { mark }: Unit): Promise<void> {
+    const sink = this.#sink;
+    const hasBegun = sink.fence.groups.some((group) => sink.has(group, mark));
+    if (!this.#followsFlushes && !hasBegun) {
+      await sink.drain();
+      await guardDeletion(sink.fence, { kind: 'flush', source: this.#origin.name });
+    }
+    if (isInCluster) throw new StartOver('a master was emptied.', true);
   }
 
   /** A stream may name any number of keys, so each command is named only once. */
@@ -328,7 +346,9 @@ function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<U
     for (const change of unit.changes) {
       if (change.command.name === 'ft.dropindex')
         throw new StartOver('a search index was dropped.', true);
-      if (hasFlag(change.command, SPANS_KEYS)) throw new StartOver('a master was emptied.', true);
+      // FLUSHALL starts over too, once it has passed its guard.
+      if (hasFlag(change.command, SPANS_KEYS) && !isFlushAll(change))
+        throw new StartOver('a master was emptied.', true);
       if (isMigration(change)) throw new StartOver('a key has moved to another master.', true);
     }
     const isKept = ({ command }: Change) =>

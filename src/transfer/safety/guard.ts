@@ -21,6 +21,8 @@ export type Replacement =
     }
   /** A plain import from the former source overwrites so many keys that were written after the cut-over. */
   | { readonly kind: 'import'; readonly source: string; readonly newerKeys: number }
+  /** The source has run FLUSHALL, which may have been a mistake. */
+  | { readonly kind: 'flush'; readonly source: string }
   /** This importer has written the data from files that it still has. */
   | { readonly kind: 'own-attempt'; readonly importer: string }
   /** A file has what only the target has, apart from `unsavedKeys`. */
@@ -67,6 +69,11 @@ export function whyNotDelete(held: Held, by: Replacement): string | null {
       const keeping = '--cut-over --force (a standby: --promote --force)';
       return `${cause} Keep those with ${keeping}, or replace them with --follow --force.`;
     }
+    case 'flush':
+      return (
+        `${by.source} has run FLUSHALL, so ${name} may have the only copy of ${countText(keys, 'key')}. ` +
+        'Keep those with --cut-over --force, or follow the flush with --follow --force.'
+      );
     case 'import':
       if (by.newerKeys === 0) return null;
       return (

@@ -90,3 +90,18 @@ export async function loseToSlots(fixture: Fixture): Promise<void> {
 
 export const loseToEviction = (fixture: Fixture): Promise<void> =>
   withMaster(fixture.folder, {}, async (redis) => evict(redis, await fixture.cluster(LONE)));
+
+export const loseToFlush = (fixture: Fixture): Promise<void> =>
+  withMaster(fixture.folder, {}, async (redis) => {
+    const cluster = await fixture.cluster(LONE);
+    await ask(redis, 'SET', 'old', 'v');
+    using move = new Move(redis, cluster);
+    await move.follow();
+    await ask(redis, 'SET', 'last', 'v');
+    await ask(redis, 'FLUSHALL');
+    assert.equal(await move.ended(), EXIT.ERROR);
+    demandEnd(await move.try('--follow'), EXIT.ERROR, /has run FLUSHALL.* only copy of 2 keys/);
+    assert.equal(await ask(cluster.address(1), 'DBSIZE'), '2');
+    await move.follow(undefined, '--force');
+    assert.equal(await ask(cluster.address(1), 'DBSIZE'), '0');
+  });

@@ -70,8 +70,10 @@ export class Move implements Disposable {
   }
 
   /** Starts the importer, and waits until it has caught up. */
-  async follow(patienceMs = PATIENCE_MS): Promise<void> {
-    this.#importers.push(new Started(this.#lineOf('--follow'), { env: this.#extras.env ?? {} }));
+  async follow(patienceMs = PATIENCE_MS, ...flags: string[]): Promise<void> {
+    this.#importers.push(
+      new Started([...this.#lineOf('--follow'), ...flags], { env: this.#extras.env ?? {} }),
+    );
     await this.importer.untilSaid(/caught up/, 0, patienceMs);
   }
 

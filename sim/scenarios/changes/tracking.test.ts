@@ -51,6 +51,21 @@ test('OPTIN, OPTOUT and BCAST choose the keys, and NOLOOP leaves out own writes'
   ]);
 });
 
+test('a transaction that turns tracking on for its own reads makes the client drop them', () => {
+  const { one, connect, track, writer } = start();
+  const [late, optIn, early] = [connect(one), track('OPTIN'), connect(one)];
+  for (const client of [late, early]) client.ask('HELLO 3');
+  late.send(['MULTI', 'CLIENT TRACKING ON', 'GET a', 'EXEC']);
+  optIn.send(['MULTI', 'CLIENT CACHING YES', 'GET a', 'EXEC']);
+  for (const client of [late, optIn]) {
+    const replies = client.read(5);
+    expect([replies[3]!.items.length, shown(replies[4]!)]).toEqual([2, 'invalidate null']);
+  }
+  early.ask('MULTI', 'GET a', 'CLIENT TRACKING ON', 'EXEC', 'GET b');
+  writer.ask('SET b 1');
+  expect(next(early)).toEqual(['invalidate b']);
+});
+
 test('REDIRECT sends to a subscriber, and says when that has gone', () => {
   const { scenario, one, connect, track, writer } = start();
   const listener = connect(one);

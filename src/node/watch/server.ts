@@ -47,6 +47,12 @@ export const watchingServer = (getNode: () => WatchView): Watching => ({
     const { watch, connections } = getNode();
     return watch.trackers.noteScripts(observer, connections.find(observer.connection)!.slots);
   },
+  dropCache({ connection }) {
+    const { watch, connections } = getNode();
+    const tracker = watch.trackers.byConnection.get(connection);
+    if (tracker !== undefined)
+      watch.trackers.dropCache(tracker, connections.find(connection)!.slots.tail);
+  },
   leave({ connection }) {
     const { watchers, trackers } = getNode().watch;
     const own = watchers.outlets.byConnection.get(connection)?.watchers.values() ?? [];

@@ -128,8 +128,7 @@ export class Trackers {
       // The reply may still wait for earlier ones.
       tracker.slot = slots.tail;
       if (keys === null) {
-        tracker.invalidateAll();
-        this.due.add(tracker);
+        this.dropCache(tracker, slots.tail);
         return;
       }
       const kept = keys.filter((key) => {
@@ -139,6 +138,13 @@ export class Trackers {
       });
       this.noteReads(observer, kept);
     };
+  }
+
+  /** The invalidation waits until the connection's slots before `slot` are answered. */
+  dropCache(tracker: Tracker, slot: number): void {
+    tracker.slot = slot;
+    tracker.invalidateAll();
+    this.due.add(tracker);
   }
 
   invalidateAll(): void {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { call, get, put } from '../../../clients/conformance/runner/script.ts';
+import { call, get, increment, put } from '../../../clients/conformance/runner/script.ts';
 import { sh } from '../../../clients/conformance/runner/shell.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
@@ -53,6 +53,13 @@ async function useLevelThree(fixture: Fixture, cluster: Cluster, nodes: string):
         assert.match(JSON.stringify(answer), /feature.level/i, JSON.stringify({ refused, answer }));
       }
       await client.expect(get('key'), 'value');
+      // Such nodes know neither a key's absence nor required writes.
+      const counter = `${nodes} ${driver.name}`;
+      await client.must({ op: 'unchanged', keys: [counter] });
+      const commands = [increment(counter)];
+      const guarded = { op: 'transaction', conditions: [], commands, ifUnchanged: true };
+      await client.expect(guarded, { succeeded: true, values: ['31'] });
+      await client.expect(guarded, { succeeded: false, values: [] });
     });
   }
 }

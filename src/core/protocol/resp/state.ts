@@ -57,6 +57,9 @@ export interface Queue {
   localWork: number;
   /** What the connection might do at MULTI. */
   readonly rights: Rights;
+  /** It has a CLIENT TRACKING or CLIENT CACHING, and a command that may read keys after that. */
+  changesTracking: boolean;
+  hasUntrackedReads: boolean;
   /** A command was rejected, so EXEC fails. */
   isAborted: boolean;
 }

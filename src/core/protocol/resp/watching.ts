@@ -83,6 +83,8 @@ export interface Watching {
   noteWrites(observer: Observer, keys: readonly string[]): (revision: number) => void;
   /** It is about to run scripts. Their reply tells which keys they have read. Null: unknown ones. */
   noteScripts(observer: Observer): (keys: readonly string[] | null) => void;
+  /** If it tracks keys, it is told to drop its cache, after the replies that are open now. */
+  dropCache(observer: Observer): void;
   /** Ends its watches and its tracking without a push. */
   leave(observer: Observer): void;
   /** The classes of keyspace notifications, by this node's replica. */
@@ -99,6 +101,7 @@ export const NO_WATCHING: Watching = {
   noteReads: () => {},
   noteWrites: () => () => {},
   noteScripts: () => () => {},
+  dropCache: () => {},
   leave: () => {},
   notifications: () => 0,
 };

@@ -6,6 +6,8 @@
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
  * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
  * 4. Many local commands run over several turns (long-exec.ts).
+ * 5. By rule 2, a CLIENT TRACKING or CLIENT CACHING comes too late for the reads after it. So the
+ *    client is then told to drop its cache.
  */
 
 import { WORK } from '../../../budget.ts';
@@ -39,6 +41,8 @@ const QUEUED_LOCAL_BYTES = 1024;
 /** The same for a long report. */
 const QUEUED_REPORT_BYTES = 128 * 1024;
 
+const TRACKING_NAMES = ['client|tracking', 'client|caching'];
+
 const QUEUED = literal('+QUEUED\r\n');
 const WATCH_FAILED: Reply = (out) => out.nullArray();
 
@@ -51,6 +55,8 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   localWorks: [],
   localWork: 0,
   rights: state.login.rights,
+  changesTracking: false,
+  hasUntrackedReads: false,
   isAborted,
 });
 
@@ -83,6 +89,9 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
     const work = workOf(command);
     queue.localWorks.push(work);
     queue.localWork += work;
+    queue.changesTracking ||= TRACKING_NAMES.includes(command.name);
+  } else if (queue.changesTracking && hasFlag(command, COMMAND.READS | COMMAND.SCRIPT)) {
+    queue.hasUntrackedReads = true;
   }
   const localBytes = hasFlag(command, COMMAND.SLOW) ? QUEUED_REPORT_BYTES : QUEUED_LOCAL_BYTES;
   queue.bytes += args.spanBytes + (isLocal ? localBytes : QUEUED_BYTES);
@@ -94,10 +103,12 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
 
 function later(call: Call, state: RespState, command: AnyCommand): Reply {
   const copy = call.args.copy();
+  const queue = TRACKING_NAMES.includes(command.name) ? state.queue : null;
   return (out, rows) => {
     const own = call.answering(copy, state);
     const refused = call.accessControl.check(state.login, command, copy, state.database);
     (refused === null ? command.translate!(own, state) : refuse(own, refused))(out, rows);
+    if (queue?.hasUntrackedReads === true) call.server.watching.dropCache(state);
   };
 }
 

@@ -189,7 +189,7 @@ const FIRST_LEVELS = {
   peerSecret: 8,
   /** etcd's `auth enable` secures every protocol, and no command removes the last admin. */
   securedEntrances: 8,
-  /** Scripts count subscribers, and may do more work. */
+  /** Scripts count subscribers, and can walk more collections. In cluster mode, PUBSUB counts one node's subscribers. */
   fullerScripts: 8,
   /** The raise to this level sets `outage-reply` to `loading`, as a new cluster has it. */
   loadingAfterRaise: 8,

@@ -11,12 +11,14 @@ import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
 import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-space.ts';
 import { NAMING_RIGHTS, RIGHTS } from './scripts/family.ts';
+import { countedIn } from './subscribers.ts';
 import { bigEndian } from './values.ts';
 import { hold } from './words/redelivery.ts';
 import { encode, replyTo, rowOf } from './words/table.ts';
 
 const KEY_BYTES_MAX = 65_536;
 const OBSERVED = 1;
+const SUBSCRIBERS = 2;
 /** Hits, misses and touched stand before the replies. */
 export const REPLIES_AT = 12;
 
@@ -98,6 +100,7 @@ export function commandListOf(payload: string, level: number): TextCommandList |
     padding === 0 &&
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&
+    (level >= SINCE.fullerScripts || conditions.every(({ kind }) => kind !== SUBSCRIBERS)) &&
     commands.every((command) => isValidCommand(command, level));
   return isValid ? { rights, conditions, commands } : null;
 }
@@ -105,7 +108,9 @@ export function commandListOf(payload: string, level: number): TextCommandList |
 const isValidCondition = ({ database, kind, revision, key }: Condition): boolean =>
   database < DATABASES &&
   key.length <= KEY_BYTES_MAX &&
-  (kind === OBSERVED ? revision === 0n : kind === 0 && revision < 2n ** 53n);
+  (kind === OBSERVED || kind === SUBSCRIBERS
+    ? revision === 0n
+    : kind === 0 && revision < 2n ** 53n);
 
 /** It does not know which words are keys. No workload sends one that is too long. */
 const isValidCommand = ({ database, protocol, asks, words }: Command, level: number): boolean =>
@@ -127,7 +132,10 @@ export function runCommandList(
   list: TextCommandList,
   ticketKey: string | null = null,
 ): Answer {
-  const { conditions, commands } = list;
+  const { commands } = list;
+  // A node puts the counts after all other conditions.
+  const conditions = list.conditions.filter(({ kind }) => kind !== SUBSCRIBERS);
+  draft.request.subscribers = countedIn(list.conditions[conditions.length]?.key ?? '');
   const asksForKeys = commands.some(({ asks }) => asks % 2 === 1);
   const mayAsk =
     draft.level >= SINCE.moreInScripts &&

@@ -22,6 +22,7 @@ import {
   type Value,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
+import type { Counted } from './subscribers.ts';
 import type { Action } from './trail.ts';
 
 const ABSENT_SINCE = 2n ** 52n;
@@ -70,6 +71,7 @@ export class Draft {
     hasMargin: false,
     isAfterPop: false,
     recordBytesMax: 0,
+    subscribers: [] as Counted[],
     libraryBytes: 0,
     hasReturned: false,
   };

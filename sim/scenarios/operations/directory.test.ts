@@ -255,8 +255,26 @@ describe('cluster mode', () => {
     expect(slots).toEqual(['12739', '12182', '12182', '700', '4015']);
   });
 
-  test("a cluster client's counts of subscribers add up, and other clients get the total", () => {
+  test('each node counts its own subscribers, so that the sum is right with and without READONLY', () => {
     const { leader, one, other, connect } = start(CLUSTER_MODE);
+    for (const command of ['SUBSCRIBE c', 'SSUBSCRIBE c', 'PSUBSCRIBE c*'])
+      connect(one).ask(command);
+    connect(leader).ask('SUBSCRIBE c');
+    const lines = ['NUMSUB c', 'SHARDNUMSUB c', 'NUMPAT', 'CHANNELS', 'SHARDCHANNELS'];
+    const counts = (client: ScriptedRedisClient) =>
+      lines
+        .map((it) => ask(client, `PUBSUB ${it}`) ?? '')
+        .join(' ')
+        .trim();
+    const clients = [leader, one, other].map(connect);
+    const own = ['c,1 c,0 0 c', 'c,1 c,1 1 c c', 'c,0 c,0 0'];
+    expect(clients.map(counts)).toEqual(own);
+    for (const client of clients) client.ask('READONLY');
+    expect(clients.map(counts)).toEqual(own);
+  });
+
+  test('below level 8 the master counts all subscribers, and a replica none after READONLY', () => {
+    const { leader, one, other, connect } = start({ ...CLUSTER_MODE, featureLevel: 7 });
     const nodes = [leader, one, other];
     for (const command of ['SUBSCRIBE c', 'SSUBSCRIBE c', 'PSUBSCRIBE c*']) {
       for (const at of [leader, one]) connect(at).ask(command);

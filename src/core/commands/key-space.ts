@@ -131,6 +131,8 @@ export interface KeySpace {
   skipRest(): void;
   /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */
   publish(args: Arguments, isShard: boolean): void;
+  /** What a script learns of the subscribers that this message would reach. Null: they were not counted. */
+  receivers(args: Arguments, isShard: boolean): number | null;
   /**
    * Counts bytes that the command will process, for the request's limit and the turn's budget.
    * False: the request is too large, so do nothing.

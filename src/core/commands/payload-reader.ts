@@ -48,6 +48,8 @@ export class ListReader {
   isNoTouch = false;
   /** After `validate`: its only command names a key above the limit, which must exist. */
   hasLongKey = false;
+  /** After `validate`: it brings the numbers of subscribers. */
+  hasCounts = false;
   #at = 0;
   #end = 0;
   /** The last command that was validated, and the one that `args` holds after `restart`. */
@@ -83,8 +85,8 @@ export class ListReader {
     this.keyAt = at + CONDITION_BYTES;
     this.keyBytes = Math.min(getU32BE(bytes, at + 12), spare + 1);
     this.#at = this.keyAt + this.keyBytes;
-    const isObserved = this.kind === CONDITION_KIND.OBSERVED && this.revision === 0;
-    return this.keyBytes <= spare && (isObserved || this.kind === CONDITION_KIND.REVISION);
+    const isOther = this.kind <= CONDITION_KIND.SUBSCRIBERS && this.revision === 0;
+    return this.keyBytes <= spare && (isOther || this.kind === CONDITION_KIND.REVISION);
   }
 
   get isAtEnd(): boolean {
@@ -197,12 +199,18 @@ export class ListReader {
     if (decoded === null || decoded.level > levelMax) return 'MALFORMED';
     this.rights = decoded.rights;
     this.flags = 0;
+    this.hasCounts = false;
     this.level = decoded.level;
     this.isNoTouch = false;
     this.asksForReadKeys = false;
     this.hasLongKey = false;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';
+      if (this.kind === CONDITION_KIND.SUBSCRIBERS) {
+        if (levelMax < SINCE.fullerScripts) return 'MALFORMED';
+        this.level = Math.max(this.level, SINCE.fullerScripts);
+        this.hasCounts = true;
+      }
       if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
     }
     const { args } = this;

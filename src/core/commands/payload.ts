@@ -7,13 +7,14 @@
  *   command    u8 database · u8 protocol · u8 asks · u8 zero · u32 words · str(word)…
  */
 
-import { getU32BE, putU32BE, putU64BE } from '../../base/bytes.ts';
+import { concatBytes, getU32BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { Arguments, latin1Bytes } from './arguments.ts';
 
 export const LIST_HEAD_BYTES = 12;
-export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1 } as const;
+/** SUBSCRIBERS always holds. Its key has counts for the request's scripts (subscriber-counts.ts). */
+export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1, SUBSCRIBERS: 2 } as const;
 
 export const CONDITION_BYTES = 16;
 export const COMMAND_BYTES = 8;
@@ -181,6 +182,17 @@ export class CommandList {
 }
 
 const NONE = new Uint8Array(0);
+
+/** A copy of a valid payload, with one more condition after its others. */
+export function withCondition(payload: Uint8Array, condition: ListCondition): Uint8Array {
+  const conditions = getU32BE(payload, 0);
+  let at = LIST_HEAD_BYTES + getU32BE(payload, 8);
+  for (let left = conditions; left > 0; left--) at += CONDITION_BYTES + getU32BE(payload, at + 12);
+  const added = encodeCommandList([], [condition]).subarray(LIST_HEAD_BYTES);
+  const copy = concatBytes([payload.subarray(0, at), added, payload.subarray(at)]);
+  putU32BE(copy, 0, conditions + 1);
+  return copy;
+}
 
 export interface ListCommand {
   /** A string has one character for each byte. */

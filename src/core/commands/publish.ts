@@ -1,5 +1,6 @@
 /** PUBLISH changes no key. It goes through the log so that every node gets the message. */
 import { CHANGES, COMMAND, commands, NO_KEY, type Run } from './row.ts';
+import { UNCOUNTED } from './subscriber-counts.ts';
 
 /** With these limits, matching one channel against one pattern is a short slice. */
 export const CHANNEL_BYTES_MAX = 8192;
@@ -32,7 +33,7 @@ export const MESSAGE_BYTES = 384;
 export const memoryOfMessage = ({ channel, payload }: Published): number =>
   MESSAGE_BYTES + channel.length + payload.length;
 
-/** Replicas do not know the subscribers. The client's node replaces the 0 with their number. */
+/** Replicas do not know the subscribers. Outside a script, the client's node replaces the 0 with their number. */
 const publish =
   (isShard: boolean): Run =>
   (args, keys, out) => {
@@ -40,9 +41,14 @@ const publish =
       out.error(LONG_CHANNEL);
       return;
     }
+    const receivers = keys.receivers(args, isShard);
+    if (receivers === null) {
+      out.error(UNCOUNTED);
+      return;
+    }
     const work = MESSAGE_WORK + WORK_PER_BYTE * (args.bytes[1]! + args.bytes[2]!);
     if (keys.charge(work)) keys.publish(args, isShard);
-    out.integer(0);
+    out.integer(receivers);
   };
 
 const PUBLISHES = CHANGES | COMMAND.PUBLISHES;

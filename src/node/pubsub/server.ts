@@ -3,7 +3,7 @@
 import { WORK } from '../../core/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANNEL_BYTES_MAX } from '../../core/commands/publish.ts';
-import { type PubSub, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
+import { type PubSub, type Reach, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topics } from './topics.ts';
 import type { PubsubView } from './view.ts';
 
@@ -11,18 +11,24 @@ import type { PubsubView } from './view.ts';
 const MATCHING_WORK_MAX = 4 * 1024 * 1024;
 
 /** Those of this node and of each peer that has subscribers. */
-function allTopics({ pubsub: { subscribers, remotes } }: PubsubView): Topics[] {
-  const all = subscribers.topics.bytes > 0 ? [subscribers.topics] : [];
+export function allTopics(
+  { pubsub: { subscribers, remotes } }: PubsubView,
+  reach: Reach = 'cluster',
+): Topics[] {
+  const all = reach !== 'none' && subscribers.topics.bytes > 0 ? [subscribers.topics] : [];
+  if (reach !== 'cluster') return all;
   for (const { topics } of remotes.byNode.values()) if (topics.bytes > 0) all.push(topics);
   return all;
 }
 
-function countMatches(topics: Topics, channel: Uint8Array, tally: Tally): void {
+/** Returns false if it has not tried all patterns. */
+export function countMatches(topics: Topics, channel: Uint8Array, tally: Tally): boolean {
   for (const pattern of topics.byKind[TOPIC.PATTERN]!.values()) {
-    if (tally.matching >= MATCHING_WORK_MAX) return;
+    if (tally.matching >= MATCHING_WORK_MAX) return false;
     if (pattern.matches(channel)) tally.receivers += pattern.count;
     tally.matching += pattern.takeWork();
   }
+  return true;
 }
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
@@ -57,7 +63,7 @@ export const pubSubServer = (getNode: () => PubsubView): PubSub => ({
       if (!isShard) countMatches(topics, channel, tally);
     }
   },
-  countSubscribers: (kind, name) =>
-    allTopics(getNode()).reduce((sum, topics) => sum + topics.countOf(kind, name), 0),
-  names: (kind) => allTopics(getNode()).map(({ byKind }) => byKind[kind]!),
+  countSubscribers: (kind, name, reach) =>
+    allTopics(getNode(), reach).reduce((sum, topics) => sum + topics.countOf(kind, name), 0),
+  names: (kind, reach) => allTopics(getNode(), reach).map(({ byKind }) => byKind[kind]!),
 });

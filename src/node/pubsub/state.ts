@@ -19,6 +19,7 @@ import { FanOut } from './fan-out.ts';
 import { mayGetNotifications } from './keyspace.ts';
 import { Outgoing } from './outgoing.ts';
 import { Remotes } from './remotes.ts';
+import { ScriptInterests } from './script-interests.ts';
 import { type CloseReason, Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
 
@@ -32,6 +33,7 @@ export interface PubSubState extends MessageReaders {
   readonly outgoing: Outgoing;
   readonly countSender: CountSender;
   readonly remotes: Remotes;
+  readonly interests: ScriptInterests;
   closeAll(reason: CloseReason): void;
 }
 
@@ -59,6 +61,7 @@ export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig)
     outgoing,
     countSender,
     remotes: new Remotes(),
+    interests: new ScriptInterests(),
     // The queued messages go too, so that a subscription which is queued among them starts later.
     closeAll(reason) {
       subscribers.closeAll(reason);

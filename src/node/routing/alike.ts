@@ -15,6 +15,7 @@ import type { Connection } from '../clients/connection.ts';
 import { findGroup } from '../common.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { isScriptTag } from '../pubsub/script-counts.ts';
 import { isPopTag } from '../redelivery/tickets.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
@@ -46,9 +47,12 @@ export function batchAlike(
   let last = row;
   let bytes = 0;
   const mayPop = node.redelivery.isOn && request.operation === OPERATION.COMMANDS;
+  const mayCount = node.usesPubSub && isCommandList(request.operation);
   while (isAlike(requests, last + 1, row)) {
     // A pop may need a ticket.
     if (mayPop && isPopTag(node, requests.tag[last + 1]!)) break;
+    // A script may need the numbers of subscribers.
+    if (mayCount && isScriptTag(node, requests.tag[last + 1]!)) break;
     last++;
     request.slot = connections.openAlike(connection, last);
     request.at = requests.at[last]!;

@@ -11,7 +11,7 @@ import { POSTPONABLE } from '../../core/protocol/requests.ts';
 import type { AskingReply } from '../../core/protocol/resp/directory.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { isClosing, wake } from '../common.ts';
@@ -21,6 +21,7 @@ import { isCrowded } from '../forwarding/stream.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import { type Group, isCatchingUp, isLeading, isTied } from '../group.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { isScriptTag, withSubscriberCounts } from '../pubsub/script-counts.ts';
 import { withTicket } from '../redelivery/tickets.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
@@ -173,11 +174,18 @@ function routePlanned(
   }
 }
 
+const mayRunScript = (node: RoutingView, { protocol, slots }: Connection, slot: number): boolean =>
+  protocol.resp === null || isScriptTag(node, slots.tag[slots.at(slot)]!);
+
 const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
   isRead(operation) && (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0;
 
-function routeTo(node: RoutingView, route: Route, connection: Connection, request: RoutedRequest) {
-  if (isStale(connection, request)) sendStale(node, route.id, request);
+function routeTo(node: RoutingView, route: Route, connection: Connection, given: RoutedRequest) {
+  const mayCount =
+    node.usesPubSub && isCommandList(given.operation) && mayRunScript(node, connection, given.slot);
+  const request = mayCount ? withSubscriberCounts(node, route, given) : given;
+  if (request === null) refuseOne(node, given.requester, given.slot, 'TRANSACTION_TOO_LARGE');
+  else if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
   } else if (node.redelivery.isOn)

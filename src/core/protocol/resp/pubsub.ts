@@ -34,6 +34,9 @@ export interface Tally {
   receivers: number;
 }
 
+/** Whose subscribers a count covers. */
+export type Reach = 'cluster' | 'node' | 'none';
+
 export interface PubSub {
   /** Makes the change, sends its confirmations, and then lets the blocked connection go on. */
   change(listener: Listener, change: Change): void;
@@ -43,11 +46,11 @@ export interface PubSub {
   leave(listener: Listener): void;
   /** Closes the connection if its rights no longer cover its subscriptions. */
   checkRights(listener: Listener): void;
-  /** The rest covers all nodes. This one adds to `tally` those that a message would reach. */
+  /** Adds to `tally` the subscribers of all nodes that a message would reach. */
   countReceivers(isShard: boolean, channel: Uint8Array, tally: Tally): void;
-  countSubscribers(kind: TopicKind, name: string): number;
+  countSubscribers(kind: TopicKind, name: string, reach: Reach): number;
   /** The names with subscribers, as the keys of one map for each node. */
-  names(kind: TopicKind): readonly ReadonlyMap<string, unknown>[];
+  names(kind: TopicKind, reach: Reach): readonly ReadonlyMap<string, unknown>[];
 }
 
 /** For a protocol machine that runs without a node. */

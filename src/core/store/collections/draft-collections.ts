@@ -1,5 +1,6 @@
 /** The collections of a draft, and the memory that their small cells use. Both are reused. */
 import { WORK } from '../../budget.ts';
+import { SINCE } from '../../capabilities.ts';
 import { type CollectionType, TYPE } from '../../commands/collections/collection.ts';
 import type { Times } from '../../commands/collections/expiring-fields.ts';
 import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
@@ -31,6 +32,10 @@ export class DraftCollections implements Workspace {
   readonly #shared: (OpenCollection | null)[] = COLLECTION_TYPES.map(() => null);
   readonly #open: OpenCollection[] = [];
   readonly #touched: OpenCollection[] = [];
+  /** So many of `#open` stay open until the request ends. */
+  #keptOpen = 0;
+  /** The request has closed one early. */
+  #hasClosed = false;
   /** An earlier request has left it open, and the running one has not used it yet. */
   #held: OpenCollection | null = null;
 
@@ -109,8 +114,10 @@ export class DraftCollections implements Workspace {
     this.visit(1);
     if (key.exists) return key.type === type.code ? this.of(key) : null;
     if (key.collection?.type !== type) {
-      this.countSequences(type.orders.length);
       this.#shared[type.code] ??= new OpenCollection(this, type);
+      if (this.#draft.isInLongScript && this.level >= SINCE.fullerScripts)
+        return this.#shared[type.code]!;
+      this.countSequences(type.orders.length);
       key.collection = this.#shared[type.code]!;
     }
     return key.collection;
@@ -158,6 +165,31 @@ export class DraftCollections implements Workspace {
       if (key === null) collection.drop();
       else if ((expiring ?? cells).count === 0 && !type.staysEmpty) this.#draft.remove(key);
     }
+    if (this.#draft.isInLongScript && this.level >= SINCE.fullerScripts) this.#closeUnchanged();
+  }
+
+  /**
+   * Closes the collections that a script's command has only read, or has deleted. They then take no memory and
+   * do not count for the request's limit, so a script can walk as many collections as strings.
+   */
+  #closeUnchanged(): void {
+    const open = this.#open;
+    while (open.length > this.#keptOpen) {
+      const collection = open.pop()!;
+      const { key, type } = collection;
+      const isAttached = key?.collection === collection;
+      if (isAttached && key.isChanged) {
+        if (open.length > this.#keptOpen) open.push(open[this.#keptOpen]!);
+        open[this.#keptOpen++] = collection;
+        continue;
+      }
+      if (isAttached) key.collection = null;
+      this.#hasClosed = true;
+      this.#draft.workBytes -= OPEN_BYTES * type.orders.length;
+      collection.release();
+      const spare = this.#spare[type.code]!;
+      if (spare.length < KEPT_MAX) spare.push(collection);
+    }
   }
 
   /** Keeps the key's collection for the next request. False: it is not the only open one, or has deadlines. */
@@ -172,8 +204,10 @@ export class DraftCollections implements Workspace {
 
   end(): void {
     const open = this.#open;
-    if (open.length === 0) return;
+    if (open.length === 0 && !this.#hasClosed) return;
     this.#held = null;
+    this.#hasClosed = false;
+    this.#keptOpen = 0;
     this.#state.endedLeases.forget();
     if (open.length > KEPT_MAX) open.length = KEPT_MAX;
     while (open.length > 0) {

@@ -1,17 +1,20 @@
 /**
  * Redis' commands about a node, as a script sees them from level 5 on. Every replica runs the
- * script, so they tell only what all replicas know. That includes no connection and no subscriber.
+ * script, so they tell only what all replicas know. Their request brings the subscribers (subscribers.ts).
  */
 
 import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { EMPTY_ARRAY, error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
+import { error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../commands/row.ts';
 import { redisVersionAt } from '../../commands/settings/redis-version.ts';
+import { slotOf } from '../../commands/slot.ts';
+import { COUNTED } from '../../commands/subscriber-counts.ts';
 import { DATABASES } from '../../types.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { ScriptCall } from './callable.ts';
+import { channels, numpat, numsub } from './subscribers.ts';
 
 type Translate = (call: ScriptCall) => Reply;
 type Section = readonly [title: string, lines: readonly string[]];
@@ -44,12 +47,18 @@ function sectionsOf({ state, clockMs }: ScriptCall): Section[] {
   const { maxmemory, maxmemoryPolicy } = state.settings!.named;
   const version = `redis_version:${redisVersionAt(state.settings!.featureLevel)}`;
   const time = `server_time_usec:${Math.floor(clockMs)}000`;
+  const isCluster = isClusterMode(state);
+  // The store does not know which members are connected.
+  const replicas = state.settings!.featureLevel < SINCE.fullerScripts ? ['connected_slaves:0'] : [];
   return [
-    ['Server', [version, 'redis_mode:standalone', 'arch_bits:64', time]],
+    [
+      'Server',
+      [version, `redis_mode:${isCluster ? 'cluster' : 'standalone'}`, 'arch_bits:64', time],
+    ],
     ['Memory', [...memory, `maxmemory:${maxmemory}`, `maxmemory_policy:${maxmemoryPolicy}`]],
     ['Persistence', ['loading:0', 'aof_enabled:1']],
-    ['Replication', ['role:master', 'connected_slaves:0']],
-    ['Cluster', ['cluster_enabled:0']],
+    ['Replication', ['role:master', ...replicas]],
+    ['Cluster', [`cluster_enabled:${Number(isCluster)}`]],
     ...(keyspace === null ? [] : [['Keyspace', keyspace] as const]),
   ];
 }
@@ -68,23 +77,17 @@ const info: Translate = (call) => {
   return (out) => out.verbatim(texts.join('\r\n'));
 };
 
-const channels: Translate = ({ args }) => {
-  if (args.count <= 3) return EMPTY_ARRAY;
-  const cause = `unknown subcommand or wrong number of arguments for '${args.quoted(1)}'`;
-  return error(`ERR ${cause}. Try PUBSUB HELP.`);
+/** Below level 8, a script saw no cluster mode. */
+const isClusterMode = ({ settings }: StoreState): boolean =>
+  settings!.featureLevel >= SINCE.fullerScripts && settings!.named.clusterMode === 'on';
+
+const cluster: Translate = ({ args, state }) => {
+  if (!isClusterMode(state)) return error('ERR This instance has cluster support disabled');
+  if (args.count !== 3 || !args.is(1, 'KEYSLOT'))
+    return error('ERR Of CLUSTER, a script can call only KEYSLOT');
+  state.budget.spent += 8 * WORK.STEP * args.bytes[2]!;
+  return literal(`:${slotOf(args.view(2))}\r\n`);
 };
-
-const numsub: Translate =
-  ({ args }) =>
-  (out) => {
-    out.array(2 * (args.count - 2));
-    for (let word = 2; word < args.count; word++) {
-      out.span(args.span(word));
-      out.integer(0);
-    }
-  };
-
-const cluster: Translate = () => error('ERR This instance has cluster support disabled');
 
 export const NODE_COMMANDS = [
   ...translated<Translate>('server', SINCE.moreInScripts, [
@@ -93,10 +96,10 @@ export const NODE_COMMANDS = [
     ['CLUSTER', -2, LOCAL, NO_KEY, cluster, ''],
   ]),
   ...translated<Translate>('pubsub', SINCE.moreInScripts, [
-    ['PUBSUB|CHANNELS', -2, LOCAL, NO_KEY, channels, ''],
-    ['PUBSUB|SHARDCHANNELS', -2, LOCAL, NO_KEY, channels, ''],
-    ['PUBSUB|NUMSUB', -2, LOCAL, NO_KEY, numsub, ''],
-    ['PUBSUB|SHARDNUMSUB', -2, LOCAL, NO_KEY, numsub, ''],
-    ['PUBSUB|NUMPAT', 2, LOCAL, NO_KEY, () => ZERO, ''],
+    ['PUBSUB|CHANNELS', -2, LOCAL, NO_KEY, channels(COUNTED.CHANNEL), ''],
+    ['PUBSUB|SHARDCHANNELS', -2, LOCAL, NO_KEY, channels(COUNTED.SHARD), ''],
+    ['PUBSUB|NUMSUB', -2, LOCAL, NO_KEY, numsub(COUNTED.CHANNEL), ''],
+    ['PUBSUB|SHARDNUMSUB', -2, LOCAL, NO_KEY, numsub(COUNTED.SHARD), ''],
+    ['PUBSUB|NUMPAT', 2, LOCAL, NO_KEY, numpat, ''],
   ]),
 ];

@@ -2,7 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { WORK } from '../../budget.ts';
-import { encodeCommandList } from '../../commands/payload.ts';
+import { CONDITION_KIND, encodeCommandList } from '../../commands/payload.ts';
+import { COUNTED, SubscriberCounts, UNCOUNTED } from '../../commands/subscriber-counts.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { contentDigest } from '../state.ts';
@@ -231,4 +232,59 @@ test('a long script may send more than a request, but not without end', () => {
   const replica = filled(1_000_000_000);
   expect(replica.one(call(sending(20), ['SET', 'a', '1'])).status).toBe(STATUS.VALUE);
   expect(replica.one(call(sending(130))).status).toBe(STATUS.TRANSACTION_TOO_LARGE);
+});
+
+describe('from level 8 on', () => {
+  const HASHES = 3_000;
+  const FILL = `for n = 1, ${HASHES} do redis.call('hset', 'h' .. n, 'f', n) end`;
+  /** Opening a hash counts 512 bytes, and messages use up nearly all other work of the request. */
+  const walk = (body: string): string => `local sum, text = 0, string.rep('x', 2^20 - 2^13)
+    for n = 1, 32 do redis.call('publish', 'c', text) end
+    for n = 1, ${HASHES} do local key = 'h' .. n ${body} end return sum`;
+  const READ = "sum = sum + redis.call('hget', key, 'f')";
+
+  test.each([
+    ['reads', READ],
+    ['reads and deletes', `${READ} redis.call('del', key)`],
+    ['misses', "sum = sum + n + redis.call('hlen', 'no' .. key)"],
+  ])('the collections that a script %s do not count as its work', (_, body) => {
+    const [before, after] = [7, 8].map((level) => {
+      const replica = filled(20_000_000, level);
+      replica.one(call(evalOf(FILL)));
+      const row = replica.one(call(evalOf(walk(body))));
+      checkWholeStore(replica.state);
+      return row;
+    });
+    expect(before!.status).toBe(STATUS.TRANSACTION_TOO_LARGE);
+    expect(repliesOf(after!)).toBe(`:${(HASHES * (HASHES + 1)) / 2}`);
+  });
+});
+
+describe('with a partial list of subscribers', () => {
+  function ask(...words: string[]): string {
+    const counts = new SubscriberCounts(false);
+    counts.byKind[COUNTED.CHANNEL]!.set('known', 2);
+    counts.byKind[COUNTED.MATCHES]!.set('known', 3);
+    const condition = {
+      database: 0,
+      kind: CONDITION_KIND.SUBSCRIBERS,
+      revision: 0,
+      key: counts.encode(),
+    };
+    const script = evalOf('return redis.pcall(unpack(ARGV))', ...words);
+    const value = encodeCommandList([{ words: script, protocol: 2 }], [condition]);
+    return repliesOf(filled(BUDGET, 8).one({ operation: OPERATION.COMMANDS, value }));
+  }
+
+  test('a script counts a listed channel', () => {
+    expect(ask('PUBLISH', 'known', 'x')).toBe(':5');
+    expect(ask('PUBSUB', 'NUMSUB', 'known')).toBe('*2 $5 known :2');
+  });
+
+  test.each(['PUBLISH other x', 'PUBSUB NUMSUB other', 'PUBSUB CHANNELS', 'PUBSUB NUMPAT'])(
+    '%s is an error',
+    (line) => {
+      expect(ask(...line.split(' '))).toBe(`-${UNCOUNTED}`);
+    },
+  );
 });

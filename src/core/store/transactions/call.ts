@@ -31,6 +31,7 @@ import type { DraftGroup } from '../restore.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ReadKeys } from '../scripts/read-keys.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
+import { receiversOf } from '../scripts/subscribers.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { Draft } from './draft.ts';
@@ -415,6 +416,10 @@ export class StoreCall implements ScriptCall, KeySpace {
   publish(args: Arguments, isShard: boolean): void {
     this.#draft.isChanged = true;
     this.messages.add(args, isShard);
+  }
+
+  receivers(args: Arguments, isShard: boolean): number | null {
+    return this.isInScript ? receiversOf(this.state, args.view(1), isShard) : 0;
   }
 
   spend(work: number): void {

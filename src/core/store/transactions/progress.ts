@@ -3,6 +3,7 @@ import type { Audit } from '../../commands/audit/actions.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
+import type { SubscriberCounts } from '../../commands/subscriber-counts.ts';
 import type { DraftKey } from './draft-key.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
@@ -49,6 +50,8 @@ export class Progress {
   command: Command | null = null;
   /** The running command's trait. */
   audit: Audit | null = null;
+  /** The counts that the request has brought for its scripts. Null: nobody subscribes. */
+  subscribers: SubscriberCounts | null = null;
   readonly observed: DraftKey[] = [];
   /** Where the request's ticket starts, or 0, and whether the store holds its pop (held-pops.ts). */
   ticketAt = 0;
@@ -63,6 +66,7 @@ export class Progress {
     this.isStrict = false;
     this.onlyFrees = isWords;
     this.command = null;
+    this.subscribers = null;
     this.audit = null;
     this.ticketAt = 0;
     this.isHeld = false;

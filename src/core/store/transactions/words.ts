@@ -14,6 +14,7 @@ import { SKIPPED_TEXT } from '../../commands/leases.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
 import { RESULT_FLAG, RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { decodeCounts } from '../../commands/subscriber-counts.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
@@ -126,6 +127,13 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (budget.isSpent) return false;
     list.nextCondition();
     budget.spent += WORK.KEY;
+    if (list.kind === CONDITION_KIND.SUBSCRIBERS) {
+      budget.spent += WORK.STEP * list.keyBytes;
+      progress.subscribers = decodeCounts(
+        list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes),
+      );
+      continue;
+    }
     const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database);
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;

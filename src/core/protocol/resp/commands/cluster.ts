@@ -6,33 +6,18 @@
 import { SINCE } from '../../../capabilities.ts';
 import { error, literal, OK, type Reply, refusal } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
+import { SLOTS, slotOf } from '../../../commands/slot.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { KEY_BYTES_MAX } from '../../../types.ts';
 import type { Place, Topology } from '../directory.ts';
 import { type Answer, inOrder, refuse } from '../local.ts';
 import type { Server } from '../server.ts';
 
-const SLOTS = 16_384;
-const OPENING_BRACE = 0x7b;
-const CLOSING_BRACE = 0x7d;
-
 /** Clients that can do both compare this text. */
 export const NO_CLUSTER: Reply = error('ERR This instance has cluster support disabled');
 
 export const isClusterMode = ({ directory }: Server): boolean =>
   directory.named().clusterMode === 'on';
-
-/** CRC-16/XMODEM of the key, or of its tag. It says nothing about the key's group. */
-export function slotOf(key: Uint8Array): number {
-  const opening = key.indexOf(OPENING_BRACE);
-  const closing = opening < 0 ? -1 : key.indexOf(CLOSING_BRACE, opening);
-  let crc = 0;
-  for (const byte of closing > opening + 1 ? key.subarray(opening + 1, closing) : key) {
-    crc ^= byte << 8;
-    for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
-  }
-  return crc % SLOTS;
-}
 
 const inClusterMode =
   (answer: Answer): Answer =>
@@ -145,10 +130,8 @@ const myId = inClusterMode(
 );
 
 /**
- * Socket.IO adds up the subscribers of all nodes with ioredis, which sends READONLY to replicas. Every
- * node knows the cluster's count, so a replica reports none on such a connection. Some clients send
- * READONLY to the master too. The role at this moment decides, because a client keeps its view of the
- * roles until a connection fails.
+ * It matters only below level 8. A cluster then still has nodes whose master counts all subscribers, so a
+ * replica counts none on such a connection (subscribe.ts).
  */
 const readOnly = inClusterMode(({ server }, state) => {
   const { master, self } = server.directory.topology();
@@ -175,7 +158,7 @@ export const CLUSTER_COMMANDS = [
     ['CLUSTER|SLAVES node', 3, LOCAL, NO_KEY, replicasOf, 'The same as CLUSTER REPLICAS'],
   ]),
   ...translated<Answer>('connection', SINCE.discovery, [
-    ['READONLY', 1, CONNECTION, NO_KEY, readOnly, 'In cluster mode, makes PUBSUB count nothing at a replica. Every node serves reads without it'],
-    ['READWRITE', 1, CONNECTION, NO_KEY, readWrite, 'In cluster mode, takes READONLY back. Every node serves writes without it'],
+    ['READONLY', 1, CONNECTION, NO_KEY, readOnly, 'Is accepted in cluster mode. Every node serves reads without it'],
+    ['READWRITE', 1, CONNECTION, NO_KEY, readWrite, 'Is accepted in cluster mode. Every node serves writes without it'],
   ]),
 ];

@@ -3,6 +3,7 @@ import { Glob } from '../../../../base/glob.ts';
 import { allowsName } from '../../../access/channels.ts';
 import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget.ts';
+import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { CHANNEL_BYTES_MAX, LONG_CHANNEL, PATTERN_BYTES_MAX } from '../../../commands/publish.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
@@ -15,8 +16,10 @@ import {
   refuse,
   wrongSubcommand,
 } from '../local.ts';
-import { type Change, TOPIC, type TopicKind, writeConfirmation } from '../pubsub.ts';
+import { type Change, type Reach, TOPIC, type TopicKind, writeConfirmation } from '../pubsub.ts';
+import type { Server } from '../server.ts';
 import type { RespState } from '../state.ts';
+import { isClusterMode } from './cluster.ts';
 import { isExec } from './multi.ts';
 
 /** A list of channels is made in one slice of at most this much work. */
@@ -89,10 +92,21 @@ function findNames(
   return found;
 }
 
+/**
+ * A client of Redis Cluster adds up the answers of all nodes, and need not say what it is. So in cluster
+ * mode a node answers for its own subscribers, as one of Redis does.
+ */
+function reachOf(server: Server, { isAtReplica }: RespState): Reach {
+  if (isClusterMode(server) && server.level() >= SINCE.fullerScripts) return 'node';
+  return isAtReplica ? 'none' : 'cluster';
+}
+
 const channels =
   (kind: TopicKind): Answer =>
-  (call, { login }) => {
+  (call, state) => {
     const { args, server } = call;
+    const { login } = state;
+    const reach = reachOf(server, state) === 'node' ? 'node' : 'cluster';
     if (args.count > 3) return wrongSubcommand(args, 'PUBSUB');
     if (args.count === 3 && args.bytes[2]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
     if (!call.accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
@@ -100,7 +114,7 @@ const channels =
     // In Redis, even `*` does not match the empty channel.
     const hidesEmpty = args.count === 3 && args.bytes[2]! > 0;
     return inOrder(call, (out, rows) => {
-      const names = findNames(server.pubsub.names(kind), glob, login.rights);
+      const names = findNames(server.pubsub.names(kind, reach), glob, login.rights);
       if (names === null) return TOO_MANY(out, rows);
       if (hidesEmpty) names.delete('');
       out.array(names.size);
@@ -108,14 +122,12 @@ const channels =
     });
   };
 
-/**
- * A client of Redis Cluster adds up the counts of all nodes, or of all masters. Both sums are right
- * if the master counts every subscriber, and a replica none.
- */
 const numsub =
   (kind: TopicKind): Answer =>
-  (call, { login, isAtReplica }) => {
+  (call, state) => {
     const { args, server, accessControl } = call;
+    const { login } = state;
+    const reach = reachOf(server, state);
     if (!accessControl.users.isKnown) return refuse(call, USERS_UNKNOWN);
     const names: string[] = [];
     for (let word = 2; word < args.count; word++) {
@@ -126,19 +138,20 @@ const numsub =
       out.array(2 * names.length);
       for (const name of names) {
         out.string(name);
-        const isCounted = !isAtReplica && allowsName(login.rights, name, false);
-        out.integer(isCounted ? server.pubsub.countSubscribers(kind, name) : 0);
+        const isCounted = allowsName(login.rights, name, false);
+        out.integer(isCounted ? server.pubsub.countSubscribers(kind, name, reach) : 0);
       }
     };
   };
 
-const numpat: Answer = (call, { isAtReplica }) => {
+const numpat: Answer = (call, state) => {
   const { pubsub } = call.server;
+  const reach = reachOf(call.server, state);
   return inOrder(call, (out) => {
     const patterns = new Set<string>();
-    for (const map of pubsub.names(TOPIC.PATTERN))
+    for (const map of pubsub.names(TOPIC.PATTERN, reach))
       for (const name of map.keys()) patterns.add(name);
-    out.integer(isAtReplica ? 0 : patterns.size);
+    out.integer(patterns.size);
   });
 };
 

@@ -178,7 +178,7 @@ export function explainNoLeader(
   if (!node.roster.mayForm)
     return `NO_LEADER: ${cause ?? 'waiting for a leader to take this store'}`;
   const called = calledText(node);
-  if (called !== null) return called;
+  if (called !== null && cause === null) return called;
   if (unknownTo.length > 0) {
     return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${HOW_TO_JOIN}`;
   }

@@ -162,7 +162,7 @@ export const SETTING_ROWS = {
     summary: 'Admits clients of Redis Cluster' },
   clientList: { name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node',
     level: SINCE.discovery, store: 'named', field: 261, restore: 'early', standby: 'copied', page: 'operate/redis-operations.md#the-clients-of-all-nodes',
-    summary: 'Whether CLIENT LIST and CLIENT KILL ID cover the clients of the whole cluster or of one node. An upgraded cluster may still have the value node' },
+    summary: 'Whether CLIENT LIST and CLIENT KILL cover the clients of the whole cluster or of one node. An upgraded cluster may still have the value node' },
   sentinelNames: { name: 'sentinel-names', kind: texts(16), usual: [],
     level: SINCE.discovery, store: 'named', field: 269, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#sentinel',
     summary: 'The master names that SENTINEL MASTERS lists. Without any, it lists mymaster' },

@@ -363,7 +363,7 @@ describe('the clients of all nodes', () => {
     expect(nodesIn(native.answer()!.value)).toEqual([1, 2, 3]);
 
     const kill = `CLIENT KILL ID ${ids[1]}`;
-    expect(first.ask('CLIENT KILL TYPE PUBSUB', `${kill} TYPE NORMAL`, kill, kill)).toEqual([
+    expect(first.ask('CLIENT KILL TYPE MASTER', `${kill} TYPE PUBSUB`, kill, kill)).toEqual([
       ':0\r\n',
       ':0\r\n',
       ':1\r\n',
@@ -380,6 +380,29 @@ describe('the clients of all nodes', () => {
     expect(admin.ask(kill, kill)).toEqual([':3\r\n', ':0\r\n']);
     scenario.pass(100);
     expect(clients.map(({ isClosed }) => isClosed)).toEqual([true, true, true]);
+  });
+
+  test('KILL with any filter closes what LIST shows, or gives an error', () => {
+    const { scenario, connect, clients, first } = startNamed();
+    expect(ask(first, 'CLIENT KILL NAME at2')).toBe('1');
+    expect(ask(first, 'ACL SETUSER app reset on >pw -@all')).toBe('OK');
+    scenario.converge();
+    const logIn = (node: number) => {
+      const client = connect(node);
+      expect(ask(client, 'AUTH app pw')).toBe('OK');
+      return client;
+    };
+    const ofApp = [1, 2, 2, 3].map(logIn);
+    expect(first.ask('MULTI', 'CLIENT KILL USER app', 'EXEC')[2]).toMatch(/-ERR another node/);
+    expect(first.ask('CLIENT KILL USER app', 'PING')).toEqual([':4\r\n', '+PONG\r\n']);
+    ofApp.push(logIn(1), logIn(2));
+    scenario.pause(3);
+    expect(ask(first, 'CLIENT KILL USER app')).toMatch(
+      /^ERR 2 clients were closed, but node 3 does not/,
+    );
+    scenario.pass(100);
+    expect(ofApp.every(({ isClosed }) => isClosed)).toBe(true);
+    expect(clients.map(({ isClosed }) => isClosed)).toEqual([false, true, false]);
   });
 
   test('a silent node delays all that ask by a bounded time, and a dead one by none', () => {

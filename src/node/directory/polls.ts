@@ -11,6 +11,7 @@ import {
   ALL_NODES,
   type AskingReply,
   CLIENT_IDS_PER_NODE,
+  LIST_BYTES_MAX,
   nodeOfClient,
   type Question,
 } from '../../core/protocol/resp/directory.ts';
@@ -23,8 +24,6 @@ import type { DirectoryView } from './view.ts';
 
 const PATIENCE_TIMEOUTS = 2;
 const HELD_MAX = 1024;
-/** Of one node's list, and of the lists that one call turns into replies. */
-const LIST_BYTES_MAX = 4 * 1024 * 1024;
 
 const isSame = (left: Question, right: Question): boolean =>
   left.node === right.node && left.kind === right.kind && left.text === right.text;
@@ -86,15 +85,23 @@ export function advancePolls(node: DirectoryView): void {
   release(node);
 }
 
-function release({ directory: { answered }, connections }: DirectoryView): void {
+/** One call turns no more than the longest list into replies. */
+function release(node: DirectoryView): void {
+  const { connections } = node;
+  const { answered } = node.directory;
+  const askingAgain: (() => void)[] = [];
   for (let bytes = 0; bytes < LIST_BYTES_MAX && answered.length > 0; ) {
     const { held, answers } = answered.shift()!;
     const connection = connections.find(held.connection);
     if (connection === null || !connection.slots.isOpen(held.slot)) continue;
-    connection.slots.reply[connection.slots.at(held.slot)] = held.reply(answers);
-    connections.answerLocally(connection, held.slot);
+    const reply: AskingReply = held.reply(answers);
+    const { asks } = reply;
+    connection.slots.reply[connection.slots.at(held.slot)] = reply;
+    if (asks === undefined) connections.answerLocally(connection, held.slot);
+    else askingAgain.push(() => hold(node, connection, held.slot, asks));
     for (const text of answers.values()) bytes += text?.length ?? 0;
   }
+  for (const ask of askingAgain) ask();
 }
 
 export function receiveAnswer(node: DirectoryView, from: Member, { number, text }: Message): void {

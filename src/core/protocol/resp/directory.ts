@@ -58,19 +58,29 @@ export interface Question {
 /** By node: its text, or null if it has not answered in time. */
 export type Answers = ReadonlyMap<number, string | null>;
 
-/** The node holds it back until others have answered. Inside EXEC it runs as it is. */
+/** The node holds it back until others have answered, and its reply may ask again. Inside EXEC it runs as it is. */
 export interface AskingReply extends Reply {
   readonly asks?: { readonly question: Question; readonly reply: (answers: Answers) => Reply };
 }
 
 export const NO_ANSWERS: Answers = new Map();
 
+export const IN_EXEC = error('ERR another node cannot be asked inside a transaction');
+
+/** Of one node's list of clients. */
+export const LIST_BYTES_MAX = 4 * 1024 * 1024;
+/** No client's line is longer. */
+const LINE_BYTES_MAX = 16 * 1024;
+
+/** Whether the node may have left clients out of this list. */
+export const isListCut = (list: string): boolean => list.length + LINE_BYTES_MAX >= LIST_BYTES_MAX;
+
 /** EXEC cannot wait for other nodes. There, a list of all nodes has only this one. */
 export function asking(question: Question, reply: (answers: Answers) => Reply): AskingReply {
   const inExec: Reply = (out, rows) =>
     question.kind === 'LIST' && question.node === ALL_NODES
       ? reply(NO_ANSWERS)(out, rows)
-      : out.error('ERR another node cannot be asked inside a transaction');
+      : IN_EXEC(out, rows);
   return Object.assign(inExec, { asks: { question, reply } });
 }
 

@@ -14,6 +14,8 @@ export interface Filters {
   readonly tests: readonly Test[];
   /** The named clients, if the filters are only ID and SKIPME. Otherwise it is empty. */
   readonly onlyIds: readonly number[];
+  /** The names of the filters, such as USER. */
+  readonly names: ReadonlySet<string>;
 }
 
 /** Makes a test from the value in `word`. A string is an error. */
@@ -159,7 +161,7 @@ export function readFilters(
   if (skipsCaller) otherIds.add(call.activity.clients.idOffset + caller);
   if (ids.size > 0) tests.set('ID', ({ id }) => ids.has(Number(id)));
   if (otherIds.size > 0) tests.set('NOT-ID', ({ id }) => !otherIds.has(Number(id)));
-  return { tests: [...tests.values()], onlyIds };
+  return { tests: [...tests.values()], onlyIds, names: new Set(tests.keys()) };
 }
 
 export const passes = (tests: readonly Test[], client: ClientFields): boolean =>

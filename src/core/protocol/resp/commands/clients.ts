@@ -1,4 +1,4 @@
-/** The commands that list, close, pause and watch clients. LIST and KILL ID may ask other nodes. */
+/** The commands that list, close, pause and watch clients. LIST and KILL may ask other nodes. */
 
 import { mayMonitor } from '../../../access/check.ts';
 import { SINCE } from '../../../capabilities.ts';
@@ -12,7 +12,16 @@ import {
 } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, SLOW, translated } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
-import { ALL_NODES, type Answers, asking, NO_ANSWERS, nodeOfClient, silent } from '../directory.ts';
+import {
+  ALL_NODES,
+  type Answers,
+  asking,
+  IN_EXEC,
+  isListCut,
+  NO_ANSWERS,
+  nodeOfClient,
+  silent,
+} from '../directory.ts';
 import {
   ADMIN,
   type Answer,
@@ -29,6 +38,7 @@ import type { Tracking } from '../watching.ts';
 import {
   type ClientFields,
   FILTER_SYNTAX,
+  type Filters,
   fieldsIn,
   passes,
   readFilters,
@@ -185,8 +195,20 @@ function killAll(activity: Activity, tests: readonly Test[], caller: number): nu
   return found.length;
 }
 
-/** `victims` are clients of other nodes. The reply also counts those that `killOwn` closes. */
-function killElsewhere({ server }: Call, victims: readonly number[], killOwn: () => number): Reply {
+/** Turns the number of closed clients into the reply. */
+type Counted = (count: number) => Reply;
+
+const asInteger: Counted = (count) => (out) => out.integer(count);
+const asStatus: Counted = (count) => (count > 0 ? OK : error('ERR No such client'));
+
+/** `victims` are clients of other nodes. The count also has those that `killOwn` closes. */
+function killElsewhere(
+  { server }: Call,
+  victims: readonly number[],
+  killOwn: () => number,
+  counted: Counted,
+): Reply {
+  if (victims.length === 0) return (out, rows) => counted(killOwn())(out, rows);
   if (victims.length > 1 && server.level() < SINCE.clientControl)
     return refusal('FEATURE_LEVEL_TOO_LOW');
   const nodes = [...new Set(victims.map(nodeOfClient))];
@@ -194,28 +216,67 @@ function killElsewhere({ server }: Call, victims: readonly number[], killOwn: ()
   return asking({ kind: 'KILL', node, text: victims.join(' ') }, (answers) => (out, rows) => {
     const count = nodes.reduce((sum, id) => sum + Number(answers.get(id) ?? 0), killOwn());
     const missing = nodes.find((id) => answers.get(id) === null);
-    if (missing === undefined) out.integer(count);
-    else silent(missing)(out, rows);
+    (missing === undefined ? counted(count) : silent(missing))(out, rows);
   });
 }
 
-const kill: Answer = (call, { connection }) => {
-  const { args, activity } = call;
-  if (args.count === 3) {
-    const wanted = args.quoted(2);
-    return inOrder(call, (out, rows) => {
-      const count = killAll(activity, [({ addr }) => addr === wanted], connection);
-      (count > 0 ? OK : error('ERR No such client'))(out, rows);
-    });
+/** Why the lists may lack a client, or null. */
+function gapIn(lists: Answers): string | null {
+  for (const [id, text] of lists) {
+    if (text === null) return `node ${id} does not answer. Try again later`;
+    if (isListCut(text))
+      return `node ${id} has too many clients to list. Send the command there too`;
   }
-  const filters = readFilters(call, 2, connection, true);
+  return null;
+}
+
+function hasOtherNodes({ server }: Call): boolean {
+  const { self, master, replicas } = server.directory.topology();
+  return [master ?? self, ...replicas].some(({ id }) => id !== self.id);
+}
+
+/** Lists the clients of the other nodes, and then closes those that match by their ids. */
+function killEverywhere(
+  call: Call,
+  tests: readonly Test[],
+  caller: number,
+  counted: Counted,
+): Reply {
+  const killOwn = (): number => killAll(call.activity, tests, caller);
+  return asking({ kind: 'LIST', node: ALL_NODES, text: '' }, (lists) => {
+    if (lists === NO_ANSWERS && hasOtherNodes(call)) return IN_EXEC;
+    const lines = [...lists.values()].flatMap((text) => filterLines(text ?? '', tests));
+    const victims = lines.map((line) => Number(fieldsIn(line).id));
+    const gap = gapIn(lists);
+    const partly: Counted = (count) => error(`ERR ${count} clients were closed, but ${gap}.`);
+    return killElsewhere(call, victims, killOwn, gap === null ? counted : partly);
+  });
+}
+
+function addressFilter(wanted: string): Filters {
+  return { tests: [({ addr }) => addr === wanted], onlyIds: [], names: new Set(['ADDR']) };
+}
+
+const kill: Answer = (call, { connection }) => {
+  const { args, activity, server } = call;
+  const isOldForm = args.count === 3;
+  const filters = isOldForm
+    ? addressFilter(args.quoted(2))
+    : readFilters(call, 2, connection, true);
   if (typeof filters === 'string') return error(filters);
-  const killOwn = (): number => killAll(activity, filters.tests, connection);
+  const { tests, onlyIds, names } = filters;
+  const counted = isOldForm ? asStatus : asInteger;
+  // A user is the same at every node. An address such as 127.0.0.1:50000 is not, so an own match wins.
+  const isOfUser = names.has('USER') && server.level() >= SINCE.clientControl;
+  const isOwnAddress =
+    (names.has('ADDR') || names.has('LADDR')) && findClients(activity, tests).length > 0;
+  const reachesAll = (coversCluster(call) || isOfUser) && !isOwnAddress;
+  if (reachesAll && onlyIds.length === 0)
+    return inOrder(call, killEverywhere(call, tests, connection, counted));
   const own = nodeOfClient(activity.clients.idOffset);
-  const others = filters.onlyIds.filter((id) => ![0, own].includes(nodeOfClient(id)));
-  if (others.length > 0 && coversCluster(call))
-    return inOrder(call, killElsewhere(call, others, killOwn));
-  return inOrder(call, (out) => out.integer(killOwn()));
+  const others = reachesAll ? onlyIds.filter((id) => ![0, own].includes(nodeOfClient(id))) : [];
+  const killOwn = (): number => killAll(activity, tests, connection);
+  return inOrder(call, killElsewhere(call, others, killOwn, counted));
 };
 
 const pause: Answer = ({ args, activity, server, accessControl }, { login }) => {
@@ -282,7 +343,7 @@ export const CLIENT_COMMANDS = [
       "Describes the clients of all nodes, or of one"],
     ['CLIENT|INFO', 2, LOCAL, NO_KEY, info, 'Describes the connection'],
     [`CLIENT|KILL [address] ${FILTER_SYNTAX}`,
-      -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes connections of this node, or by ID of any node'],
+      -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes the matching connections of all nodes'],
     ['CLIENT|UNBLOCK id [TIMEOUT | ERROR]', -3, LOCAL | ADMIN, NO_KEY, unblock,
       "Ends the blocking command of one of this node's clients"],
     ['CLIENT|REPLY <ON | OFF | SKIP>', 3, CONNECTION, NO_KEY, reply,

@@ -13,7 +13,7 @@ Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
   handle = take_open(name);
   if (handle != nullptr) return {};
   const int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
-  base::UniqueFd fd(::open(path_of(name).c_str(), flags, 0666));
+  base::UniqueFd fd(::open(path_of(name).c_str(), flags, 0600));
   if (!fd.is_open()) return {errno, Call::kOpen};
   List closing;
   const std::lock_guard lock(mutex_);

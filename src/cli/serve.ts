@@ -101,7 +101,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
       ? null
       : (passwords.problem ?? formationProblem(flags.settings));
     if (problem !== null) return logFailure(log, problem);
-    for (const text of passwords.warnings)
+    for (const text of [...passwords.warnings, ...(directory.warning ? [directory.warning] : [])])
       log.warn({ component: 'node', event: 'node.warning' }, text);
     const misplaced = await joinProblem(flags, directory.path, tls);
     if (misplaced !== null) return logFailure(log, misplaced, JOIN_REMEDY);

@@ -57,7 +57,7 @@ export class EntryNote {
       log.warn(line, killedText(directory, entry));
     }
     if (isReplaying === true) node.running.onBegin = () => this.#write(node.running.entry);
-    this.#descriptor = attempt(() => fs.openSync(this.#path, 'w'));
+    this.#descriptor = attempt(() => fs.openSync(this.#path, 'w', 0o600));
     this.#write(null);
   }
 

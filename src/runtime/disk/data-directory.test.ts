@@ -133,3 +133,18 @@ test('a path that cannot be made is refused with the reason', async () => {
     detail: expect.stringMatching(/ENOTDIR|EEXIST/),
   });
 });
+
+test('a directory and files that everybody could read become private', () => {
+  const path = join(walDirectory, 'apex-1');
+  fs.mkdirSync(path);
+  fs.writeFileSync(join(path, 'segment'), 'value');
+  fs.chmodSync(path, 0o755);
+  fs.chmodSync(join(path, 'segment'), 0o644);
+  const modes = (folder: string) =>
+    new Set(fs.readdirSync(folder).map((name) => fs.statSync(join(folder, name)).mode & 0o777));
+  for (const directory of [open(1), open(2)]) {
+    expect(directory.warning).toBeNull();
+    expect(fs.statSync(directory.path).mode & 0o777).toBe(0o700);
+    expect(modes(directory.path)).toEqual(new Set([0o600]));
+  }
+});

@@ -8,6 +8,7 @@
  *    needs no space, so a node that stopped on a full disk can restart.
  * 3. Only SQLite opens the file in this process: closing any descriptor releases its POSIX locks.
  * 4. The file `owner` names the owner for operators. No decision depends on it.
+ * 5. Only the node's own user can read the directory and its files, also if an earlier version made them.
  *
  * Rejected: a file that its owner refreshes (after a long pause the old owner writes beside the new
  * one, and clocks jump), and an abstract socket (each network namespace has its own).
@@ -23,10 +24,14 @@ import { type Failure, failure } from '../../base/errors.ts';
 export const LOCK_FILE = 'lock.sqlite';
 const OWNER_FILE = 'owner';
 const SQLITE_BUSY = 5;
+/** The bits of a file's mode for its group and for everybody. */
+const OF_OTHERS = 0o077;
 
 export interface DataDirectory {
   /** Absolute. */
   readonly path: string;
+  /** Says why other users may be able to read the files. */
+  readonly warning?: string | null;
   release(): void;
 }
 
@@ -41,7 +46,7 @@ export function openDataDirectory(walDirectory: string, id: number): DataDirecto
     const lock = takeLock(join(path, LOCK_FILE));
     if (lock === null) return failure('DATA_DIR_LOCKED', `${path} is used${describeOwner(path)}`);
     nameOwner(path);
-    return { path, release: () => lock.close() };
+    return { path, warning: makePrivate(path), release: () => lock.close() };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const why =
@@ -79,6 +84,21 @@ function makeDirectory(path: string): void {
     if (!isThere()) throw error;
   }
   syncDirectory(dirname(path));
+}
+
+/** Rule 5. It opens no file, because of rule 3. Returns a warning, or null. */
+function makePrivate(path: string): string | null {
+  const isShared = (it: string): boolean => (fs.statSync(it).mode & OF_OTHERS) !== 0;
+  // This fails for another owner, and has no effect on a file system without modes.
+  const restrict = (it: string) =>
+    attempt(() => isShared(it) && fs.chmodSync(it, fs.statSync(it).mode & 0o700));
+  restrict(path);
+  for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
+    if (entry.isFile()) restrict(join(path, entry.name));
+  }
+  return isShared(path)
+    ? `other users of this machine may read ${path}, and the node cannot change that. Make the node's user its owner`
+    : null;
 }
 
 /** Until its entry is durable, a crash can lose a directory with all its synced files. */
@@ -121,7 +141,7 @@ function checkWritable(file: string): void {
 function nameOwner(path: string): void {
   const text = `${JSON.stringify({ pid: process.pid, host: hostname() })}\n`;
   try {
-    fs.writeFileSync(join(path, OWNER_FILE), text);
+    fs.writeFileSync(join(path, OWNER_FILE), text, { mode: 0o600 });
   } catch {
     // The disk may be full. The lock works without this file.
   }

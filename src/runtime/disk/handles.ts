@@ -79,7 +79,7 @@ export class FileHandles {
   async #open(name: string, create: boolean): Promise<Handle> {
     const known = this.#take(name);
     const flags = fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0);
-    const handle = known ?? { fd: await openFile(this.pathOf(name), flags), isUsed: false };
+    const handle = known ?? { fd: await openFile(this.pathOf(name), flags, 0o600), isUsed: false };
     this.#handles.set(name, handle);
     if (this.#handles.size > this.#handlesMax) await this.#closeOldest(name);
     return handle;

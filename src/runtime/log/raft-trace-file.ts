@@ -42,7 +42,9 @@ export class RaftTraceFile {
   static async open(options: RaftTraceFileOptions): Promise<RaftTraceFile | Failure> {
     let file: FileHandle;
     try {
-      file = await open(options.path, 'a');
+      file = await open(options.path, 'a', 0o600);
+      // An earlier version let everybody read the file. Only its owner can change that.
+      if ((await file.stat()).isFile()) await file.chmod(0o600).catch(() => {});
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       return failure('BAD_FLAG', `--raft-trace: cannot write ${options.path}: ${code}`);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 export async function saveJson(directory: string, name: string, value: object): Promise<void> {
   const path = join(directory, name);
   {
-    await using file = await open(`${path}.tmp`, 'w');
+    await using file = await open(`${path}.tmp`, 'w', 0o600);
     await file.writeFile(`${JSON.stringify(value)}\n`);
     await file.sync();
   }

@@ -112,9 +112,10 @@ export class Authorizer {
 
   #whyForbidden(request: IncomingMessage, caller: Caller, rule: Rule): string | null {
     const { isShared, needs } = rule;
-    const { headers, method, socket } = request;
+    const { headers, httpVersion, method, socket } = request;
     const address = this.#anonymousFrom === 'anywhere' ? null : (socket.remoteAddress ?? '');
-    const source: Source = { address, headers, isEncrypted: securityOf(request).isEncrypted };
+    const { isEncrypted } = securityOf(request);
+    const source: Source = { address, headers, isEncrypted, httpVersion };
     const members = this.#members.addresses(source.isEncrypted);
     const reason = isProven(caller) ? null : whyNotLocal(source, members, SUBJECTS[needs]);
     if (reason !== null) return reason;

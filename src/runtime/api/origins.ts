@@ -1,7 +1,8 @@
 /**
  * From where keys, the console and logs may be used.
  *
- * 1. A caller without a login must come from loopback, and not from a proxy that names itself. The
+ * 1. A caller without a login must come from loopback, and not from a proxy. Most proxies name
+ *    themselves in a header. nginx does not, but by default speaks HTTP/1.0, which no browser does. The
  *    Host must be a loopback name or a name of the cluster, which prevents DNS rebinding.
  * 2. Pages of other origins are refused even with a login, since a browser adds a certificate or a
  *    proxy's password by itself. A change also needs our own header, which a form cannot send.
@@ -23,11 +24,12 @@ export interface Source {
   readonly address: string | null;
   readonly headers: IncomingHttpHeaders;
   readonly isEncrypted: boolean;
+  readonly httpVersion?: string;
 }
 
 /** Why a caller needs a login, or null. */
 export function whyNotLocal(
-  { address, headers }: Source,
+  { address, headers, httpVersion }: Source,
   members: readonly NodeAddress[],
   routes = 'keys, the console and logs',
 ): string | null {
@@ -38,6 +40,9 @@ export function whyNotLocal(
   const mark = Object.keys(headers).find((name) => PROXY_HEADER.test(name));
   if (mark !== undefined) {
     return `${subject} do not answer through a proxy, and this request has the header ${mark}`;
+  }
+  if (address !== null && httpVersion === '1.0') {
+    return `${subject} do not answer through a proxy, and this request uses HTTP/1.0, as nginx does. Once the proxy asks for a password, let it use HTTP/1.1`;
   }
   const host = hostNameOf(`http://${headers.host}`);
   const names = members.flatMap((member) =>

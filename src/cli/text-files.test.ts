@@ -76,8 +76,15 @@ describe.each(Object.entries(READERS))('%s', (_, read) => {
 test.each([
   [utf16('\ufeffgröße\n'), 0, /^(?!.*warning)/s],
   [Buffer.from('größe\n', 'latin1'), 2, /password .* neither UTF-8 nor UTF-16/],
-  ['secret \r\n', 0, /warning: .* ends in spaces/],
-  ['# for Redis\nsecret\n', 0, /warning: .* has line breaks/],
+  ['two words\r\n\r\n', 0, /^(?!.*warning)/s],
+  ['secret \r\n', 2, /password .* ends in spaces/],
+  ['\tsecret', 2, /password .* begins with spaces/],
+  ['secret\n  \n', 2, /password .* is followed by a line of spaces/],
+  ['\nsecret\n', 2, /password .* comes after a blank line/],
+  ['# for Redis\nsecret\n', 2, /password .* has several lines/],
+  ['secret\u200b\n', 2, /password .* has an invisible character/],
+  ['secret\x1a', 2, /password .* has an invisible character/],
+  ['"secret"\n', 0, /warning: .* is in quotes/],
 ])(
   "the check of a node's password file %# ends as its start would",
   async (content, status, said) => {

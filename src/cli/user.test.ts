@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ANONYMOUS } from '../client/access.ts';
 import { addressText } from '../client/address.ts';
+import { RespCaller } from '../client/resp-caller.ts';
 import { openResp } from '../client/resp-login.ts';
 import { textOf } from '../core/protocol/resp/client.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
@@ -81,12 +82,14 @@ test('single commands are given, taken and listed', async () => {
   await kv('remove web');
 });
 
-test('a password file that ends in spaces is pointed out, when it is set and when it is used', async () => {
+test('a password file that ends in spaces sets no password, and is pointed out when it is used', async () => {
   const file = join(stage.directory, 'padded');
   writeFileSync(file, 'secret  \n');
-  const note = `note: the password in ${file} ends in spaces, which are a part of it\n`;
-  expect(await kv(`list --user probe --password-file ${file}`)).toContain(`7 ${note}AUTH_FAILED`);
-  expect(await kv(`passwd probe --new-password-file ${file}`)).toContain(`0 ${note}set the`);
+  const cause = `the password in ${file} ends in spaces. Leave only the password in the file`;
+  expect(await kv(`list --user probe --password-file ${file}`)).toContain(
+    `7 note: ${cause}\nAUTH_FAILED`,
+  );
+  expect(await kv(`passwd probe --new-password-file ${file}`)).toContain(`2 BAD_FLAG ${cause}`);
 });
 
 test('an operator closes a cluster, changes rights and passwords, and recovers a lost one', async () => {
@@ -116,8 +119,19 @@ test('an operator closes a cluster, changes rights and passwords, and recovers a
   expect([await ask(first, 'GET', 'app:1'), await ask(second, 'GET', 'app:1')]).toEqual(['v', 'v']);
   expect(await kv(`passwd app --drop-old ${admin}`)).toMatch(/^0 dropped/);
   await expect(ask(first, 'PING')).rejects.toThrow('AUTH_FAILED');
+  const { connected } = await new RespCaller(
+    [stage.address(1), stage.address(2)],
+    { tls: null, login: second },
+    30_000,
+  ).connectAll();
+  expect(await kv(`passwd app --generate ${admin}`)).toMatch(
+    /^0 \S+\nset the password of user app\n$/,
+  );
+  await expect
+    .poll(() => connected.map((it) => it.connection.lostBecause !== null))
+    .toEqual([true, true]);
   expect(await kv(`remove app ${admin}`)).toBe('0 removed user app\n');
-  expect(await kv(`remove admin ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
+  expect(await kv(`remove admin --force ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
 
   expect(await kv(`list --local ${stage.directory}`)).toMatch(
     /^2 BAD_FLAG --local: name one of these/,

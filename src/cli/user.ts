@@ -1,9 +1,10 @@
 /** `kv user`: adds, changes and lists users, through the ACL commands. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
-import { AccessError } from '../client/access.ts';
+import { AccessError, asFailure } from '../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { type Account, PASSWORDS_MAX, rightsOf } from '../core/access/rules.ts';
+import { SINCE } from '../core/capabilities.ts';
 import { mayRun } from '../core/protocol/resp/table.ts';
 import { withTarget } from '../terminal/advice.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
@@ -25,6 +26,7 @@ import { type Accounts, accountsText, readAccounts, remainsText } from './user/l
 import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './user/secrets.ts';
 
 const TIMEOUT_MS = 10_000;
+const CLOSED_BY_ETCD = `note: etcd's auth is enabled, so from feature level ${SINCE.securedEntrances} on nobody is default, and the role root has its place\n`;
 
 interface Flags extends ClusterFlags, GrantFlags, PasswordFlags {
   readonly local?: string | true;
@@ -41,6 +43,8 @@ interface Change {
   readonly password?: string | null;
   /** Lines to print after it. */
   readonly remarks?: string;
+  /** The user's connections are closed after it, because they may have used a stolen password. */
+  readonly endsLogins?: boolean;
 }
 
 /** `account` is the user as it is now. Only `add` gets none. */
@@ -55,11 +59,11 @@ export function register(program: Command): void {
       .argument('<name>', "the user's name", userName)
       .action((target: string, flags: Flags) => change(target, flags, plan));
   withExceptions(withGrants(withNewPassword(changing('add', 'add a user', add))));
-  withNewPassword(changing('passwd', "set a user's password", passwd))
+  withNewPassword(changing('passwd', "set a user's password, and close its connections", passwd))
     .addOption(
       new Option(
         '--keep-old',
-        'begin a rotation: keep the old password valid beside the new one',
+        'begin a rotation: keep the old password valid beside the new one, and the connections open',
       ).conflicts('password'),
     )
     .addOption(
@@ -92,10 +96,7 @@ export function register(program: Command): void {
 }
 
 const withForce = (command: Command): Command =>
-  command.option(
-    '--force',
-    'make the change even if no admin remains, or peers are not protected by TLS',
-  );
+  command.option('--force', 'make the change even if peers are not protected by TLS');
 
 function userName(text: string): string {
   if (isUserName(text)) return text;
@@ -122,7 +123,8 @@ const passwd: Plan = async (name, flags, { passwords }) => {
   }
   const password = await newPassword(name, flags);
   const rules = [...(flags.keepOld === true ? [] : ['resetpass']), ...setting(password)];
-  return { rules, password, done: `${password === null ? 'removed' : 'set'} the password of` };
+  const done = `${password === null ? 'removed' : 'set'} the password of`;
+  return { rules, password, done, endsLogins: flags.keepOld !== true && passwords.length > 0 };
 };
 
 function needRights(flags: Flags): void {
@@ -166,26 +168,39 @@ const list = (flags: Flags): Promise<void> =>
   withAdmin(flags, async (admin) => {
     const form = formOf(flags.output);
     exitOnClosedStdout();
-    process.stdout.write(accountsText(await readAccounts(admin), form));
+    const accounts = await readAccounts(admin);
+    process.stdout.write(accountsText(accounts, form));
+    const { isEnabled, isOpen, etcdAuth } = accounts.get(DEFAULT_USER)!;
+    if (isEnabled && isOpen && etcdAuth === 'on') process.stderr.write(CLOSED_BY_ETCD);
   });
 
 const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
   withAdmin(flags, async (admin) => {
     const accounts = await readAccounts(admin);
     if (accounts.has(name) === (plan === add)) refuse(name, accounts);
-    const { rules, done, password, remarks = '' } = await plan(name, flags, accounts.get(name)!);
+    const planned = await plan(name, flags, accounts.get(name)!);
+    const { rules, done, password, remarks = '' } = planned;
+    if (plan !== add) keepLastAdmin(accounts, name, rules);
     if (flags.force !== true && plan !== add) await guard(admin, accounts, name, rules);
     const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
     const late = await admin.change(['ACL', ...words]);
     if (flags.generate === true) process.stdout.write(`${password}\n`);
     const out = flags.generate === true ? process.stderr : process.stdout;
     out.write(`${done} user ${name}\n${withTarget(remarks)}`);
+    if (planned.endsLogins === true) await endLogins(admin, name);
     // The local secret opens only one node.
     const unasked = flags.local === undefined ? admin.missing : [];
     for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
     for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
     if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
   });
+
+async function endLogins(admin: AdminConnections, name: string): Promise<void> {
+  await admin.call(['CLIENT', 'KILL', 'USER', name], { isRepeatable: true }).catch((error) => {
+    const { detail } = asFailure(error);
+    process.stderr.write(`note: some connections of ${name} may still be logged in: ${detail}\n`);
+  });
+}
 
 function refuse(name: string, accounts: Accounts): never {
   const detail = accounts.has(name)
@@ -198,15 +213,21 @@ function refuse(name: string, accounts: Accounts): never {
 const isAdmin = (account: Account): boolean =>
   account.isEnabled && ['acl|list', 'acl|setuser'].every((name) => mayRun(rightsOf(account), name));
 
-/** Refuses a change that locks the admins out, or that only seems to close the cluster. */
-async function guard(admin: AdminConnections, all: Accounts, name: string, rules: Change['rules']) {
+/** Apply refuses this too, but not at earlier feature levels. */
+function keepLastAdmin(all: Accounts, name: string, rules: Change['rules']): void {
   const before = all.get(name)!;
   const after = changedBy(rules ?? ['off'], before);
   const hasOther = [...all].some(([other, account]) => other !== name && isAdmin(account));
   if (isAdmin(before) && !isAdmin(after) && !hasOther) {
-    const advice = 'run kv user add NAME --admin first, or use --force';
+    const advice = 'run kv user add NAME --admin first';
     throw new AccessError('BAD_FLAG', `${name} is the only admin; ${advice}`);
   }
+}
+
+/** Refuses a change that only seems to close the cluster. */
+async function guard(admin: AdminConnections, all: Accounts, name: string, rules: Change['rules']) {
+  const before = all.get(name)!;
+  const after = changedBy(rules ?? ['off'], before);
   const closes = name === DEFAULT_USER && before.isEnabled && !after.isEnabled;
   const open = closes ? await admin.unprotected() : [];
   if (open.length === 0) return;

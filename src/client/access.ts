@@ -72,7 +72,12 @@ export interface Password {
 
 /** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
 export function readPassword(login: Login): Password {
-  if ('password' in login) return { text: login.password, fault: null, warning: null };
+  if ('password' in login) {
+    const stray = strayIn(login.password.replace(/[\r\n]+$/, ''));
+    const cause = /[\r\n]$/.test(login.password) ? 'ends in a line break' : stray;
+    const warning = cause && `the password ${cause}, and that is a part of it`;
+    return { text: login.password, fault: null, warning };
+  }
   const file = login.passwordFile;
   const saved = read(file, 'BAD_FLAG');
   const text = saved.text.replace(/[\r\n]+$/, '');
@@ -80,19 +85,27 @@ export function readPassword(login: Login): Password {
   const isUndecoded = text.includes('\ufffd') || text.includes('\0');
   const cause =
     saved.fault ?? (isUndecoded ? `the file is neither UTF-8 nor UTF-16. ${SAVE_AS_UTF_8}` : null);
-  const warning = PASSWORD_WARNINGS.find(([pattern]) => pattern.test(text))?.[1];
-  return {
-    text,
-    fault: cause && `the password in ${file} cannot be decoded: ${cause}`,
-    warning: warning ? `the password in ${file} ${warning}, which are a part of it` : null,
-  };
+  const stray = strayIn(text);
+  const fault = cause
+    ? `the password in ${file} cannot be decoded: ${cause}`
+    : stray && `the password in ${file} ${stray}. Leave only the password in the file`;
+  const isQuoted = /^(["']).*\1$/.test(text);
+  const warning = isQuoted ? `the password in ${file} is in quotes, which are a part of it` : null;
+  return { text, fault, warning };
 }
 
-const PASSWORD_WARNINGS = [
-  [/[\r\n]/, 'has line breaks'],
+/** What an editor or a paste leaves in a password unseen. Other programs would send the password without it. */
+const STRAY_TEXTS = [
+  [/[\r\n]\s*$/, 'is followed by a line of spaces'],
+  [/^\s*[\r\n]/, 'comes after a blank line'],
+  [/[\r\n]/, 'has several lines'],
   [/\s$/, 'ends in spaces'],
   [/^\s/, 'begins with spaces'],
+  [/[\p{Cc}\p{Cf}]/u, 'has an invisible character'],
 ] as const;
+
+const strayIn = (text: string): string | null =>
+  STRAY_TEXTS.find(([pattern]) => pattern.test(text))?.[1] ?? null;
 
 /** Throws AccessError. */
 export const passwordOf = (login: Login): string => readPassword(login).text;

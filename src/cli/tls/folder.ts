@@ -1,6 +1,6 @@
 /** The work of `kv tls`. Only their owner can read the keys, and no authority is ever replaced. */
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import {
@@ -127,6 +127,9 @@ function demandNew(base: string, remedy: string): void {
 }
 
 function write(base: string, { cert, key }: Issued): void {
+  // A revocation needs the old certificate.
+  if (existsSync(`${base}.crt`))
+    replace(`${base}.crt.old`, readFileSync(`${base}.crt`, 'utf8'), 0o644);
   replace(`${base}.key`, key, 0o600);
   replace(`${base}.crt`, cert, 0o644);
   const { validToDate, subjectAltName = 'the authority' } = new X509Certificate(cert);

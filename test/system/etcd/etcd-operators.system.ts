@@ -113,7 +113,9 @@ async function checkMaintenance(cluster: Cluster): Promise<void> {
 }
 
 async function checkMetrics(cluster: Cluster): Promise<void> {
-  const input = (await cluster.get(1, '/metrics'))!;
+  assert.equal(await cluster.get(1, '/metrics'), null);
+  const headers = { authorization: `Basic ${btoa(`root:${SECRET}1`)}` };
+  const input = await (await fetch(`http://${cluster.httpAddress(1)}/metrics`, { headers })).text();
   await succeed(['promtool', 'check', 'metrics'], { input });
   const { samples } = exposition(input);
   for (const series of [
@@ -131,7 +133,8 @@ async function checkMetrics(cluster: Cluster): Promise<void> {
 }
 
 async function checkRecords(cluster: Cluster): Promise<void> {
-  const trail = await output([LAUNCHER, 'audit', '--nodes', cluster.nodes([1])]);
+  const env = { ...process.env, APEX_USER: 'root', APEX_PASSWORD: `${SECRET}1` };
+  const trail = await output([LAUNCHER, 'audit', '--nodes', cluster.nodes([1])], { env });
   assert.match(trail, /\troot\t.*ETCDAUTH PASSWD app #\(redacted\)/);
   await cluster.stop();
   const filesWith = async (text: string) =>

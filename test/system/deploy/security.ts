@@ -96,7 +96,6 @@ export async function changePasswords({ copy, follow, monitor }: Reader): Promis
   await follow('Change a password', 0);
   await Promise.all(['app-old.password', 'app.password'].map(asApp));
   await follow('Change a password', 1);
-  await follow('Change a password', 2);
   await Promise.all([
     asApp('app.password'),
     assert.rejects(asApp('app-old.password'), /AUTH_FAILED/),

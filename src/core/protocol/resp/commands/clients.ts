@@ -246,7 +246,7 @@ function killEverywhere(
   return asking({ kind: 'LIST', node: ALL_NODES, text: '' }, (lists) => {
     if (lists === NO_ANSWERS && hasOtherNodes(call)) return IN_EXEC;
     const lines = [...lists.values()].flatMap((text) => filterLines(text ?? '', tests));
-    const victims = lines.map((line) => Number(fieldsIn(line).id));
+    const victims = lines.map(fieldsIn).map(({ id }) => Number(id));
     const gap = gapIn(lists);
     const partly: Counted = (count) => error(`ERR ${count} clients were closed, but ${gap}.`);
     return killElsewhere(call, victims, killOwn, gap === null ? counted : partly);

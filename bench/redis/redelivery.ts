@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- redelivery`: what `redeliver-prefixes` costs a queue. Half of 50 connections send
+ * `npm run bench -- redelivery`: what redelivery costs a queue. Half of 50 connections send
  * LPUSH, and the others BRPOP, each with one request at a time. No Valkey runs.
  */
 import { RespConnection } from '../../src/client/resp-connection.ts';
@@ -59,10 +59,11 @@ const loadOf =
 export const benchmark = defineBenchmark(FLAGS, async ({ rounds, jobs, serveFlags }) => {
   const rows = [1, 3].map((size): Row => {
     const flags = [...NATIVE, ...serveFlags];
-    const on = nodes('on', { size, flags: [...flags, '--redeliver-prefixes', 'queue:'] });
+    const on = nodes('on', { size, flags });
+    const off = nodes('off', { size, flags: [...flags, '--redeliver-prefixes', 'off'] });
     const limits = rounds > 1 ? { rate: { min: RATE_SHARE_MIN } } : {};
     const name = size === 1 ? 'one node' : 'the leader of three';
-    return { name, load: loadOf(jobs), pairs: [[on, nodes('off', { size, flags }), limits]] };
+    return { name, load: loadOf(jobs), pairs: [[on, off, limits]] };
   });
   const titles = { rate: 'jobs per second', cpuUs: 'CPU µs', allCpuUs: 'CPU µs of all' };
   return reportOf(await measureRows(rows, { rounds, warmUps: 1 }), titles);

@@ -4,7 +4,7 @@
  * 1. An element is taken or left only if its push may have committed, and only once.
  * 2. An acknowledged element is taken or left.
  * 3. A pop whose reply was lost with its connection or its node excuses as many as it could take.
- * 4. With `redeliver-prefixes` nothing excuses a loss. A client's element may come again only if a
+ * 4. With redelivery nothing excuses a loss. A client's element may come again only if a
  *    failure could have come before its confirmation.
  */
 import { violate } from './online/violate.ts';

@@ -1,17 +1,18 @@
 import { expect, test } from 'vitest';
+import { SINCE } from '../../src/core/capabilities.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { Streams } from '../world/streams.ts';
 import { drawRunConfig } from './config.ts';
-import { QUEUE_PREFIX, usesJson, withNewFeatures } from './new-features.ts';
+import { usesJson, withNewFeatures } from './new-features.ts';
 import { NO_OVERRIDES } from './run.ts';
 
 function hasAllFeatures(seed: number): boolean {
   const streams = new Streams(`${seed}`);
   const config = withNewFeatures(drawRunConfig(streams, NO_OVERRIDES), streams);
-  const { named, quotaBytes } = config.node.settings;
+  const { featureLevel, quotaBytes } = config.node.settings;
   return (
     usesJson(config, streams) &&
-    named.redeliverPrefixes.includes(QUEUE_PREFIX) &&
+    featureLevel >= SINCE.defaultRedelivery &&
     quotaBytes === DEFAULT_SETTINGS.quotaBytes
   );
 }

@@ -48,13 +48,16 @@ function atNewestLevel(config: RunConfig): RunConfig {
   };
 }
 
+/** From the level of default redelivery on, the runs without the prefix have that default. */
 function withRedelivery(config: RunConfig, streams: Streams): RunConfig {
   const { node } = config;
   const { featureLevel, named } = node.settings;
   const stream = streams.stream('redelivery');
-  const isWanted = stream.permille(REDELIVERY_PERMILLE) || hasAllFeatures(streams);
-  if (featureLevel < SINCE.redelivery || !isWanted) return config;
-  const settings = { ...node.settings, named: { ...named, redeliverPrefixes: [QUEUE_PREFIX] } };
+  const hasDefaults = featureLevel >= SINCE.defaultRedelivery;
+  const hasPrefix = stream.permille(REDELIVERY_PERMILLE);
+  if (featureLevel < SINCE.redelivery || !(hasPrefix || hasDefaults)) return config;
+  const redeliverPrefixes = hasPrefix ? [QUEUE_PREFIX] : [];
+  const settings = { ...node.settings, named: { ...named, redeliverPrefixes } };
   const redeliverMs = stream.pick([500, 2_000, node.redeliverMs]);
   return { ...config, node: { ...node, redeliverMs, settings } };
 }

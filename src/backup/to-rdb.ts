@@ -120,10 +120,10 @@ export class RdbExport {
       if (item.isLeased) this.leased++;
       else yield* this.#writeKey(item, returned);
     }
-    for (const returned of held.rest) {
-      const { database, key: name } = returned;
+    for (const returned of held.restAt(time - snapshot.head.clockOffset)) {
+      const { database, key: name, expiresAt: expiresAtMs } = returned;
       if (!wants(database, name, 0, name.length)) continue;
-      yield* this.#file.key({ database, name, expiresAtMs: null }, valueWith(returned, null));
+      yield* this.#file.key({ database, name, expiresAtMs }, valueWith(returned, null));
       this.exported++;
     }
   }

@@ -30,6 +30,8 @@ export const COMMAND_FLAG = {
   MAY_POSTPONE: 16,
   /** With MAY_POSTPONE: an earlier attempt was postponed. */
   REPEATED: 32,
+  /** From feature level 8 on, only on COMMANDS with AUTHOR: the key has a ticket after the author. */
+  TICKET: 64,
   /** From feature level 8 on: these COMMANDS record a job that a worker has taken. They may exceed the quota. */
   RECORDS_JOB: 128,
 } as const;
@@ -46,6 +48,10 @@ export const LABEL_BYTES = 16;
  */
 export const TICKET_KEY_BYTES = 24;
 export const LABELLED_TICKET_BYTES = 32;
+
+/** Where the author ends in the key of a command with the flag AUTHOR. */
+export const authorEnd = ({ flags, valueAt }: CommandView): number =>
+  (flags & COMMAND_FLAG.TICKET) === 0 ? valueAt : valueAt - TICKET_KEY_BYTES;
 
 /** The offset of the flags in a command. */
 export const FLAGS_AT = 5;

@@ -156,7 +156,7 @@ export const SETTING_ROWS = {
     summary: 'Limits eviction to the keys of these databases' },
   redeliverPrefixes: { name: 'redeliver-prefixes', kind: prefixes(64), usual: [],
     level: SINCE.redelivery, store: 'named', field: 291, restore: 'early', standby: 'copied, checked', page: 'develop/queues.md#redelivery',
-    summary: 'The prefixes of the lists and sorted sets whose popped elements come back if the reply does not reach the client' },
+    summary: 'Blocking pops and those of job queues come back if their reply is lost. This adds all pops of the keys with these prefixes, and the value off ends redelivery' },
   clusterMode: { name: 'cluster-mode', kind: toggle('off'), usual: 'off',
     level: SINCE.discovery, store: 'named', field: 260, restore: 'early', standby: 'copied', page: 'develop/redis-failover.md#cluster-mode',
     summary: 'Admits clients of Redis Cluster' },

@@ -55,6 +55,7 @@ import { noteRefusedPeer, refusesPeer } from './membership/removed-peers.ts';
 import { receivePlacement } from './placement/announce.ts';
 import { replicaToFill } from './placement/drop.ts';
 import { receivePubSub } from './pubsub/step.ts';
+import { noteClosed } from './redelivery/receipts.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
 import { followerLostEntries, noteRejection } from './repair/set-back.ts';
@@ -126,6 +127,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       else node.connections.close(event.connection);
       break;
     case 'closed':
+      noteClosed(node, event.connection);
       node.connections.closed(event.connection);
       break;
     case 'drained':

@@ -187,7 +187,11 @@ export class Relay {
   /** The node ends a blocking command itself. */
   #passEnd(): void {
     if (this.isBusy) this.#end!.wire.halfClose();
-    else this.close();
+    else {
+      // The client has closed in order. The node must not take the relay's reset for an unread pop.
+      this.atNode?.receipts?.heard();
+      this.close();
+    }
   }
 }
 

@@ -17,13 +17,15 @@ export interface ReturnedKey {
   readonly after: readonly Uint8Array[];
   /** Each member of a sorted set once, with the text of its score. */
   readonly members: readonly (readonly [member: Uint8Array, score: Uint8Array])[];
+  /** The expiry that the key gets if it does not exist, in Unix milliseconds. */
+  readonly expiresAt: number | null;
 }
 
 const nameOf = (database: number, key: Uint8Array): string => `${database} ${latin1(key)}`;
 
-/** `pops` are those of one key, oldest first. As in the store, the newest decides the type and a score. */
+/** `pops` are those of one key, oldest first. As in the store, the newest decides the type, the expiry and a score. */
 function returnedKeyOf(pops: readonly HeldPop[]): ReturnedKey {
-  const { database, key, end } = pops.at(-1)!;
+  const { database, key, end, expiresAt } = pops.at(-1)!;
   const wordsAt = (wanted: HeldPop['end']): Uint8Array[] =>
     pops.filter((it) => it.end === wanted).flatMap(({ words }) => words.map(viewOf));
   const scored = wordsAt('SCORE');
@@ -38,6 +40,7 @@ function returnedKeyOf(pops: readonly HeldPop[]): ReturnedKey {
     before: wordsAt('LEFT'),
     after: wordsAt('RIGHT').reverse(),
     members: [...members.values()],
+    expiresAt,
   };
 }
 
@@ -58,9 +61,9 @@ export class HeldElements {
     return returned?.type === type ? returned : null;
   }
 
-  /** The keys that nobody has taken. Their last elements are held, so they do not exist. */
-  get rest(): ReturnedKey[] {
-    return [...this.#keys.values()];
+  /** The unexpired keys that nobody has taken. Their last elements are held, so they do not exist. */
+  restAt(nowMs: number): ReturnedKey[] {
+    return [...this.#keys.values()].filter(({ expiresAt }) => (expiresAt ?? nowMs) >= nowMs);
   }
 }
 

@@ -230,6 +230,15 @@ export class Draft {
       : (first.old?.value as string | undefined);
   }
 
+  /** The keys of users that the request has changed, each as it was before one change. */
+  get replaced(): (Place & { readonly old: StoredKey | null })[] {
+    return this.#changes.filter(({ database }) => database < DATABASES);
+  }
+
+  get clockOffset(): number {
+    return this.#before.clockOffset;
+  }
+
   hashOf(key: string): bigint {
     return this.#before.keys.hashOf(key);
   }
@@ -298,6 +307,15 @@ export class Draft {
       this.ended.length = length;
     }
     if (scope === 'all' || this.database === 0) this.remove(SEARCH_RECORD, CATALOG);
+  }
+
+  /** Null stands for all databases. words/redelivery.ts has the records. */
+  flushHeldPops(database: number | null): void {
+    if (this.level < SINCE.defaultRedelivery || this.#before.refusesWrites) return;
+    for (const name of this.keysWith('!', CATALOG)) {
+      const its = this.text(name, CATALOG)!.charCodeAt(12);
+      if (database === null || database === its) this.remove(name, CATALOG);
+    }
   }
 
   /** The deadline in log time, for a duration or for a time by the clocks. */

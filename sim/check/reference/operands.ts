@@ -59,8 +59,10 @@ const WITH_AUTHOR: readonly number[] = [
   OPERATION.SETTINGS,
 ];
 
-/** The command's key if it has a ticket, or null. */
+/** The part of the command's key that has a ticket, or null. */
 export function ticketKeyOf({ operation, flags, key }: TextCommand): string | null {
+  if (operation === OPERATION.COMMANDS && (flags & COMMAND_FLAG.TICKET) !== 0)
+    return key.slice(-24);
   const mayHave = operation === OPERATION.COMMANDS && (flags & COMMAND_FLAG.AUTHOR) === 0;
   return mayHave && (key.length === 24 || key.length === 32) ? key : null;
 }
@@ -69,6 +71,12 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
   if (rule === undefined || settings.featureLevel < rule.level) return false;
+  if ((flags & COMMAND_FLAG.TICKET) !== 0) {
+    const mayHave =
+      operation === OPERATION.COMMANDS && settings.featureLevel >= SINCE.defaultRedelivery;
+    const rest = { ...command, flags: flags & ~COMMAND_FLAG.TICKET, key: key.slice(0, -24) };
+    return mayHave && (flags & COMMAND_FLAG.AUTHOR) !== 0 && isValidCommand(rest, settings);
+  }
   if ((flags & COMMAND_FLAG.AUTHOR) !== 0) {
     const mayHave = WITH_AUTHOR.includes(operation) && settings.featureLevel >= SINCE.auditTrail;
     const rest = { ...command, flags: flags & ~COMMAND_FLAG.AUTHOR, key: '' };

@@ -73,7 +73,8 @@ interface Moment {
 export function record(store: Moment, { flags, key }: TextCommand, actions: readonly Action[]) {
   if ((flags & COMMAND_FLAG.AUTHOR) === 0) return;
   const { keys, revision } = store;
-  const [node = '', id = '', address = '', user = ''] = key.split(' ');
+  const text = (flags & COMMAND_FLAG.TICKET) === 0 ? key : key.slice(0, -24);
+  const [node = '', id = '', address = '', user = ''] = text.split(' ');
   const author = [/^\d{1,9}$/.test(node) ? Number(node) : 0, id, address, user];
   const time = Math.max(0, store.time - store.clockOffset);
   const put = (name: string, value: string) =>

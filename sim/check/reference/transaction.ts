@@ -96,6 +96,7 @@ function execute(draft: Draft, command: TextTxCommand): string {
     }
     case TX.FLUSH:
       draft.flush(key === ALL_DATABASES ? 'all' : 'database');
+      draft.flushHeldPops(key === ALL_DATABASES ? null : draft.database);
       noteFlush(draft.actions, key === ALL_DATABASES ? null : draft.database);
       return done(draft, draft.isChanged);
     case TX.SET:

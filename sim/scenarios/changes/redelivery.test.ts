@@ -1,42 +1,14 @@
-/** Pops of the keys in `redeliver-prefixes`: what proves a reply, and what comes back when none does. */
+/** Held pops: what proves a reply, and what comes back when none does. */
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
-import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import { QueueClients } from '../../workloads/redis/queue-clients.ts';
-import { type Knobs, NODE_FAULTS, startThree } from '../directed.ts';
-import { type RedisCommand, type ScriptedRedisClient, shown } from '../redis-client.ts';
+import { type Knobs, NODE_FAULTS } from '../directed.ts';
+import { shown } from '../redis-client.ts';
+import { REDELIVER_MS, startHolding } from './held-pops.ts';
 
-const REDELIVER_MS = 2000;
-
-function start(knobs: Knobs = {}, redeliverPrefixes = ['q', '{q']) {
-  const settings = { named: { ...USUAL_NAMED, redeliverPrefixes }, ...knobs.settings };
-  const started = startThree({ redeliverMs: REDELIVER_MS, ...knobs, settings });
-  const { scenario, connect } = started;
-  const say = (client: ScriptedRedisClient, ...commands: RedisCommand[]): string => {
-    client.send(commands);
-    return shown(client.read(commands.length).at(-1)!);
-  };
-  const ask = (...commands: RedisCommand[]) => say(connect(scenario.awaitLeader()), ...commands);
-  const leaders = () => scenario.replicas().filter(({ raft }) => raft.leading !== null);
-  const held = () => leaders().reduce((sum, { store }) => sum + heldElements(store), 0);
-  /** A client whose machine takes no reply. */
-  const deaf = (node: number, ...commands: string[]) => {
-    const [client, before] = [connect(node), held()];
-    client.connection.read(false);
-    client.send(commands);
-    scenario.until(() => held() > before);
-    scenario.pass(30);
-    return client;
-  };
-  const settle = (ms = 4 * REDELIVER_MS) =>
-    scenario.until(() => scenario.replicas().every(({ store }) => heldElements(store) === 0), {
-      ms,
-    });
-  return { ...started, say, ask, held, deaf, settle };
-}
+const start = (knobs: Knobs = {}, prefixes = ['q', '{q']) => startHolding(knobs, prefixes);
 
 test('every pop is undone in order when its connection is reset', () => {
   const { one, ask, deaf, held, settle } = start();
@@ -82,16 +54,10 @@ test('a returned element wakes a waiter, and is counted and notified', () => {
 
 test('other keys, transactions, scripts, moves and native calls hold nothing', () => {
   const { scenario, one, connect, ask, say, held } = start();
-  ask('RPUSH p a b', 'RPUSH q a b c d e f');
+  ask('RPUSH p a', 'RPUSH q a b c d e f');
   const client = connect(one);
   const script = ['EVAL', 'return redis.call(unpack(ARGV))', '1', 'q', 'LPOP', 'q'];
-  const requests = [
-    ['LPOP p'],
-    ['BLPOP p q 0'],
-    ['MULTI', 'LPOP q', 'EXEC'],
-    [script],
-    ['LMOVE q qq LEFT LEFT'],
-  ];
+  const requests = [['LPOP p'], ['MULTI', 'LPOP q', 'EXEC'], [script], ['LMOVE q qq LEFT LEFT']];
   for (const commands of [...requests, ['LPOP qnone'], ['LPOP q 0'], ['LPOP q x']]) {
     say(client, ...commands);
     expect(held(), commands.join()).toBe(0);
@@ -246,7 +212,7 @@ test.each(['leader', 'one'] as const)('an orderly stop of node %s repeats nothin
   expect(ask('LRANGE q 0 -1')).toBe('d');
 });
 
-test('an element returns to a key that was deleted, flushed or has expired, but not to another type', () => {
+test('an element returns to a key that was deleted or has expired, but not after a flush or to another type', () => {
   const { scenario, one, ask, deaf, settle } = start();
   const after = (...commands: string[]): string => {
     ask('FLUSHALL', 'RPUSH q a b');
@@ -258,7 +224,7 @@ test('an element returns to a key that was deleted, flushed or has expired, but 
     return ask('TYPE q') === 'list' ? `${ask('LRANGE q 0 -1')} ${ask('TTL q')}` : ask('GET q');
   };
   const changes = ['DEL q', 'FLUSHALL', 'PEXPIRE q 1', 'EXPIRE q 100', 'SET q text'];
-  expect(changes.map((it) => after(it))).toEqual(['a -1', 'a -1', 'a -1', 'a b 100', 'text']);
+  expect(changes.map((it) => after(it))).toEqual(['a -1', 'null', 'a -1', 'a b 100', 'text']);
   expect(ask('INFO stats')).toContain('redeliver_dropped:1');
   ask('ZADD qz 1 a');
   const client = deaf(one, 'ZPOPMIN qz');
@@ -304,10 +270,15 @@ test('with several groups, a worker has only one element under way', () => {
   expect([ask('LLEN qa'), ask(`LRANGE ${far} 0 -1`)]).toEqual(['0', '4']);
 });
 
-test.each([1, 3])(
-  'random consumers lose nothing while nodes fail and take snapshots, in %d groups',
-  (groupCount) => {
-    const { scenario, held } = start({ settings: { groupCount } });
+test.each([
+  { groupCount: 1, prefixes: [] },
+  { groupCount: 3, prefixes: [] },
+  { groupCount: 1, prefixes: ['{q'] },
+  { groupCount: 3, prefixes: ['{q'] },
+])(
+  'random consumers lose nothing while nodes fail and take snapshots, in $groupCount groups with the prefixes $prefixes',
+  ({ groupCount, prefixes }) => {
+    const { scenario, held } = start({ settings: { groupCount } }, prefixes);
     const clients = new QueueClients(scenario);
     clients.start(5);
     scenario.loseFrames(30);

@@ -3,14 +3,18 @@
  * check/elements.ts judges where they end up. Their requests are not in the history.
  *
  * A consumer leaves by half-closing, and reads on. So it sees every element that its node hands out.
- * If the cluster redelivers their keys, consumers also send plain pops and reset their connections.
+ * If the cluster redelivers their keys, consumers also send the plain pops and the scripts that it holds,
+ * and reset their connections.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
+import { SINCE } from '../../../src/core/capabilities.ts';
+import { isRedeliveryOff } from '../../../src/core/commands/redelivery/held-keys.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { ElementCheck } from '../../check/elements.ts';
+import { TAKE_DUE } from '../../check/reference/scripts/family.ts';
 import { QUEUE_PREFIX } from '../../run/new-features.ts';
 import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
@@ -27,8 +31,8 @@ const CONSUMERS = 5;
 const TAKEN_MAX = 2;
 const SETTLING = { ms: 60_000, stepUs: 50_000 };
 
-/** The first two may be in different groups. */
-const [A, B, MOVED, SORTED] = ['{qa}', '{qb}', '{qa}moved', '{qz}'] as const;
+/** The first two may be in different groups. The first and the last are named like those of RQ and Sidekiq. */
+const [A, B, MOVED, SORTED] = ['{qa}:queue:a', '{qb}', '{qa}moved', '{qz}:retry'] as const;
 const POPS = [
   `BLPOP ${A} timeout`,
   `BRPOP ${B} ${A} timeout`,
@@ -38,12 +42,14 @@ const POPS = [
   `BZMPOP timeout 1 ${SORTED} MAX COUNT ${TAKEN_MAX}`,
 ];
 const PLAIN_POPS = [`RPOP ${A}`, `LPOP ${B} 2`, `LMPOP 1 ${A} LEFT`, `ZPOPMAX ${SORTED} 2`];
+const JOB_POPS = [`LPOP ${A}`, `EVAL script 1 ${SORTED} +inf`];
 const TIMEOUTS = ['0', '0', '0.001', '0.05', '1'];
 
 interface Consumer {
   readonly caller: Caller;
   readonly node: NodeId;
   isLeaving: boolean;
+  isNamed: boolean;
   /** What its previous pop has taken, from which group, and when that was sent. */
   taken: { readonly ids: number[]; readonly group: number; readonly sentUs: number } | null;
   /** Its unanswered command, and its node when that was sent. */
@@ -62,6 +68,8 @@ export class QueueClients {
   readonly #scenario: Scenario;
   readonly #stream: Stream;
   readonly #redelivers: boolean;
+  readonly #pops: readonly string[];
+  #names = 0;
   readonly #producers: (Caller | null)[] = new Array(PRODUCERS).fill(null);
   readonly #consumers: (Consumer | null)[] = new Array(CONSUMERS).fill(null);
   /** They have gone without a reply, and their nodes may still have to put something back. */
@@ -71,7 +79,13 @@ export class QueueClients {
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
     this.#stream = scenario.world.streams.stream('queues');
-    this.#redelivers = scenario.knobs.settings.named.redeliverPrefixes.includes(QUEUE_PREFIX);
+    const { named, featureLevel } = scenario.knobs.settings;
+    const hasPrefix = named.redeliverPrefixes.includes(QUEUE_PREFIX);
+    const hasDefaults =
+      featureLevel >= SINCE.defaultRedelivery &&
+      !isRedeliveryOff(named.redeliverPrefixes, featureLevel);
+    this.#redelivers = hasPrefix || hasDefaults;
+    this.#pops = [...POPS, ...(hasPrefix ? PLAIN_POPS : []), ...(hasDefaults ? JOB_POPS : [])];
   }
 
   start(meanMs = this.#stream.pick(INTERVALS_MS.slice(Number(this.#redelivers)))): void {
@@ -119,7 +133,7 @@ export class QueueClients {
     this.#gone.push(...consumers.filter(({ open }) => open !== null));
     // A full quota can keep an element from going back.
     const isSettled = scenario.wait(() => this.#settleGone() === 0, { ...SETTLING, ms: 10_000 });
-    if (this.#redelivers) {
+    if (this.#mayRedeliver()) {
       const leaders = () =>
         scenario.groups.map((it) => scenario.replica(scenario.leader(it) ?? 0, it));
       const holdNothing = () =>
@@ -130,6 +144,12 @@ export class QueueClients {
     if (!isSettled || contents === null) return;
     for (const id of [...contents.values()].flat()) this.check.find(id);
     this.check.finish();
+  }
+
+  /** A run may also reach the level of default redelivery on its way. */
+  #mayRedeliver(): boolean {
+    const levels = this.#scenario.replicas().map(({ store }) => store.settings?.featureLevel ?? 0);
+    return this.#redelivers || Math.max(...levels) >= SINCE.defaultRedelivery;
   }
 
   /** Null: nothing was pushed, or the read has failed, as it does below feature level 4. */
@@ -187,7 +207,13 @@ export class QueueClients {
     const consumer = this.#consumers[at] ?? null;
     if (consumer === null || consumer.caller.isOver) {
       if (consumer?.open) this.#gone.push(consumer);
-      this.#consumers[at] = { ...this.#connect(), isLeaving: false, taken: null, open: null };
+      this.#consumers[at] = {
+        ...this.#connect(),
+        isLeaving: false,
+        isNamed: false,
+        taken: null,
+        open: null,
+      };
     } else if (consumer.open !== null) {
       if (this.#stream.permille(50)) this.#leave(consumer);
       else if (this.#redelivers && this.#stream.permille(60))
@@ -197,17 +223,21 @@ export class QueueClients {
 
   #pop(consumer: Consumer): void {
     const stream = this.#stream;
-    const pops = this.#redelivers ? [...POPS, ...PLAIN_POPS] : POPS;
     const sentUs = this.#scenario.nowUs();
-    const words = stream.pick(pops).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
+    const words = stream.pick(this.#pops).replace('timeout', stream.pick(TIMEOUTS)).split(' ');
+    if (words[0] === 'EVAL') words[1] = TAKE_DUE.source;
     const state = this.#scenario.cluster.node(consumer.node)?.state ?? null;
     consumer.open = { words, state };
+    // With one name, a node could learn that these clients always close with a reset, and trust no reset.
+    const library = ['CLIENT', 'SETINFO', 'LIB-NAME', `consumer-${++this.#names}`];
+    if (this.#redelivers && !consumer.isNamed) consumer.caller.send(library);
+    consumer.isNamed = true;
     if (stream.permille(100)) consumer.caller.send(['HELLO', '3']);
     consumer.caller.send(words, (reply) => {
       consumer.open = null;
       if (words[0] === 'BLMOVE') return;
-      if (this.#redelivers) this.#noteTaken(consumer, { words, sentUs }, reply);
-      else if (isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
+      if (this.#mayRedeliver()) this.#noteTaken(consumer, { words, sentUs }, reply);
+      if (!this.#redelivers && isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
       this.#scenario.cluster.probes.sometimes('element-awaited', elementsIn(reply).length > 0);
       for (const id of elementsIn(reply)) this.check.find(id);
     });
@@ -228,10 +258,11 @@ export class QueueClients {
     if (ids.length === 0) return;
     scenario.cluster.probes.sometimes('held-element-taken', true);
     const named = reply.items.length > 0 ? textOf(reply.items[0]!) : null;
-    const group = scenario.groupOf(named?.startsWith(QUEUE_PREFIX) ? named : sent.words[1]!);
+    const key = [named, ...sent.words].find((it) => it?.startsWith(QUEUE_PREFIX));
+    const group = scenario.groupOf(key!);
     consumer.taken = { ids, group, sentUs: sent.sentUs };
     for (const id of ids) this.check.allowRepeats(id, 1);
-    if (earlier?.group !== group) return;
+    if (!this.#redelivers || earlier?.group !== group) return;
     const isInTime = scenario.nowUs() - earlier.sentUs < 400 * scenario.knobs.redeliverMs;
     for (const id of isInTime ? earlier.ids : []) this.check.allowRepeats(id, -1);
   }

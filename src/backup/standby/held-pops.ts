@@ -8,7 +8,12 @@ import { concatBytes } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Span, spanOf } from '../../core/commands/collections/collection.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import { partsOf, readHeldPop } from '../../core/commands/redelivery/held-pop.ts';
+import {
+  cutIntoParts,
+  encodeHeldPop,
+  partsOf,
+  readHeldPop,
+} from '../../core/commands/redelivery/held-pop.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
 import { type Ring, ringOf } from '../../core/router/ring.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
@@ -29,6 +34,8 @@ export class MirroredHeldPops {
   readonly #sent = new Map<string, number>();
   /** Whether the target's feature level has held pops, once it was asked. */
   #isAccepted: boolean | null = null;
+  /** Whether that level lets a held pop have its key's expiry. */
+  #takesExpiry = false;
 
   constructor(state: StoreState, shared: Mirroring) {
     this.#state = state;
@@ -43,7 +50,9 @@ export class MirroredHeldPops {
       repliesIn(await fence.call(encodeCommandList([{ words, protocol: 2 }])))[0]!;
     const hasPops = heldElements(this.#state) > 0;
     if (kind !== 'catch-up' && !(hasPops && this.#isAccepted === null)) return;
-    const [known] = (await send(['COMMAND', 'INFO', 'REDELIVER'])).items;
+    const [known, newer] = (await send(['COMMAND', 'INFO', 'REDELIVER', 'REDELIVER|RELEASE']))
+      .items;
+    this.#takesExpiry = newer !== undefined && newer.items.length > 0;
     this.#isAccepted = known !== undefined && known.items.length > 0;
     if (!this.#isAccepted && hasPops) {
       progress.say(
@@ -86,7 +95,10 @@ export class MirroredHeldPops {
       }
       const group = ownerOf(this.#shared.sink.fence.ring, pop.key);
       this.#sent.set(name, group);
-      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...parts]];
+      const sent = this.#takesExpiry
+        ? parts
+        : cutIntoParts(encodeHeldPop({ ...pop, expiresAt: null }));
+      yield [group, 0, ['REDELIVER', 'COPY', ticket, ...sent]];
     }
   }
 }

@@ -39,7 +39,8 @@ export const REVISION_FLOOR_MAX = 2 ** 52 - 2 ** 44;
 export interface HeldPops {
   /** The committed tickets in order, with one character for each byte. */
   tickets(): string[];
-  read(ticket: Span): Uint8Array | null;
+  /** Null: the ticket is not held, or its pop has more than `bytesMax`. */
+  read(ticket: Span, bytesMax?: number): Uint8Array | null;
   /** `bytes` must not change afterwards. */
   write(ticket: Span, bytes: Uint8Array): void;
   remove(ticket: Span): void;
@@ -57,6 +58,7 @@ export interface WholeGroup {
   /** Expired keys count until they are removed. */
   readonly isEmpty: boolean;
   isEmptyIn(api: MovedApi): boolean;
+  owns(key: Span): boolean;
   /** The stored keys of all databases that have not expired, and etcd's. */
   countKeys(): Generator<void, number, void>;
   flushAll(): void;

@@ -50,6 +50,8 @@ const COMMAND_BYTES_KEPT = 4 * 1024 * 1024;
 
 /** A bit of a row's flags: it is a lone read with the trait `isPostponable`. The node sets it. */
 export const POSTPONABLE = 256;
+/** A bit of a row's flags: it is a lone pop or script that gets a ticket, and does not wait. */
+export const MAY_HOLD = 512;
 
 export class RequestLane {
   count = 0;
@@ -57,7 +59,7 @@ export class RequestLane {
   seq = new Uint32Array(ROWS_FIRST);
   /** The request's command byte, which selects the reply format. */
   command = new Uint8Array(ROWS_FIRST);
-  /** FLAG bits, including those negotiated by HELLO, and POSTPONABLE. */
+  /** FLAG bits, including those negotiated by HELLO, POSTPONABLE and MAY_HOLD. */
   flags = new Uint16Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];

@@ -53,6 +53,8 @@ import { isWellFormed, usesDatabase } from './well-formed.ts';
 
 const NONE = new Uint8Array(0);
 
+const SIGNED_TICKET = COMMAND_FLAG.AUTHOR | COMMAND_FLAG.TICKET;
+
 /** Executes the command that `view` describes in `bytes`. The caller handles sessions. */
 export function execute(
   state: StoreState,
@@ -113,7 +115,7 @@ function executeSelected(
       return;
     case OPERATION.COMMANDS:
       if (!hasCapability(state, SINCE.commandWords)) pushStatus(lane, STATUS.MALFORMED);
-      else if (view.keyBytes > LABEL_BYTES && (view.flags & COMMAND_FLAG.AUTHOR) === 0)
+      else if (view.keyBytes > LABEL_BYTES && (view.flags & SIGNED_TICKET) !== COMMAND_FLAG.AUTHOR)
         runWithTicket(state, bytes, view, lane);
       else runRequest(state, bytes, view, lane);
       return;
@@ -232,7 +234,8 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
 /** No shortcut holds a pop. Below its level, such a key is malformed. */
 function runWithTicket(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane) {
   releaseKey(state);
-  if (hasCapability(state, SINCE.redelivery)) runWords(state, bytes, view, lane);
+  const level = view.flags & COMMAND_FLAG.TICKET ? SINCE.defaultRedelivery : SINCE.redelivery;
+  if (hasCapability(state, level)) runWords(state, bytes, view, lane);
   else pushStatus(lane, STATUS.MALFORMED);
 }
 

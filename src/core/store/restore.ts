@@ -14,6 +14,7 @@ import {
   type RestoredKey,
   type WholeGroup,
 } from '../commands/backup.ts';
+import type { Span } from '../commands/collections/collection.ts';
 import type {
   CopiedChange,
   CopyPage,
@@ -107,6 +108,10 @@ export class DraftGroup implements WholeGroup {
 
   get isEmpty(): boolean {
     return this.isEmptyIn('all');
+  }
+
+  owns({ source, at, bytes }: Span): boolean {
+    return this.#state.scratch.transaction.call.ring.ownerOf(source, at, at + bytes) === this.id;
   }
 
   isEmptyIn(api: MovedApi): boolean {

@@ -7,7 +7,7 @@
  */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { COMMAND_FLAG } from '../command.ts';
+import { authorEnd, COMMAND_FLAG } from '../command.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { type Action, clipped, firstWords } from '../commands/audit/actions.ts';
 import {
@@ -70,7 +70,7 @@ export function recordActions(state: StoreState, entry: Uint8Array, lane: Result
   const actions: Action[] = transaction.actions.splice(0);
   const revision = lane.revision[lane.count - 1]!;
   if ((command.flags & COMMAND_FLAG.AUTHOR) === 0 || revision === 0) return;
-  const author = decodeAuthor(entry.subarray(command.keyAt, command.valueAt));
+  const author = decodeAuthor(entry.subarray(command.keyAt, authorEnd(command)));
   const time = Math.max(0, state.logTime - state.clockOffset);
   const { notifier } = state;
   state.notifier = null;

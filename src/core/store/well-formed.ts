@@ -14,7 +14,7 @@ import {
 import { AUTHOR_BYTES_MAX } from '../commands/audit/record.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
-const { SESSION, NO_GROWTH, AUTHOR, AFTER_POP, RECORDS_JOB } = COMMAND_FLAG;
+const { SESSION, NO_GROWTH, AUTHOR, AFTER_POP, TICKET, RECORDS_JOB } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
 /** The flags that each operation allows; UNKNOWN if the operation is not a write. */
@@ -28,7 +28,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
-  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP | RECORDS_JOB;
+  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR | AFTER_POP | TICKET | RECORDS_JOB;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.EVICT] = 0;
   table[OPERATION.ETCD] = 0;
@@ -45,7 +45,10 @@ export const usesDatabase = (operation: number): boolean => operation <= OPERATI
 export function isWellFormed({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
   const allowed = FLAGS_ALLOWED[operation]!;
   if (allowed === UNKNOWN || (flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;
-  if ((flags & AUTHOR) !== 0) return keyBytes > 0 && keyBytes <= AUTHOR_BYTES_MAX;
+  if ((flags & (AUTHOR | TICKET)) !== 0) {
+    const authorBytes = (flags & TICKET) === 0 ? keyBytes : keyBytes - TICKET_KEY_BYTES;
+    return (flags & AUTHOR) !== 0 && authorBytes > 0 && authorBytes <= AUTHOR_BYTES_MAX;
+  }
   switch (operation) {
     case OPERATION.DELETE:
       return valueBytes === 0;

@@ -18,14 +18,18 @@ const BACKLOG_BYTES_MAX = 16 * 1024;
 
 /** What watches the replies to a connection's held pops (redelivery/receipts.ts). */
 export interface PopReceipts {
-  /** A reply that was sent is not known to have arrived. The connection is neither lent nor closed. */
+  /** A reply that was sent is not known to have arrived. The connection is not closed. */
   readonly isWaiting: boolean;
+  /** A reset would return an element. The connection is not lent, so that the node sees its input. */
+  readonly isWatching: boolean;
   /** Input has arrived, and is not parsed yet. */
   heard(): void;
   completed(slot: number, lane: ResultLane, row: number): void;
   flushed(sentBytes: number): void;
   /** Takes the net port's event. */
   unacknowledged(bytes: number): void;
+  /** The client or the network has ended the connection. `closed` follows. */
+  reset(): void;
   closed(): void;
 }
 
@@ -89,7 +93,7 @@ export interface Connection {
   mayHoldElement: boolean;
   /** Null until it has sent a read that the reader could answer. */
   borrower: Borrower | null;
-  /** Null until it has sent a pop of a key in `redeliver-prefixes`. */
+  /** Null until it has sent a pop that the store may hold. */
   receipts: PopReceipts | null;
 }
 

@@ -300,7 +300,7 @@ function isPlainResp(resp: RespState): boolean {
 function isIdle(connection: Connection, appliedIndex: number): boolean {
   const { slots, isPaused, isClosing, isHalfClosed, unsent, lastEntries } = connection;
   if (slots.pending > 0 || unsent > 0 || isPaused || isClosing || isHalfClosed) return false;
-  if (connection.receipts?.isWaiting === true) return false;
+  if (connection.receipts?.isWatching === true) return false;
   return !hasUnreadInput(connection) && (lastEntries[CATALOG_GROUP] ?? 0) <= appliedIndex;
 }
 

@@ -11,7 +11,7 @@ export interface WorkerHost {
   popsTail: boolean;
 }
 
-const hostOf = ({ address }: Connection): string => address.replace(/:\d+$/, '');
+export const hostOf = ({ address }: Connection): string => address.replace(/:\d+$/, '');
 
 export class WorkerHosts {
   /** There are workers, and a group is nearly full. requests/after-pop.ts keeps this current. */

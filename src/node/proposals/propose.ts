@@ -33,6 +33,7 @@ import {
   type WriteBatch,
 } from '../requests/batch.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/replies.ts';
+import { withTicketKey } from '../requests/ticket-key.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
@@ -66,7 +67,9 @@ export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRe
   if (group.store.takenJobs.isNearlyFull) markIfRecord(node, group.store, given);
   const isSigned = (flags & COMMAND_FLAG.AUTHOR) !== 0;
   const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
-  const request = isEarly ? forLowerLevel(group, given) : given;
+  let request = isEarly ? forLowerLevel(group, given) : given;
+  if ((flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery))
+    request = withTicketKey(request, null);
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {

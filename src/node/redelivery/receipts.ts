@@ -6,16 +6,23 @@
  * 2. Otherwise the kernel must report that the client's machine has acknowledged the reply. The node
  *    asks only after a grace period. A client that dies with unread replies resets its connection, and
  *    until then it still can.
- * 3. There is no grace period if the connection or the node is closing, or if too many pops wait. A
+ * 3. There is no grace period if the node closes the connection or stops, or if too many pops wait. A
  *    client that had closed before the reply came never acknowledges it.
  * 4. The node closes no connection in order while it has an unproven reply. A connection that ends
  *    all the same returns those elements. So does one whose client acknowledges nothing for too long.
+ *    The exception is a client that always closes with a reset (clients/resetting-clients.ts).
  * 5. While the node waits, it renews the pop, so that the leader does not return it.
+ * 6. A client may shut its socket down before it closes it, and only the close resets. So the node
+ *    lingers after a FIN.
+ * 7. If rule 2 has proved the last reply of a connection, the node keeps a copy of that pop. A reset
+ *    returns it, unless anything else has passed the connection since.
  */
+import { signedCrc32c } from '../../base/crc32c.ts';
 import { NEVER } from '../../base/units.ts';
 import { isHeldResult } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
+import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection, PopReceipts } from '../clients/connection.ts';
 import type { Route } from '../route.ts';
 import { settlementsOf } from './settlements.ts';
@@ -26,6 +33,16 @@ import type { RedeliveryView } from './view.ts';
 const GRACE_SHARE = 0.3;
 const RENEWAL_SHARE = 0.4;
 const REVIEW_SHARE = 0.02;
+const LINGER_SHARE = 0.1;
+const LINGER_MS_MAX = 1000;
+/** The grace period of a client whose reset would show nothing. It is enough for a delayed ACK. */
+const SHORT_GRACE_SHARE = 0.05;
+/**
+ * How long after a reply rule 7 applies. After a minute of silence the kernel sends keep-alive probes,
+ * and those also end the connection of a machine that has failed long after its worker read the reply.
+ */
+const COPY_MS = 55_000;
+const CHECKED_BYTES_MAX = 1024;
 /** How soon a review follows while rule 3 applies. */
 const URGENT_MS = 10;
 const UNPROVEN_MAX = 65_536;
@@ -33,6 +50,13 @@ const UNPROVEN_MAX = 65_536;
 export function receiptsOf(node: RedeliveryView, connection: Connection): Receipts {
   connection.receipts ??= new Receipts(node, connection);
   return connection.receipts as Receipts;
+}
+
+/** Call it when the net port reports a connection as closed, before the node forgets it. */
+export function noteClosed(node: RedeliveryView, id: ConnectionId): void {
+  const connection = node.connections.find(id);
+  if (connection?.receipts?.isWatching === true) connection.receipts.reset();
+  else if (connection !== null) node.redelivery.resetting.noteEnd(connection, node.now);
 }
 
 /** Takes the result of a request with a ticket, and moves the pop to the stage that it shows. */
@@ -43,6 +67,8 @@ export function noteResult(node: RedeliveryView, pop: Pop, lane: ResultLane, row
   pop.carried = null;
   if (status === STATUS.VALUE && carried !== null) settlementsOf(node, pop.route).end(carried);
   pop.stage = isHeldResult(lane, row) ? 'held' : 'empty';
+  const [from, bytes] = [lane.valueAt[row]!, Math.min(lane.valueBytes[row]!, CHECKED_BYTES_MAX)];
+  if (pop.stage === 'held') pop.checksum = signedCrc32c(lane.values, from, from + bytes);
 }
 
 export class Receipts implements PopReceipts {
@@ -61,6 +87,13 @@ export class Receipts implements PopReceipts {
   #acknowledgedBytes = 0;
   /** Since when the kernel reports no progress on a reply that is due. */
   #stalledSince: number | null = null;
+  /** Rule 6: until when the node lingers. Null: the client has sent no FIN. */
+  #lingersUntil: number | null = null;
+  /** Rule 7: the pop of which the node keeps a copy, and until when. */
+  #kept: Pop | null = null;
+  #keptUntil = 0;
+  /** The connection's count of all output after the last reply to a pop. */
+  #bytesOut = 0;
 
   constructor(node: RedeliveryView, connection: Connection) {
     this.#node = node;
@@ -68,7 +101,11 @@ export class Receipts implements PopReceipts {
   }
 
   get isWaiting(): boolean {
-    return this.#written.length > 0;
+    return this.#written.length > 0 || (this.#kept !== null && this.#isLingering);
+  }
+
+  get isWatching(): boolean {
+    return this.#written.length > 0 || this.#kept !== null;
   }
 
   /** The connection's last proven pop, if the log may still lack its confirmation. */
@@ -100,8 +137,14 @@ export class Receipts implements PopReceipts {
 
   flushed(sentBytes: number): void {
     const node = this.#node;
-    const { slots } = this.#connection;
+    const { slots, isHalfClosed, bytesOut } = this.#connection;
     this.#sentBytes += sentBytes;
+    if (bytesOut !== this.#bytesOut) this.#dropCopy();
+    if (isHalfClosed && this.#lingersUntil === null) {
+      const lingerMs = Math.min(this.#msOf(LINGER_SHARE), LINGER_MS_MAX);
+      this.#lingersUntil = node.now + (this.isWatching ? lingerMs : 0);
+      if (this.isWatching) node.redelivery.reviewBy(this.#lingersUntil);
+    }
     for (const pop of this.#unwritten.values()) {
       if (pop.slot >= slots.head) break;
       this.#unwritten.delete(pop.slot);
@@ -121,9 +164,10 @@ export class Receipts implements PopReceipts {
     pop.stage = 'written';
     pop.since = this.#node.now;
     pop.endsAt = this.#sentBytes;
+    this.#bytesOut = this.#connection.bytesOut;
     this.#written.push(pop);
     if (slots.tail > pop.slot + 1 || protocol.tail.used + protocol.backlog.length > 0) {
-      this.#sendsAheadUntil = pop.since + this.#graceMs;
+      this.#sendsAheadUntil = pop.since + this.#msOf(GRACE_SHARE);
     }
   }
 
@@ -131,15 +175,16 @@ export class Receipts implements PopReceipts {
   heard(): void {
     const { now, ports } = this.#node;
     const { id, slots } = this.#connection;
+    this.#dropCopy();
     if (!this.isWaiting || now < this.#sendsAheadUntil) return;
     if (slots.pending === 0 && ports.net.unsentBytes(id) === 0) this.#prove(this.#written.length);
   }
 
-  /** Rules 2, 3 and 5. Returns the time of the next review, or NEVER if the connection has no pop. */
+  /** Renews pops, and asks the kernel. Returns the time of the next review, or NEVER if there is no pop. */
   review(): number {
-    const { now, config, ports } = this.#node;
+    const { now, config, ports, redelivery } = this.#node;
     const oldest = this.#written[0];
-    if (oldest === undefined && this.#unwritten.size === 0) return NEVER;
+    if (oldest === undefined && this.#unwritten.size === 0) return this.#reviewCopy();
     const renewedBy = now - RENEWAL_SHARE * config.redeliverMs;
     for (const pops of [this.#written, this.#unwritten.values()]) {
       for (const pop of pops) {
@@ -149,12 +194,42 @@ export class Receipts implements PopReceipts {
       }
     }
     const isUrgent = oldest !== undefined && this.#isUrgent;
-    const writtenBy = isUrgent ? now : now - this.#graceMs;
+    const grace = redelivery.resetting.has(this.#connection) ? SHORT_GRACE_SHARE : GRACE_SHARE;
+    const writtenBy = isUrgent ? now : now - this.#msOf(grace);
     if (oldest !== undefined && oldest.since <= writtenBy && this.#question === null) {
       this.#question = { sentBytes: this.#sentBytes, writtenBy };
       ports.net.askUnacknowledged(this.#connection.id);
     }
     return now + (isUrgent ? URGENT_MS : Math.ceil(REVIEW_SHARE * config.redeliverMs));
+  }
+
+  #reviewCopy(): number {
+    const { now, connections } = this.#node;
+    if (this.#kept === null) return NEVER;
+    const until = Math.min(this.#keptUntil, this.#lingersUntil ?? NEVER);
+    if (now < until) return until;
+    this.#dropCopy();
+    if (this.#connection.isClosing) connections.markDirty(this.#connection);
+    return NEVER;
+  }
+
+  #dropCopy(): void {
+    if (this.#kept === null) return;
+    this.#kept.copy = 'none';
+    this.#node.redelivery.copies.delete(this.#kept);
+    this.#kept = null;
+  }
+
+  /** Rule 7. Call it before the connection's unproven replies are all confirmed. */
+  #keepCopy(): void {
+    const { resetting } = this.#node.redelivery;
+    const { hasDefaults } = this.#node.connections.out.call.heldKeys;
+    const [pop, { slots, bytesOut }] = [this.#written.at(-1)!, this.#connection];
+    const isLast = slots.tail === pop.slot + 1 && bytesOut === this.#bytesOut;
+    if (!isLast || !hasDefaults || this.#isUrgent || resetting.has(this.#connection)) return;
+    pop.copy = 'wanted';
+    this.#kept = pop;
+    this.#keptUntil = pop.since + COPY_MS;
   }
 
   unacknowledged(bytes: number): void {
@@ -164,10 +239,11 @@ export class Receipts implements PopReceipts {
     const acknowledgedBytes = sentBytes - bytes;
     const isDue = ({ since, endsAt }: Pop): boolean => since <= writtenBy && endsAt <= sentBytes;
     const first = this.#written.findIndex((pop) => !isDue(pop) || pop.endsAt > acknowledgedBytes);
+    if (first < 0 && this.#written.length > 0) this.#keepCopy();
     this.#prove(first < 0 ? this.#written.length : first);
     const hasAdvanced = acknowledgedBytes > this.#acknowledgedBytes;
     this.#acknowledgedBytes = Math.max(this.#acknowledgedBytes, acknowledgedBytes);
-    if (!this.isWaiting || !isDue(this.#written[0]!)) {
+    if (this.#written.length === 0 || !isDue(this.#written[0]!)) {
       if (this.#connection.isClosing) connections.markDirty(this.#connection);
     } else if (hasAdvanced || this.#stalledSince === null) this.#stalledSince = now;
     else if (now - this.#stalledSince >= config.limits.slowReaderMs) {
@@ -176,8 +252,23 @@ export class Receipts implements PopReceipts {
     }
   }
 
+  reset(): void {
+    const [node, connection, kept] = [this.#node, this.#connection, this.#kept];
+    const { checksum } = kept ?? this.#written.at(-1)!;
+    // These replies have certainly not arrived.
+    if (connection.unsent > 0 || this.#stalledSince !== null) return;
+    const reply = checksum ^ connection.lastCommand;
+    if (!node.redelivery.resetting.showsUnread(connection, reply))
+      this.#prove(this.#written.length);
+    else if (kept !== null && node.now < this.#keptUntil) {
+      this.#kept = null;
+      settlementsOf(node, kept.route).restore(kept);
+    }
+  }
+
   /** Rule 4. */
   closed(): void {
+    this.#dropCopy();
     const pops = [...this.#written, ...this.#unwritten.values()];
     this.#written = [];
     this.#unwritten.clear();
@@ -200,13 +291,25 @@ export class Receipts implements PopReceipts {
     }
   }
 
-  get #graceMs(): number {
-    return GRACE_SHARE * this.#node.config.redeliverMs;
+  #msOf(share: number): number {
+    return Math.ceil(share * this.#node.config.redeliverMs);
+  }
+
+  /** Whether the node cannot afford to wait for any client. */
+  get #isPressed(): boolean {
+    const { stopping, redelivery } = this.#node;
+    return stopping !== null || redelivery.unproven > UNPROVEN_MAX;
+  }
+
+  /** Connections that linger must not take the room of new ones. */
+  get #isLingering(): boolean {
+    const { now, connections } = this.#node;
+    const hasRoom = 2 * connections.count < connections.admission.clientsMax;
+    return now < (this.#lingersUntil ?? 0) && hasRoom && !this.#isPressed;
   }
 
   get #isUrgent(): boolean {
     const { isClosing, isHalfClosed } = this.#connection;
-    const { stopping, redelivery } = this.#node;
-    return isClosing || isHalfClosed || stopping !== null || redelivery.unproven > UNPROVEN_MAX;
+    return this.#isPressed || ((isClosing || isHalfClosed) && !this.#isLingering);
   }
 }

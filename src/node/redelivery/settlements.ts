@@ -2,15 +2,16 @@
  * Takes this node's confirmations, returns and renewals to one group's log.
  *
  * 1. One request is in flight at a time. Whatever it has not certainly done is sent again, however long
- *    the group is away. That is safe, because all three commands may run twice.
+ *    the group is away. That is safe, because all its commands may run twice.
  * 2. A confirmation waits a moment, because the connection's next pop will probably carry it.
  * 3. A return follows its pop on the same route. So it also undoes a pop whose outcome is unknown.
+ * 4. A copy goes back in two steps, so that each may run twice: the store holds it again, and then returns it.
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
 import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import { TICKET_BYTES } from '../../core/commands/redelivery/held-pop.ts';
+import { cutIntoParts, TICKET_BYTES } from '../../core/commands/redelivery/held-pop.ts';
 import { TICKETS_MAX } from '../../core/commands/redelivery/table.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
@@ -25,6 +26,8 @@ import type { RedeliveryView } from './view.ts';
 const CONFIRM_DELAY_MS = 50;
 /** Further returns are left to the leader. Clients can cause any number while the group refuses pops. */
 const RETURNS_MAX = 262_144;
+
+type Verb = 'RELEASE' | 'CONFIRM' | 'RENEW' | 'COPY' | 'RETURN';
 
 export function settlementsOf(node: RedeliveryView, route: Route): Settlements {
   const { settlements } = node.redelivery;
@@ -49,7 +52,9 @@ export class Settlements implements Requester {
   readonly #confirms = new Set<Pop>();
   readonly #returns = new Set<Pop>();
   readonly #renewals = new Set<Pop>();
-  #sent: Readonly<Record<'CONFIRM' | 'RENEW' | 'RETURN', readonly Pop[]>> | null = null;
+  /** The pops whose copies the store must hold again. */
+  readonly #restores = new Set<Pop>();
+  #sent: Readonly<Record<Verb, readonly Pop[]>> | null = null;
   /** The number of the request in flight. */
   #slot = 0;
   #pausedUntil = 0;
@@ -62,7 +67,7 @@ export class Settlements implements Requester {
   }
 
   get isEmpty(): boolean {
-    return this.#confirms.size + this.#returns.size === 0;
+    return this.#confirms.size + this.#returns.size + this.#restores.size === 0;
   }
 
   /** The number of requests for which `isOpen` holds. */
@@ -78,6 +83,13 @@ export class Settlements implements Requester {
 
   giveBack(pop: Pop): void {
     if (this.#returns.size < RETURNS_MAX) this.#begin(pop, this.#returns);
+    this.sendBy(this.#node.now);
+  }
+
+  /** Returns a confirmed pop of which the node has a copy, or is about to get one. */
+  restore(pop: Pop): void {
+    pop.copy = 'unread';
+    if (pop.stage === 'settled') this.#restores.add(pop);
     this.sendBy(this.#node.now);
   }
 
@@ -119,18 +131,51 @@ export class Settlements implements Requester {
       this.#pause(node.config.heartbeatMs / 4);
       return;
     }
+    const confirms = firstOf(this.#confirms);
     this.#sent = {
-      CONFIRM: firstOf(this.#confirms),
+      RELEASE: confirms.filter(({ copy }) => copy !== 'none'),
+      CONFIRM: confirms.filter(({ copy }) => copy === 'none'),
       RENEW: firstOf(this.#renewals),
+      COPY: this.#nextRestore(),
       RETURN: firstOf(this.#returns),
     };
+    const partsFor = (verb: string, [pop]: readonly Pop[]): Uint8Array[] =>
+      verb === 'COPY' ? cutIntoParts(node.redelivery.copies.find(pop!)!) : [];
     const commands = Object.entries(this.#sent)
       .filter(([, pops]) => pops.length > 0)
-      .map(([verb, pops]) => ({ words: ['REDELIVER', verb, this.#ticketsOf(pops)] }));
+      .map(([verb, pops]) => ({
+        words: ['REDELIVER', verb, this.#ticketsOf(pops), ...partsFor(verb, pops)],
+      }));
+    if (commands.length === 0) {
+      this.#sent = null;
+      return;
+    }
     const operation = OPERATION.COMMANDS;
     const source = encodeCommand({ operation, value: encodeCommandList(commands) });
     const bytes = { source, at: 0, bytes: source.length };
     execute(node, route, { requester: this, slot: ++this.#slot, operation, ...bytes });
+  }
+
+  /** The first pop of `#restores` whose copy has not made room for others, if there is one. */
+  #nextRestore(): Pop[] {
+    for (const pop of this.#restores) {
+      if (this.#node.redelivery.copies.find(pop) !== null) return [pop];
+      this.#restores.delete(pop);
+    }
+    return [];
+  }
+
+  #endRestore(pop: Pop): void {
+    this.#restores.delete(pop);
+    this.#node.redelivery.copies.delete(pop);
+  }
+
+  /** `bytes` is null if the store has given out no copy. */
+  #released(pop: Pop, bytes: Uint8Array | null): void {
+    this.end(pop);
+    if (bytes === null || pop.copy === 'none') return;
+    this.#node.redelivery.copies.add(pop, Uint8Array.from(bytes));
+    if (pop.copy === 'unread') this.#restores.add(pop);
   }
 
   #ticketsOf(pops: readonly Pop[]): Uint8Array {
@@ -158,16 +203,25 @@ export class Settlements implements Requester {
     const { now, config } = this.#node;
     // The group is sealed, follows another cluster, or is being restored.
     if (lane.status[row] !== STATUS.VALUE) {
+      // By the time the group opens again, it may have other data.
+      for (const pop of this.#restores) this.#endRestore(pop);
       this.#pause(config.redeliverMs / 10);
       return;
     }
-    const { CONFIRM, RENEW, RETURN } = this.#sent!;
+    const { RELEASE, CONFIRM, RENEW, COPY, RETURN } = this.#sent!;
     this.#sent = null;
     const replies = new RespReader().receive(lane.value(row).subarray(RESULT_HEAD_BYTES));
+    for (const [at, pop] of RELEASE.entries())
+      this.#released(pop, replies[0]!.items[at]?.value ?? null);
     for (const pop of CONFIRM) this.end(pop);
     for (const pop of RENEW) this.#renewals.delete(pop);
     if (textOf(replies.at(-1)!) === '0') for (const pop of RETURN) this.end(pop);
-    const hasMore = CONFIRM.length === TICKETS_MAX || this.#returns.size + this.#renewals.size > 0;
+    for (const pop of COPY) {
+      this.#endRestore(pop);
+      this.giveBack(pop);
+    }
+    const waiting = this.#returns.size + this.#renewals.size + this.#restores.size;
+    const hasMore = RELEASE.length + CONFIRM.length === TICKETS_MAX || waiting > 0;
     this.sendBy(hasMore ? now : NEVER);
   }
 

@@ -1,5 +1,5 @@
 /**
- * Pops of the keys in `redeliver-prefixes` (ADR 0033). The store holds what such a pop has taken, until
+ * Held pops (ADR 0033). The store holds what such a pop has taken, until
  * the client's node confirms or returns it, or the leader returns it because that node is silent.
  *
  *   tickets.ts → the store holds the pop → receipts.ts → settlements.ts → the store forgets or returns it
@@ -8,9 +8,11 @@
  * Nothing here is needed for safety. What a node forgets or cannot send, the leader returns.
  */
 import { NEVER } from '../../base/units.ts';
-import { RedeliverPrefixes } from '../../core/commands/redelivery/prefixes.ts';
+import type { HeldKeys } from '../../core/commands/redelivery/held-keys.ts';
+import { ResettingClients } from '../clients/resetting-clients.ts';
 import type { Group } from '../group.ts';
 import type { Route } from '../route.ts';
+import { Copies } from './copies.ts';
 import type { Clock } from './overdue.ts';
 import type { Receipts } from './receipts.ts';
 import type { Settlements } from './settlements.ts';
@@ -42,6 +44,14 @@ export class Pop {
   since = 0;
   /** The connection's count of sent bytes after its reply. */
   endsAt = 0;
+  /** A checksum of the start of its reply. */
+  checksum = 0;
+  /**
+   * none    the node keeps no copy of it
+   * wanted  the node keeps the copy that the store gives out when it is settled
+   * unread  its client has not read the reply, so the copy goes back to the store
+   */
+  copy: 'none' | 'wanted' | 'unread' = 'none';
   onSettled: (() => void) | null = null;
 
   constructor(number: number, route: Route, now: number) {
@@ -52,11 +62,12 @@ export class Pop {
 }
 
 export class Redelivery {
-  /** The setting has a prefix. */
-  isOn = false;
   /** The last entry of the catalog's log at the boot that may have set prefixes, or 0. */
   loggedIndex = 0;
-  readonly prefixes = new RedeliverPrefixes();
+  /** The highest feature level in that log. */
+  loggedLevel = 0;
+  readonly copies = new Copies();
+  readonly resetting = new ResettingClients();
   /** The number of the newest ticket. 0 stands for no pop. */
   lastNumber = 0;
   /** It has every connection with an unsettled pop. A review drops the others. */
@@ -77,16 +88,15 @@ export class Redelivery {
   }
 
   /**
-   * Takes the setting from the catalog, or from another group while the catalog has no settings. Until
-   * `loggedIndex` is applied, every pop gets a ticket. The store holds only those that it should.
+   * Gives `keys` the setting from the catalog, or from another group while the catalog has no settings. Until
+   * `loggedIndex` is applied, every pop gets a ticket.
    */
-  follow(catalog: Group | null, groups: readonly Group[]): void {
+  follow(keys: HeldKeys, catalog: Group | null, groups: readonly Group[]): void {
     const isPending = (catalog?.store.appliedIndex ?? 0) < this.loggedIndex;
     const settings = catalog?.store.settings ?? groups.find(hasSettings)?.store.settings;
     const prefixes = isPending ? ALL_KEYS : settings?.named.redeliverPrefixes;
     if (prefixes === undefined) return;
-    this.isOn = prefixes.length > 0;
-    this.prefixes.follow(prefixes);
+    keys.follow(prefixes, Math.max(settings?.featureLevel ?? 0, this.loggedLevel));
   }
 
   reviewBy(at: number): void {

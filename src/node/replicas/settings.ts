@@ -47,7 +47,7 @@ export function applySettings(node: ReplicasView): void {
     node.cache.guessWork = guessWorkOf(settings, node.config.limits);
     node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
   }
-  node.redelivery.follow(zero, node.groups);
+  node.redelivery.follow(node.connections.out.call.heldKeys, zero, node.groups);
   const { accessControl } = node.connections.logins;
   if (accessControl.isSentinelOpen !== (settings?.named.sentinelWithoutLogin === 'on')) {
     accessControl.isSentinelOpen = !accessControl.isSentinelOpen;

@@ -1,4 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
+import type { HeldKeys } from '../../core/commands/redelivery/held-keys.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { ForwardingView } from '../forwarding/view.ts';
@@ -18,7 +19,9 @@ interface Needed {
   readonly placement: { readonly ring: Ring | null };
   readonly pubsub: { readonly subscribers: { admitStrangers(isAdmitted: boolean): void } };
   readonly userWatch: { lagMsMax: number };
-  readonly redelivery: { follow(catalog: Group | null, groups: readonly Group[]): void };
+  readonly redelivery: {
+    follow(keys: HeldKeys, catalog: Group | null, groups: readonly Group[]): void;
+  };
 }
 
 export type ReplicasView = Owned & Needed & SnapshotsView & ForwardingView & EffectsView;

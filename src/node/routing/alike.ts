@@ -8,7 +8,7 @@
  */
 
 import { DATABASE_AT } from '../../core/command.ts';
-import type { RequestLane } from '../../core/protocol/requests.ts';
+import { MAY_HOLD, type RequestLane } from '../../core/protocol/requests.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -16,7 +16,6 @@ import { findGroup } from '../common.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { isScriptTag } from '../pubsub/script-counts.ts';
-import { isPopTag } from '../redelivery/tickets.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import type { RoutingView } from './view.ts';
@@ -46,11 +45,8 @@ export function batchAlike(
   const staleMs = slots.staleMs[slots.at(request.slot)]!;
   let last = row;
   let bytes = 0;
-  const mayPop = node.redelivery.isOn && request.operation === OPERATION.COMMANDS;
   const mayCount = node.usesPubSub && isCommandList(request.operation);
   while (isAlike(requests, last + 1, row)) {
-    // A pop may need a ticket.
-    if (mayPop && isPopTag(node, requests.tag[last + 1]!)) break;
     // A script may need the numbers of subscribers.
     if (mayCount && isScriptTag(node, requests.tag[last + 1]!)) break;
     last++;
@@ -80,6 +76,7 @@ export function startsAlike(node: RoutingView, row: number): boolean {
     return false;
   }
   if (!isAlike(requests, row + 1, row) || node.crossings.isOn) return false;
+  if ((requests.flags[row]! & MAY_HOLD) !== 0) return false;
   return !call.activity.wantsAll && node.ring?.isSplit === false;
 }
 

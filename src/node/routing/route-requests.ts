@@ -7,7 +7,7 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
-import { POSTPONABLE } from '../../core/protocol/requests.ts';
+import { MAY_HOLD, POSTPONABLE } from '../../core/protocol/requests.ts';
 import type { AskingReply } from '../../core/protocol/resp/directory.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
@@ -138,6 +138,11 @@ function routeCommand(
     const route = node.routes[plan]!;
     connection.slots.group[connection.slots.at(slot)] = plan;
     routeTo(node, route, connection, node.postponedReads.begin(node, route, connection, request));
+  } else if ((flags & MAY_HOLD) !== 0 && typeof plan === 'number') {
+    const route = node.routes[plan]!;
+    const held = withTicket(node, route, connection, request);
+    if (isPlanned) routePlanned(node, connection, request, plan, held);
+    else routeTo(node, route, connection, held);
   } else if (isPlanned) routePlanned(node, connection, request, plan);
   else {
     const whole = operation === OPERATION.OPEN_SESSION ? withDrawnId(node, request) : request;
@@ -151,6 +156,7 @@ function routePlanned(
   connection: Connection,
   request: RoutedRequest,
   plan: GroupId | Spread,
+  sent = request,
 ): void {
   const { planner, heldPublishes } = node;
   const { slots, requester } = connection;
@@ -168,7 +174,7 @@ function routePlanned(
   slots.group[at] = plan;
   const isMessage = planner.onlyPublishes && plan === messageGroupOf(node.ring!);
   if (isMessage && heldPublishes.hold(connection, request, plan)) return;
-  routeTo(node, node.routes[plan]!, connection, request);
+  routeTo(node, node.routes[plan]!, connection, sent);
   if (planner.mayLoadScripts && slots.isOpen(request.slot)) {
     sendErrands(node, requester, planner.scripts.errandsFor(node, request, plan), send);
   }
@@ -188,9 +194,7 @@ function routeTo(node: RoutingView, route: Route, connection: Connection, given:
   else if (isStale(connection, request)) sendStale(node, route.id, request);
   else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
     node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
-  } else if (node.redelivery.isOn)
-    send(node, route.id, withTicket(node, route, connection, request));
-  else send(node, route.id, request);
+  } else send(node, route.id, request);
 }
 
 /** With several groups no node leads them all. So a connection is redirected only for the group that it has named. */

@@ -107,10 +107,9 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   waiter.isAttempting = true;
   waiter.sentAt = node.connections.micros;
   const { connection, slot, wait } = waiter;
-  const pop =
-    kind === 'pop' && node.redelivery.isOn
-      ? beginPop(node, queue.route, { connection, slot, command: wait.command, args: wait.args })
-      : null;
+  const mayHold =
+    kind === 'pop' && node.connections.out.call.heldKeys.holds(wait.command, wait.args);
+  const pop = mayHold ? beginPop(node, queue.route, connection, slot) : null;
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     pop,
     answered: (outcome) => {

@@ -19,6 +19,8 @@ import { SendQueues, type SocketEnds } from './send-queues.ts';
 /** A client that does not take its last replies within this loses them. */
 export const LINGER_MS = 5000;
 
+const NO_BYTES = new Uint8Array(0);
+
 type Deliver = (event: NetEvent) => void;
 
 class ClientSocket {
@@ -79,6 +81,12 @@ class ClientSocket {
   /** The socket itself sends what it has before it ends. */
   #endOnceSent(): void {
     if (this.#queue.waitingBytes === 0) this.#socket.end();
+  }
+
+  /** Node stops reading at a FIN, so only a write finds a reset that follows it. */
+  findReset(): void {
+    const { readableEnded, writable } = this.#socket;
+    if (readableEnded && writable && this.unsentBytes === 0) this.#socket.write(NO_BYTES);
   }
 
   pause(): void {
@@ -144,6 +152,7 @@ export class ClientSockets {
   askUnacknowledged(connection: ConnectionId): void {
     const client = this.find(connection);
     if (client === null) return;
+    client.findReset();
     // What leaves this queue before the kernel is asked counts twice, which is safe.
     const { unsentBytes } = client;
     this.#sendQueues.ask(client.ends, (queued) => {

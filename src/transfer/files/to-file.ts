@@ -116,8 +116,10 @@ export class FileExport {
       );
       this.skipped += reportShortfall(shortfall, `database ${db}`, this.#progress);
     }
-    for (const returned of this.#held.rest) {
-      const item = { key: returned.key, parts: partsAround(returned).flat(), expiry: null };
+    for (const returned of this.#held.restAt(Date.now())) {
+      const { expiresAt } = returned;
+      const expiry = expiresAt === null ? null : { at: BigInt(expiresAt) };
+      const item = { key: returned.key, parts: partsAround(returned).flat(), expiry };
       await write(recordsOf(returned.database, item).map(jsonLine).join(''));
       this.exported++;
     }
@@ -248,9 +250,11 @@ export class FileExport {
 
 const nameOf = (key: Uint8Array): string => printable(key.subarray(0, NAME_BYTES_SHOWN));
 
-const timeOf = (expiry: Expiry | null): number | null => expiry && Number(expiry.at);
+type Exported = Pick<Item, 'key' | 'parts'> & { readonly expiry: Pick<Expiry, 'at'> | null };
 
-function recordsOf(db: number, { key, parts, expiry }: Item): KeyRecord[] {
+const timeOf = (expiry: Pick<Expiry, 'at'> | null): number | null => expiry && Number(expiry.at);
+
+function recordsOf(db: number, { key, parts, expiry }: Exported): KeyRecord[] {
   return parts.map((part, at) =>
     at < parts.length - 1
       ? { db, key, part, expiresAt: null, end: 'more' }

@@ -1,6 +1,8 @@
 /** Compares the settings of a cluster with those of the cluster that it follows (ADR 0076). */
+
 import { decodeUtf8 } from '../../base/text.ts';
 import { EVICTION_SETTINGS } from '../../core/commands/eviction.ts';
+import { isRedeliveryOff } from '../../core/commands/redelivery/held-keys.ts';
 import { wordsToGet } from '../../core/commands/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import {
@@ -46,6 +48,17 @@ const isWider = <Item>(
 const keepsLess = ([source, target]: readonly number[]): boolean =>
   target! > 0 && (source === 0 || target! < source!);
 
+const holdsNothing = ({ redeliverPrefixes, featureLevel }: AllValues): boolean =>
+  isRedeliveryOff(redeliverPrefixes, featureLevel);
+
+function holdsLess(source: AllValues, target: AllValues): boolean {
+  if (holdsNothing(source) || holdsNothing(target)) return !holdsNothing(source);
+  return source.redeliverPrefixes.some(
+    (inner) =>
+      !target.redeliverPrefixes.some((outer) => inner.startsWith(outer.replace(/\*$/, ''))),
+  );
+}
+
 /** For each checked setting: whether the target's value protects data less than the source's. */
 const PROTECTS_LESS: Record<CheckedKey, (source: AllValues, target: AllValues) => boolean> = {
   durability: (source, target) =>
@@ -63,11 +76,7 @@ const PROTECTS_LESS: Record<CheckedKey, (source: AllValues, target: AllValues) =
       sides.map((it) => it.maxmemoryDatabases),
       (outer, inner) => inner === outer,
     ),
-  redeliverPrefixes: (source, target) =>
-    source.redeliverPrefixes.some(
-      (inner) =>
-        !target.redeliverPrefixes.some((outer) => inner.startsWith(outer.replace(/\*$/, ''))),
-    ),
+  redeliverPrefixes: holdsLess,
   replicas: (source, target) => target.replicas < source.replicas,
   healing: (_, target) => target.healing === 'paused',
   // With several groups, etcd's keys have a group of their own.

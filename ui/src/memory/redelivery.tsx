@@ -8,12 +8,13 @@ export function Redelivery({ view: { settings, groups } }: { view: ClusterView }
   const prefixes = settings?.redeliverPrefixes ?? [];
   const held = groups.reduce((sum, group) => sum + (group.heldElements ?? 0), 0);
   const returned = groups.reduce((sum, group) => sum + (group.returnedElements ?? 0), 0);
-  if (prefixes.length === 0 && held === 0) return null;
+  if (prefixes.length === 0 && held + returned === 0) return null;
   return (
     <Card title="Popped elements" aside={<small>of the whole cluster</small>}>
       <dl class="facts">
-        <dt>Prefixes</dt>
+        <dt>Setting</dt>
         <dd>
+          {prefixes.length === 0 && 'blocking pops and job queues'}
           {prefixes.map((prefix) => (
             <span key={prefix}>
               <code>{shownKey(typedKey(prefix))}</code>{' '}

@@ -60,6 +60,18 @@ function spin({ level }: Scope): void {
   if (level < SINCE.longScripts) throw new Stopped(STATUS.SCRIPT_WORK_LIMIT);
 }
 
+/** It takes a due job as Sidekiq's scheduler does. Only the clients of queues send it. */
+export const TAKE_DUE: Known = {
+  source:
+    "local due = redis.call('zrangebyscore', KEYS[1], '-inf', ARGV[1], 'limit', 0, 1)[1] " +
+    "if due then redis.call('zrem', KEYS[1], due) return due end",
+  run({ call, keys, argv }) {
+    const [due] = call('ZRANGEBYSCORE', keys[0]!, '-inf', argv[0]!, 'LIMIT', '0', '1') as string[];
+    if (due !== undefined) call('ZREM', keys[0]!, due);
+    return due ?? null;
+  },
+};
+
 export const FAMILY = {
   call: { source: 'return redis.call(unpack(ARGV))', run: command },
   pcall: { source: 'return redis.pcall(unpack(ARGV))', run: protectedCall },

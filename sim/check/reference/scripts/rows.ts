@@ -14,7 +14,15 @@ import {
   upper,
 } from '../words/row.ts';
 import { aboutNodes } from './about-nodes.ts';
-import { FAMILY, isDeniedByName, type Known, NAMING_RIGHTS, Returned, RIGHTS } from './family.ts';
+import {
+  FAMILY,
+  isDeniedByName,
+  type Known,
+  NAMING_RIGHTS,
+  Returned,
+  RIGHTS,
+  TAKE_DUE,
+} from './family.ts';
 import { flushScripts, keep, sourceOf } from './library.ts';
 
 /** A command on keys, as the table of the reference has it. */
@@ -27,7 +35,9 @@ export interface Found {
 
 export type Find = (words: readonly string[], level: number) => Found;
 
-const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
+const BY_SOURCE = new Map<string, Known>(
+  [...Object.values(FAMILY), TAKE_DUE].map((it) => [it.source, it]),
+);
 const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL', 'SWAPDB'];
 
 /** Whether the command lists keys in the home group, and cannot match a spread one. */

@@ -69,6 +69,7 @@ const flush =
   (draft, mode = 'SYNC', ...rest) => {
     if (rest.length > 0 || !['SYNC', 'ASYNC'].includes(upper(mode))) fail(SYNTAX);
     draft.flush(scope);
+    draft.flushHeldPops(scope === 'all' ? null : draft.database);
     noteFlush(draft.actions, scope === 'all' ? null : draft.database);
     return OK;
   };

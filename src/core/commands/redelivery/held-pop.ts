@@ -5,6 +5,7 @@
  *    0  u64 revision of the pop     12  u8 database, u8 end, u16 zero
  *    8  u32 elements                16  str(key), then str(element) or str(member) str(score) for each
  *
+ * From feature level 8 on, str(u64 expiry) follows if the key had one.
  * Numbers are big-endian, and the elements are in the order of the reply. See
  * docs/internals/formats/catalog.md#held-pops.
  */
@@ -23,7 +24,11 @@ export const NAME_BYTES = 1 + TICKET_BYTES;
 export const PART_BYTES = 128 * 1024;
 export const PARTS_MAX = 128;
 export const ELEMENTS_AT = 8;
+export const DATABASE_AT = 12;
 const HEAD_BYTES = 16;
+const EXPIRY_BYTES = 8;
+/** A u64 whose first half is below this is a safe integer. */
+const SAFE_HIGH = 0x20_0000;
 
 /** Where the elements go back to. The position in this list is part of the format. */
 export const POP_ENDS = ['LEFT', 'RIGHT', 'SCORE'] as const;
@@ -36,6 +41,8 @@ export interface HeldPop {
   readonly key: Span;
   /** The elements of a list. For a sorted set, each member is followed by the text of its score. */
   readonly words: readonly Span[];
+  /** The key's expiry by the clocks, in milliseconds, so that it means the same in another cluster. */
+  readonly expiresAt: number | null;
 }
 
 export const wordsPerElement = (end: PopEnd): number => (end === 'SCORE' ? 2 : 1);
@@ -52,8 +59,8 @@ export function recordName({ source, at }: Span, part: number): Uint8Array {
   return name;
 }
 
-export function sizeOfHeldPop({ key, words }: HeldPop): number {
-  let size = HEAD_BYTES + 4 + key.bytes;
+export function sizeOfHeldPop({ key, words, expiresAt }: HeldPop): number {
+  let size = HEAD_BYTES + 4 + key.bytes + (expiresAt === null ? 0 : 4 + EXPIRY_BYTES);
   for (const { bytes } of words) size += 4 + bytes;
   return size;
 }
@@ -65,8 +72,21 @@ export function writeHeldPop(target: Uint8Array, pop: HeldPop): Uint8Array {
   putU32BE(target, 12, (pop.database << 24) | (POP_ENDS.indexOf(pop.end) << 16));
   let at = putWord(target, HEAD_BYTES, pop.key);
   for (const word of pop.words) at = putWord(target, at, word);
+  if (pop.expiresAt !== null) {
+    putU32BE(target, at, EXPIRY_BYTES);
+    putU64BE(target, at + 4, pop.expiresAt);
+  }
   return target;
 }
+
+export const encodeHeldPop = (pop: HeldPop): Uint8Array =>
+  writeHeldPop(new Uint8Array(sizeOfHeldPop(pop)), pop);
+
+/** Cuts the bytes of a held pop into the words of REDELIVER COPY. */
+export const cutIntoParts = (bytes: Uint8Array): Uint8Array[] =>
+  Array.from({ length: Math.ceil(bytes.length / PART_BYTES) }, (_, part) =>
+    bytes.subarray(part * PART_BYTES, (part + 1) * PART_BYTES),
+  );
 
 function putWord(target: Uint8Array, to: number, { source, at, bytes }: Span): number {
   putU32BE(target, to, bytes);
@@ -87,15 +107,22 @@ export function readHeldPop(source: Uint8Array): HeldPop | null {
     words.push({ source, at: at + 4, bytes });
     at += 4 + bytes;
   }
-  const [key, database, end] = [words.shift(), source[12]!, POP_ENDS[source[13]!]];
+  const [key, database, end] = [words.shift(), source[DATABASE_AT]!, POP_ENDS[source[13]!]];
   if (key === undefined || key.bytes > KEY_BYTES_MAX || end === undefined) return null;
-  const isWhole =
-    words.length > 0 && words.length === getU32BE(source, ELEMENTS_AT) * wordsPerElement(end);
-  if (!isWhole || database >= DATABASES || getU32BE(source, 0) >= 0x20_0000) return null;
+  const count = getU32BE(source, ELEMENTS_AT) * wordsPerElement(end);
+  const expiry = words.length === count + 1 ? words.pop()! : null;
+  if (
+    expiry !== null &&
+    (expiry.bytes !== EXPIRY_BYTES || getU32BE(source, expiry.at) >= SAFE_HIGH)
+  )
+    return null;
+  const isWhole = count > 0 && words.length === count;
+  if (!isWhole || database >= DATABASES || getU32BE(source, 0) >= SAFE_HIGH) return null;
   const isNoScore = (word: Span, at: number): boolean =>
     at % 2 === 1 && Number.isNaN(scoreOfWord(word));
   if (end === 'SCORE' && words.some(isNoScore)) return null;
-  return { revision: revisionOfHeldPop(source), database, end, key, words };
+  const expiresAt = expiry === null ? null : getU64BE(source, expiry.at);
+  return { revision: revisionOfHeldPop(source), database, end, key, words, expiresAt };
 }
 
 /** Returns the records of a held pop in order, for a reader that finds a record by its name. */

@@ -47,12 +47,32 @@ function* giveBack(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   out.integer(yield* keys.group.held.giveBack(tickets));
 }
 
-const copy: Run = (args, keys, out) => {
-  if (!keys.isFollowing) return out.error('ERR only an importer may send this');
-  const bytes = concatBytes(Array.from({ length: args.count - 3 }, (_, n) => args.view(3 + n)));
-  if (args.bytes[2] !== TICKET_BYTES || readHeldPop(bytes) === null) {
-    return out.error('ERR the ticket or the held pop is not valid');
+/** The reply to RELEASE has at most this many bytes of held pops. */
+const RELEASED_BYTES_MAX = 4 * 1024 * 1024;
+
+function* release(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const tickets = ticketsIn(args);
+  if (tickets === null) return out.error(BAD_TICKETS);
+  const { held } = keys.group;
+  let room = RELEASED_BYTES_MAX;
+  out.array(tickets.length);
+  for (const ticket of tickets) {
+    const pop = held.read(ticket, room);
+    if (pop === null) out.null();
+    else out.bulk(pop, 0, pop.length);
+    room -= pop?.length ?? 0;
+    held.remove(ticket);
+    if (keys.isDue) yield;
   }
+}
+
+const copy: Run = (args, keys, out) => {
+  const hasDefaults = keys.level >= SINCE.defaultRedelivery;
+  if (!keys.isFollowing && !hasDefaults) return out.error('ERR only an importer may send this');
+  const bytes = concatBytes(Array.from({ length: args.count - 3 }, (_, n) => args.view(3 + n)));
+  const pop = args.bytes[2] === TICKET_BYTES ? readHeldPop(bytes) : null;
+  const isValid = pop !== null && (hasDefaults ? keys.group.owns(pop.key) : pop.expiresAt === null);
+  if (!isValid) return out.error('ERR the ticket or the held pop is not valid');
   keys.group.held.write(spanOf(args.view(2)), bytes);
   out.raw('+OK\r\n');
 };
@@ -81,7 +101,7 @@ function* list(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 const SETTLES = COMMAND.ADMIN | FREES | SHALLOW;
 
 // biome-ignore format: a table
-export const REDELIVERY_COMMANDS = commands('server', SINCE.redelivery, [
+const FIRST_COMMANDS = commands('server', SINCE.redelivery, [
   ['REDELIVER|CONFIRM tickets', 3, SETTLES, NO_KEY, forEachTicket('remove'),
     'Forgets held pops, because their replies have reached their clients'],
   ['REDELIVER|RENEW tickets', 3, SETTLES, NO_KEY, forEachTicket('renew'),
@@ -89,7 +109,13 @@ export const REDELIVERY_COMMANDS = commands('server', SINCE.redelivery, [
   ['REDELIVER|RETURN tickets', 3, SETTLES, NO_KEY, giveBack,
     'Puts the elements of held pops back, and counts the pops that need another request'],
   ['REDELIVER|COPY ticket part [part ...]', -4, SETTLES, NO_KEY, copy,
-    "Stores a held pop of a standby's source"],
+    "Stores a held pop of a standby's source, or one that RELEASE has returned"],
   ['REDELIVER|LIST group after', 4, COMMAND.ADMIN | COMMAND.RESTORES | READS | SLOW, NO_KEY, inGroup(list),
     'Returns a page of the held pops of a group, in the order of their tickets', { passesFence: true }],
 ]);
+
+// biome-ignore format: a table
+export const REDELIVERY_COMMANDS = [...FIRST_COMMANDS, ...commands('server', SINCE.defaultRedelivery, [
+  ['REDELIVER|RELEASE tickets', 3, SETTLES, NO_KEY, release,
+    'Like CONFIRM, and returns the held pops, so that their node can keep copies'],
+])];

@@ -24,7 +24,7 @@ import {
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { signLast } from '../authors.ts';
-import type { ProtocolOut, RequestLane } from '../requests.ts';
+import { MAY_HOLD, type ProtocolOut, type RequestLane } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
@@ -200,6 +200,8 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   call.list.add(args, command.flags, state.database, state.isResp3);
   if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args);
   call.blocks ||= call.wait !== null;
+  const mayPop = command.popEnd !== null || (~command.flags & WRITING_SCRIPT) === 0;
+  call.mayHold = mayPop && call.wait === null && call.heldKeys.holds(command, args);
   const cursor = command.cursorOf?.(args) ?? null;
   return cursor === null ? reply : firstPage(call, state, cursor);
 }
@@ -248,12 +250,16 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
-  frame.command = hasFlag(command, COMMAND.WRITES) ? REQUEST.CALL : REQUEST.READ_CALL;
+  frame.command = (command.flags & COMMAND.WRITES) !== 0 ? REQUEST.CALL : REQUEST.READ_CALL;
   frame.flags = state.isResp3 ? RESP_FLAG.RESP3 : 0;
+  const isWritingScript = (~command.flags & WRITING_SCRIPT) === 0;
+  if ((isWritingScript || command.popEnd !== null) && call.heldKeys.holds(command, args)) {
+    frame.flags |= MAY_HOLD;
+  }
   requests.lone.database = state.database;
   requests.lone.isResp3 = state.isResp3;
   const { login } = state;
-  const isSigned = (~command.flags & WRITING_SCRIPT) === 0 && level >= SINCE.auditTrail;
+  const isSigned = isWritingScript && level >= SINCE.auditTrail;
   if (isSigned && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
   requests.pushWords(state.connection, frame, args, isSigned ? login.scriptAuthor : null);
   describeRow(state, requests, REPLIES);
@@ -276,6 +282,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     return;
   }
   frame.flags = (call.blocks ? RESP_FLAG.BLOCKS : 0) | (call.isExec ? RESP_FLAG.EXEC : 0);
+  if (call.mayHold) frame.flags |= MAY_HOLD;
   if (call.blocks) state.flow = 'blocked';
   if (call.isExec) out.credit -= call.localWork;
   state.wait = call.wait;

@@ -7,6 +7,7 @@ import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList } from '../../commands/payload.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
+import { HeldKeys } from '../../commands/redelivery/held-keys.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
@@ -193,6 +194,8 @@ export class Call implements Translation {
   /** The values of Redis' settings that have no effect here. All calls of a node share them. */
   readonly ignoredSettings: Map<string, bigint>;
   readonly cursors: Cursors;
+  /** The node keeps those of its connections' call current. */
+  readonly heldKeys = new HeldKeys();
   readonly args: Arguments;
   /** A request has steps or words, never both. */
   readonly payload = new Payload();
@@ -211,6 +214,8 @@ export class Call implements Translation {
   /** Only with `isExec`: the work of the local commands that its reply runs at once. */
   localWork = 0;
   wait: Wait | null = null;
+  /** Its row gets the flag MAY_HOLD. */
+  mayHold = false;
   closes = false;
   /** The node refuses the command with this code, as if it had been routed. */
   failure: ErrorCode | null = null;
@@ -240,6 +245,7 @@ export class Call implements Translation {
     this.blocks = false;
     this.isExec = false;
     this.wait = null;
+    this.mayHold = false;
     this.closes = false;
     this.failure = null;
     this.#random = random;

@@ -268,7 +268,10 @@ export class Host implements ScriptHost {
       out.error(failureText('KEY_TOO_LARGE'));
       return RUN.DONE;
     }
-    if (hasFlag(command, COMMAND.WRITES)) this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
+    if ((command.flags & COMMAND.WRITES) !== 0) {
+      this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
+      if (context.progress.ticketAt > 0) call.wholeGroup!.held.noteScriptWrite(command, this.#args);
+    }
     this.#out = out;
     this.#outBefore = out.arena.used - out.arena.start;
     call.args = this.#args;

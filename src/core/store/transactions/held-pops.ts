@@ -5,22 +5,34 @@
  * 2. Their bytes count towards the quota of other writes. The quota refuses no return, and it
  *    refuses a pop only while the catalog is very large.
  * 3. Returns undo pops from the newest to the oldest, so that a list gets its order back.
- * 4. An element returns to the name of its key, whatever has happened to that key. Only a key of
- *    another type drops it. A member that is in its sorted set again keeps its new score.
+ * 4. An element returns to the name of its key, also if that was deleted. A key of another type drops
+ *    it. A member that is in its sorted set again keeps its new score.
+ * 5. From feature level 8 on, a key that the return creates gets the expiry that it had at the pop. If that
+ *    has passed, the element is dropped. A flush removes the held pops of its databases.
+ * 6. From that level on, a script counts as a pop if its only write removes one member of a sorted set,
+ *    and its reply is that member.
  */
-import { concatBytes, getU32 } from '../../../base/bytes.ts';
+
+import { compareBytes, concatBytes, equalBytes, getU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import { formatDouble } from '../../../base/double.ts';
+import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { latin1 } from '../../commands/arguments.ts';
+import { SINCE } from '../../capabilities.ts';
+import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import type { HeldPops } from '../../commands/backup.ts';
-import { type Job, type Span, spanOf } from '../../commands/collections/collection.ts';
+import { type Job, type Span, spanOf, viewOf } from '../../commands/collections/collection.ts';
 import { LIST, ZSET } from '../../commands/collections/types.ts';
 import { emits } from '../../commands/events.ts';
+import { HeldKeys } from '../../commands/redelivery/held-keys.ts';
 import {
+  DATABASE_AT,
+  encodeHeldPop,
   type HeldPop,
   HOLDER_BYTES,
   NAME_BYTES,
   PART_BYTES,
+  type PopEnd,
   partsOf,
   readHeldPop,
   recordName,
@@ -32,17 +44,18 @@ import {
   wordsPerElement,
   writeHeldPop,
 } from '../../commands/redelivery/held-pop.ts';
-import { RedeliverPrefixes } from '../../commands/redelivery/prefixes.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { ONE_KEY } from '../../commands/row.ts';
 import { storeCommand } from '../../commands/table.ts';
+import { scoreIn } from '../../commands/zsets/scores.ts';
 import { addMember } from '../../commands/zsets/sorted-set.ts';
 import { CATALOG, KEY_BYTES_MAX, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
-import { newRecordView, readRecord } from '../table/record.ts';
+import { NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
 import type { TxContext } from './context.ts';
+import type { DraftKey } from './draft-key.ts';
 
 /** Rule 2: from this size of the catalog on, the quota judges a held pop like any other growth. */
 const FREE_CATALOG_BYTES = 64 * 1024 * 1024;
@@ -52,6 +65,8 @@ const RETURNED_BYTES_MAX = 4 * 1024 * 1024;
 const RETURNED_POPS_MAX = 4096;
 
 const EVENTS = { LEFT: emits('l', 'lpush'), RIGHT: emits('l', 'rpush'), SCORE: emits('z', 'zadd') };
+
+const clamped = (time: number): number => Math.min(Math.max(0, time), Number.MAX_SAFE_INTEGER);
 
 /** The elements of the held pops that the group has committed. */
 export const heldElements = ({ tables }: StoreState): number =>
@@ -63,7 +78,7 @@ export const heldElements = ({ tables }: StoreState): number =>
  */
 export function forEachHeld(
   state: StoreState,
-  visit: (ticket: Uint8Array, revision: number) => void,
+  visit: (ticket: Uint8Array, revision: number, database: number) => void,
 ): void {
   if (heldElements(state) === 0) return;
   const { slab } = state;
@@ -71,19 +86,43 @@ export function forEachHeld(
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
     const ticket = ticketIn({ source: record.bytes, at: record.keyAt, bytes: record.keyBytes });
-    if (ticket !== null) visit(ticket, record.revision);
+    if (ticket !== null)
+      visit(ticket, record.revision, record.bytes[record.valueAt + DATABASE_AT]!);
   }
 }
 
 export class DraftHeldPops implements HeldPops {
   readonly #state: StoreState;
   readonly #context: TxContext;
-  readonly #prefixes = new RedeliverPrefixes();
+  readonly #keys = new HeldKeys();
   readonly #confirmed = spanOf(new Uint8Array(TICKET_BYTES));
+  /** The writes of the request's scripts, and what the only one has removed from a sorted set. */
+  #scriptWrites = 0;
+  #removed: { readonly key: DraftKey; readonly member: Uint8Array; readonly score: number } | null =
+    null;
 
   constructor(state: StoreState) {
     this.#state = state;
     this.#context = state.scratch.transaction;
+  }
+
+  /** Begins a request that has a ticket at `ticketAt`. */
+  begin(ticketAt: number): void {
+    this.#context.progress.ticketAt = ticketAt;
+    this.#scriptWrites = 0;
+    this.#removed = null;
+  }
+
+  /** Call it before each write of a script in such a request. The member's score is gone afterwards. */
+  noteScriptWrite({ name }: { readonly name: string }, args: Arguments): void {
+    const { call, draft } = this.#context;
+    this.#removed = null;
+    const mayBePop = ++this.#scriptWrites === 1 && name === 'zrem' && args.count === 3;
+    if (!mayBePop || call.level < SINCE.defaultRedelivery) return;
+    const key = draft.find(args.source, args.at[1]!, args.bytes[1]!, draft.database);
+    if (!key.exists || key.type !== ZSET.code) return;
+    const [{ cells }, member] = [draft.collections.of(key), Uint8Array.from(args.view(2))];
+    if (cells.find(spanOf(member))) this.#removed = { key, member, score: scoreIn(cells.value) };
   }
 
   /**
@@ -109,21 +148,56 @@ export class DraftHeldPops implements HeldPops {
     return true;
   }
 
-  /** Null: the request is no lone pop, has taken nothing, or its key lacks the prefixes. */
+  /** Null: the request is no lone pop, has taken nothing, or the setting excludes it. */
   #popOfRequest(): HeldPop | null {
     const { list, call, draft } = this.#context;
     const command = list.commands === 1 ? storeCommand(list.args) : null;
-    if (command === null || command.popEnd === null || draft.changedCount !== 1) return null;
-    const { key: source, keyAt: at, keyBytes: bytes, database } = draft.changed[0]!;
-    this.#prefixes.follow(this.#state.settings!.named.redeliverPrefixes);
-    if (bytes > KEY_BYTES_MAX || !this.#prefixes.covers(source, at, bytes)) return null;
+    if (command === null) return null;
+    if (command.popEnd === null) return this.#popOfScript();
+    if (draft.changedCount !== 1) return null;
     const { arena } = call.out;
     const words = stringsIn(arena.bytes, arena.start + RESULT_HEAD_BYTES, arena.used);
     // The reply of a pop that can name several keys starts with the key.
     if (command.keys !== ONE_KEY) words.shift();
     if (words.length === 0) return null;
-    const end = command.popEnd(list.args);
-    return { revision: draft.revision, database, end, key: { source, at, bytes }, words };
+    return this.#popOf(draft.changed[0]!, command.popEnd(list.args), words);
+  }
+
+  /** Rule 6. */
+  #popOfScript(): HeldPop | null {
+    const { bytes, start, used } = this.#context.call.out.arena;
+    const [removed, replyAt] = [this.#removed, start + RESULT_HEAD_BYTES];
+    if (removed === null || bytes[replyAt] !== DOLLAR) return null;
+    const [reply] = stringsIn(bytes, replyAt, used);
+    if (reply === undefined || !equalBytes(viewOf(reply), removed.member)) return null;
+    const score = spanOf(asciiBytes(formatDouble(removed.score)));
+    return this.#popOf(removed.key, 'SCORE', [reply, score]);
+  }
+
+  #popOf(from: DraftKey, end: PopEnd, words: readonly Span[]): HeldPop | null {
+    const { key: source, keyAt: at, keyBytes: bytes, database, deadline } = from;
+    const { revision, clockOffset } = this.#context.draft;
+    const { named, featureLevel } = this.#state.settings!;
+    const keys = this.#keys;
+    keys.follow(named.redeliverPrefixes, featureLevel);
+    if (bytes > KEY_BYTES_MAX || !(keys.hasDefaults || keys.covers(source, at, bytes))) return null;
+    const hasExpiry = keys.hasDefaults && deadline !== NO_DEADLINE;
+    const expiresAt = hasExpiry ? clamped(deadline - clockOffset) : null;
+    return { revision, database, end, key: { source, at, bytes }, words, expiresAt };
+  }
+
+  /** Rule 5, for one database or, with null, for all. */
+  flush(database: number | null): void {
+    const state = this.#state;
+    // An importer flushes a standby after it has copied the pops of its source.
+    if (state.settings!.featureLevel < SINCE.defaultRedelivery || state.fence.refusesWrites) return;
+    const tickets: Span[] = [];
+    forEachHeld(state, (ticket, _, its) => {
+      if ((database ?? its) === its) tickets.push(spanOf(Uint8Array.from(ticket)));
+    });
+    // The order of the table differs between replicas.
+    tickets.sort((left, right) => compareBytes(left.source, right.source));
+    for (const ticket of tickets) this.remove(ticket);
   }
 
   tickets(): string[] {
@@ -133,10 +207,12 @@ export class DraftHeldPops implements HeldPops {
     return tickets.sort();
   }
 
-  read(ticket: Span): Uint8Array | null {
+  read(ticket: Span, bytesMax = Number.POSITIVE_INFINITY): Uint8Array | null {
     const parts = partsOf(ticket, (name) => this.#valueOf(name));
-    for (const { length } of parts) this.#context.call.spend(length);
-    return parts.length === 0 ? null : concatBytes(parts);
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    if (parts.length === 0 || bytes > bytesMax) return null;
+    this.#context.call.spend(bytes);
+    return concatBytes(parts);
   }
 
   #valueOf(name: Uint8Array): Uint8Array | null {
@@ -197,7 +273,7 @@ export class DraftHeldPops implements HeldPops {
       bytes += stored.length;
       if (kept > 0) {
         const rest = { ...pop, words: pop.words.slice(0, kept) };
-        this.write(ticket, writeHeldPop(new Uint8Array(sizeOfHeldPop(rest)), rest));
+        this.write(ticket, encodeHeldPop(rest));
         break;
       }
       this.remove(ticket);
@@ -207,14 +283,16 @@ export class DraftHeldPops implements HeldPops {
     return held.length - done;
   }
 
-  /** Rules 3 and 4, for the words from `first` on. */
-  *#putBack({ database, end, key, words }: HeldPop, first: number): Job {
+  /** Puts the words from `first` on back into their key (rules 3 to 5). */
+  *#putBack({ database, end, key, words, expiresAt }: HeldPop, first: number): Job {
     const { call, draft } = this.#context;
     const found = draft.find(key.source, key.at, key.bytes, database);
     const collection = draft.collections.ofType(found, end === 'SCORE' ? ZSET : LIST);
     const width = wordsPerElement(end);
     const count = (words.length - first) / width;
-    if (collection === null) {
+    const deadline =
+      found.exists || expiresAt === null ? null : clamped(expiresAt + draft.clockOffset);
+    if (collection === null || (deadline !== null && draft.logTime > deadline)) {
       this.#state.droppedElements += count;
       return;
     }
@@ -226,6 +304,7 @@ export class DraftHeldPops implements HeldPops {
       else cells.insert(end === 'LEFT' ? 0 : cells.count, words[at]!);
       if (call.isDue) yield;
     }
+    if (deadline !== null) draft.setDeadline(found, deadline);
     draft.endCommand();
   }
 }

@@ -34,6 +34,7 @@ import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
 import { hasValue } from './draft-values.ts';
+import { DraftHeldPops } from './held-pops.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
 import { count, randomKey, scan } from './listing.ts';
@@ -221,6 +222,7 @@ function runOnGroup(context: TxContext): boolean {
       const isOfAll = context.hasDatabases && namesAllDatabases(command);
       if (isOfAll) draft.flushAll();
       else draft.flush(draft.database);
+      new DraftHeldPops(draft.store).flush(isOfAll ? null : draft.database);
       noteFlush(context, isOfAll ? null : draft.database);
       rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
       return true;

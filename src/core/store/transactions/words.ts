@@ -7,7 +7,7 @@
 import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
-import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../../command.ts';
+import { authorEnd, COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../../command.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
 import { SKIPPED_TEXT } from '../../commands/leases.ts';
@@ -66,8 +66,11 @@ export function runWords(
   }
   list.restart(valueAt, valueAt + valueBytes);
   beginWords(state, view);
-  const hasTicket = view.keyBytes > LABEL_BYTES && (view.flags & COMMAND_FLAG.AUTHOR) === 0;
-  if (hasTicket && !isRead) state.scratch.transaction.progress.ticketAt = view.keyAt;
+  const isSigned = (view.flags & COMMAND_FLAG.AUTHOR) !== 0;
+  const hasTicket = isSigned ? view.flags & COMMAND_FLAG.TICKET : view.keyBytes > LABEL_BYTES;
+  if (hasTicket && !isRead) {
+    state.scratch.transaction.call.wholeGroup!.held.begin(isSigned ? authorEnd(view) : view.keyAt);
+  }
   continueWords(state, lane);
 }
 

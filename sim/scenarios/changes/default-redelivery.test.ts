@@ -1,0 +1,216 @@
+/** Redelivery without a setting: which pops are held, and what a client's way to close says about its last reply. */
+import { expect, test } from 'vitest';
+import { SINCE } from '../../../src/core/capabilities.ts';
+import { FAMILY, TAKE_DUE } from '../../check/reference/scripts/family.ts';
+import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
+import { startWithTrail } from '../directed.ts';
+import { type RedisCommand, ScriptedRedisClient, shown } from '../redis-client.ts';
+import { REDELIVER_MS, startHolding } from './held-pops.ts';
+
+const takeDue = (key: string): string[] => ['EVAL', TAKE_DUE.source, '1', key, '+inf'];
+const JEDIS = 'CLIENT SETINFO LIB-NAME jedis(spring-data)';
+const PYTHON = 'CLIENT SETINFO LIB-NAME redis-py';
+const LISTS = ['any', 'rq:queue:high', 'shop:resque:queue:mail', 'queue:mail'];
+const SETS = ['due', 'retry', 'shop:schedule', 'reschedule'];
+const FILL = [
+  ...LISTS.map((it) => `RPUSH ${it} a b c`),
+  ...SETS.map((it) => `ZADD ${it} 1.5 a 2 b 3 c`),
+];
+const READ = [
+  ...LISTS.map((it) => `LRANGE ${it} 0 -1`),
+  ...SETS.map((it) => `ZRANGE ${it} 0 -1 WITHSCORES`),
+];
+const HELD: readonly RedisCommand[] = [
+  'BLPOP none any 0',
+  'BRPOP any 0',
+  'BLMPOP 0 1 any LEFT COUNT 2',
+  'BZPOPMIN due 0',
+  'BZPOPMAX due 0',
+  'BZMPOP 0 1 due MAX',
+  'LPOP rq:queue:high',
+  'LPOP shop:resque:queue:mail',
+  takeDue('retry'),
+  takeDue('shop:schedule'),
+];
+
+test.each([1, 3])('blocking pops and those of job queues come back, in %d groups', (groupCount) => {
+  const { one, ask, deaf, settle } = startHolding({ settings: { groupCount } });
+  ask(...FILL);
+  const before = READ.map((it) => ask(it));
+  for (const pop of HELD) {
+    deaf(one, pop).connection.close(true);
+    settle(200);
+    expect(
+      READ.map((it) => ask(it)),
+      `${pop}`,
+    ).toEqual(before);
+  }
+});
+
+test("other pops and scripts keep Redis' meaning", () => {
+  const { one, connect, ask, say, held } = startHolding();
+  ask(...FILL);
+  const client = connect(one);
+  const removal = ['EVAL', FAMILY.call.source, '1', 'retry', 'ZREM', 'retry', 'a'];
+  const pops = ['LPOP any', 'LPOP queue:mail', 'RPOP rq:queue:high', 'ZPOPMIN retry'];
+  for (const pop of [removal, ...pops, takeDue('due'), takeDue('reschedule')]) {
+    expect(say(client, pop), `${pop}`).not.toMatch(/^(null|ERR|0)/);
+    expect(held(), `${pop}`).toBe(0);
+  }
+});
+
+test('nothing is held with the value off, or without a prefix below the level', () => {
+  const [off, old] = [
+    startHolding({}, ['off']),
+    startHolding({ settings: { featureLevel: SINCE.redelivery } }),
+  ];
+  for (const { one, connect, ask, say, held } of [off, old]) {
+    ask(...FILL, 'RPUSH offers a');
+    for (const pop of [...HELD.slice(2), 'LPOP offers']) say(connect(one), pop);
+    expect(held()).toBe(0);
+  }
+  expect(off.ask(['CONFIG', 'SET', 'redeliver-prefixes', ''])).toBe('OK');
+  old.scenario.proposeAtLeader([
+    encodeSetting({ name: 'featureLevel', value: SINCE.defaultRedelivery }),
+  ]);
+  for (const { scenario, one, deaf, held } of [off, old]) {
+    scenario.converge();
+    deaf(one, 'BLPOP any 0');
+    expect(held()).toBe(1);
+  }
+});
+
+test('a script with a ticket keeps its author', () => {
+  const scenario = startWithTrail(3);
+  scenario.converge();
+  const [worker, admin] = [1, 2].map((node) => new ScriptedRedisClient(scenario, node, 'host:1'));
+  admin!.ask('ZADD retry 1 a');
+  worker!.connection.read(false);
+  worker!.send([takeDue('retry')]);
+  scenario.until(() => admin!.ask('ZCARD retry')[0] === ':0\r\n');
+  worker!.connection.close(true);
+  scenario.until(() => admin!.ask('ZCARD retry')[0] === ':1\r\n');
+  admin!.ask(['EVAL', FAMILY.call.source, '1', 'retry', 'FLUSHDB']);
+  expect(admin!.ask('AUDIT READ 0 1')[0]).toMatch(/"default".*FLUSHDB/);
+  scenario.finish();
+});
+
+test("an element that returns keeps its key's expiry, and is dropped once that has passed", () => {
+  const { scenario, one, ask, deaf, settle } = startHolding();
+  const after = (fill: string, key: string, pop: RedisCommand, ms: number): number => {
+    ask('FLUSHALL', fill, `PEXPIRE ${key} ${ms}`);
+    const client = deaf(one, pop);
+    scenario.pass(300);
+    client.connection.close(true);
+    settle(200);
+    return Number(ask(`TTL ${key}`));
+  };
+  expect(after('RPUSH q a', 'q', 'BLPOP q 0', 100_400)).toBe(100);
+  expect(after('ZADD retry 1 a', 'retry', takeDue('retry'), 100_400)).toBe(100);
+  expect(after('RPUSH q a', 'q', 'BLPOP q 0', 250)).toBe(-2);
+});
+
+test('a flush removes the held pops of its database only', () => {
+  const { one, ask, deaf, held, settle } = startHolding();
+  ask('RPUSH q a', 'SELECT 1', 'RPUSH q b');
+  const clients = [deaf(one, 'BLPOP q 0'), deaf(one, 'SELECT 1', 'BLPOP q 0')];
+  ask('FLUSHDB');
+  expect(held()).toBe(1);
+  for (const { connection } of clients) connection.close(true);
+  settle(200);
+  expect([ask('LLEN q'), ask('SELECT 1', 'LRANGE q 0 -1')]).toEqual(['0', 'b']);
+});
+
+/** The simulator's clients read what they acknowledge. To a node, one that resets afterwards has not read. */
+function startClosing() {
+  const started = startHolding();
+  const { scenario, one, connect, ask, say, settle } = started;
+  ask('RPUSH q a b c d e');
+  const take = (...before: string[]) => {
+    const client = connect(one);
+    say(client, ...before, 'BLPOP q 0');
+    return client;
+  };
+  const firstAfterReset = ({ connection }: ScriptedRedisClient): string => {
+    connection.close(true);
+    scenario.pass(100);
+    settle(200);
+    return ask('LINDEX q 0');
+  };
+  return { ...started, take, firstAfterReset };
+}
+
+test.each([0, 2 * REDELIVER_MS])(
+  'a reset soon after a FIN returns the element, %d ms after the pop',
+  (ms) => {
+    const { scenario, take, firstAfterReset } = startClosing();
+    const client = take();
+    scenario.pass(ms);
+    client.connection.halfClose();
+    scenario.pass(0.05 * REDELIVER_MS);
+    expect(firstAfterReset(client)).toBe('a');
+  },
+);
+
+test.each([0, 2 * REDELIVER_MS])('a FIN alone returns nothing, %d ms after the pop', (ms) => {
+  const { scenario, take, ask, settle } = startClosing();
+  const client = take();
+  scenario.pass(ms);
+  client.connection.halfClose();
+  scenario.until(() => client.isClosed, { ms: 0.2 * REDELIVER_MS });
+  settle(200);
+  expect(ask('LINDEX q 0')).toBe('b');
+});
+
+test('a reset returns a settled pop from the copy of its node, whenever it comes', () => {
+  const { scenario, take, held, say, firstAfterReset } = startClosing();
+  // Some of these come while the store gives the copy out.
+  for (let ms = 0.3 * REDELIVER_MS; ms < 0.38 * REDELIVER_MS; ms += 4) {
+    const client = take(`CLIENT SETINFO LIB-NAME library-${ms}`);
+    scenario.pass(ms);
+    expect(firstAfterReset(client), `${ms}`).toBe('a');
+  }
+  const [late, speaking] = [take(PYTHON), take(PYTHON)];
+  scenario.pass(50_000);
+  expect(held()).toBe(0);
+  say(speaking, 'PING');
+  expect([firstAfterReset(speaking), firstAfterReset(late)]).toEqual(['c', 'a']);
+  const tooLate = take(PYTHON);
+  scenario.pass(60_000);
+  expect(firstAfterReset(tooLate)).toBe('c');
+});
+
+test('a node that closes an idle connection itself returns nothing from its copy', () => {
+  const { scenario, one, take, ask, say, connect } = startClosing();
+  const client = take();
+  scenario.pass(REDELIVER_MS);
+  say(connect(one), 'CLIENT KILL TYPE normal');
+  scenario.until(() => client.isClosed);
+  scenario.pass(200);
+  expect(ask('LINDEX q 0')).toBe('b');
+});
+
+test('the reset of Jedis returns only what has not reached its machine', () => {
+  const { scenario, one, take, deaf, firstAfterReset } = startClosing();
+  expect(firstAfterReset(take(JEDIS))).toBe('b');
+  const slow = take(JEDIS);
+  scenario.pass(REDELIVER_MS);
+  expect(firstAfterReset(slow)).toBe('c');
+  const cutOff = deaf(one, JEDIS, 'BLPOP q 0');
+  scenario.pass(0.1 * REDELIVER_MS);
+  expect(firstAfterReset(cutOff)).toBe('c');
+});
+
+test('a node learns that the unnamed clients of a host always reset', () => {
+  const popping = startClosing();
+  const firsts = [1, 2, 3, 4].map(() => popping.firstAfterReset(popping.take()));
+  expect(firsts).toEqual(['a', 'a', 'b', 'c']);
+
+  const { one, connect, take, firstAfterReset } = startClosing();
+  const producer = connect(one);
+  producer.send(['RPUSH q f']);
+  expect(shown(producer.read(1)[0]!)).toBe('6');
+  firstAfterReset(producer);
+  expect(firstAfterReset(take())).toBe('b');
+  expect(firstAfterReset(take(PYTHON))).toBe('b');
+});

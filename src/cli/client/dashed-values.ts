@@ -4,10 +4,11 @@
  *
  * 1. If the command needs all the words after its name, they are text.
  * 2. If it takes any number of words, a flag is refused where it could as well be one value: among
- *    the words that the command needs, and as a single word after them.
+ *    the words that the command needs, and as a single word after them, with the exceptions below.
  * 3. After `--`, every word is text.
  */
 import type { Option } from 'commander';
+import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { COMMANDS as ROWS } from '../../core/protocol/resp/table.ts';
 import { nameOf } from './commands/rows.ts';
 import { commandNamed } from './commands/table.ts';
@@ -17,36 +18,40 @@ const OWN_ARITIES: Readonly<Record<string, number>> = { PUT: -3, CAS: -4, APPEND
 const NO_FLAG = /^(?:-|-(?:\d*\.)?\d+(?:e[-+]?\d+)?|[^-].*|)$/s;
 /** Reading either of these as a flag sends nothing elsewhere, and they belong beside the value. */
 const ABOUT_VALUES = ['--files', '--no-files'];
+/** Nor do these, but a write would lose the value that one of them was meant to be. */
+const AFTER_READS = /^--(?:tls$|output=|timeout=)/;
+const AMBIGUOUS =
+  'an argument that begins with a dash could be a flag or a value. Put flags before the command, and -- before a command with such values';
 
 /** Returns the arguments with `--` before the command's words if rule 1 applies, or an error's text. */
 export function withTextValues(args: string[], options: readonly Option[]): string[] | string {
   const takesValue = (arg: string): boolean =>
     options.some(({ short, long, required }) => required && (arg === short || arg === long));
   let at = 0;
-  while (at < args.length && args[at] !== '--' && arityAt(args, at) === null)
+  while (at < args.length && args[at] !== '--' && shapeAt(args, at) === null)
     at += takesValue(args[at]!) ? 2 : 1;
-  const arity = arityAt(args, at);
-  if (arity === null) return args;
+  const shape = shapeAt(args, at);
+  if (shape === null) return args;
   const words = args.slice(at);
-  const needed = Math.abs(arity);
+  const needed = Math.abs(shape.arity);
   if (words.length <= needed) return [...args.slice(0, at), '--', ...words];
-  if (arity > 0) return args;
+  if (shape.arity > 0) return args;
+  const mayFollow = (word: string): boolean =>
+    ABOUT_VALUES.includes(word) || (!shape.writes && AFTER_READS.test(word));
   for (let place = 1; place < words.length && words[place] !== '--'; place++) {
     const word = words[place]!;
     if (NO_FLAG.test(word)) continue;
-    const isFlag = takesValue(word)
-      ? ++place > needed
-      : ABOUT_VALUES.includes(word) && place >= needed;
-    if (!isFlag)
-      return 'an argument that begins with a dash could be a flag or a value. Put flags before the command, and -- before a command with such values';
+    if (place < needed || !(takesValue(word) || mayFollow(word))) return AMBIGUOUS;
+    if (takesValue(word)) place++;
   }
   return args;
 }
 
-/** The arity of the command whose name is at this place, or null if none is. */
-function arityAt(args: readonly string[], at: number): number | null {
-  const name = (commandNamed(args.slice(at, at + 2).join(' ')) ?? commandNamed(args[at] ?? ''))
-    ?.name;
-  if (name === undefined) return null;
-  return OWN_ARITIES[name] ?? ROWS.find((row) => nameOf(row) === name)?.arity ?? -1;
+/** Describes the command whose name is at this place. Null: none is. */
+function shapeAt(args: readonly string[], at: number): { arity: number; writes: boolean } | null {
+  const command = commandNamed(args.slice(at, at + 2).join(' ')) ?? commandNamed(args[at] ?? '');
+  if (command === null) return null;
+  const row = ROWS.find((it) => nameOf(it) === command.name);
+  const arity = OWN_ARITIES[command.name] ?? row?.arity ?? -1;
+  return { arity, writes: row === undefined ? arity < -1 : hasFlag(row, COMMAND.WRITES) };
 }

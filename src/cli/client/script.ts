@@ -14,6 +14,7 @@ import { ScriptLines } from './script-lines.ts';
 import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
+const WRONG_DATABASE = 'the script stops here, because it would go on in another database';
 const CR_IS_DATA = 'CR alone ends no line, so the commands after one were read as data; use LF';
 
 /** Returns the exit status, if a signal has ended a subscription or a wait. */
@@ -43,6 +44,11 @@ export async function runScript(input: Readable, shell: Shell): Promise<number |
     const answered = interpreter.run(parsed, printer.sink);
     await order.push(answered.then((reply) => () => printer.print(parsed, reply)));
     if (isAlone) await order.drained();
+    if (parsed.name === 'SELECT' && parsed.action.kind !== 'select') {
+      await order.drained();
+      printer.note(WRONG_DATABASE);
+      break;
+    }
   }
   await order.drained();
   if (lines.isOpen) {

@@ -263,6 +263,11 @@ describe('the commands', () => {
     expect(seen.sort()).toEqual(keys);
   });
 
+  test('a script stops at an invalid SELECT, and flushes no other database', async () => {
+    const { exit } = await run('PUT k v\nSELECT 16\nFLUSHDB\n');
+    expect([exit === 0, await client.count()]).toEqual([false, 1]);
+  });
+
   const large = `PUT large ${'x'.repeat(8 * 2 ** 20)}\n`;
 
   test.each([

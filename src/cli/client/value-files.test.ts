@@ -58,6 +58,8 @@ test.each([
   ['kv SET k -5 EX 600 --db 0 -o json', '-5', 0, /^$/],
   ['kv SET k --files @photo', 'old', 2, /could be a flag or a value/],
   ['kv MSET k v other --db=1', 'old', 2, /could be a flag or a value/],
+  ['kv MGET k --nodes=127.0.0.1:1', 'old', 2, /could be a flag or a value/],
+  ['kv PING --output=json', 'old', 0, /^$/],
   ['kv -- MSET other v k --db=1', '--db=1', 0, /^$/],
   ['kv SET k -- -x', '-x', 0, /^$/],
 ])('%s', async (line, value, exit, complaints) => {

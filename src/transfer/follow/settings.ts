@@ -44,6 +44,11 @@ const isWider = <Item>(
   source!.length > 0 &&
   (target!.length === 0 || target!.some((inner) => !source!.some((outer) => covers(outer, inner))));
 
+/** Without a scope, eviction spares job queues. The prefix `*` spares nothing. */
+const exposesQueues = (source: AllValues, target: AllValues): boolean =>
+  source.maxmemoryPrefixes.length + source.maxmemoryDatabases.length === 0 &&
+  target.maxmemoryPrefixes.includes('*');
+
 /** A limit of 0 keeps everything. */
 const keepsLess = ([source, target]: readonly number[]): boolean =>
   target! > 0 && (source === 0 || target! < source!);
@@ -66,10 +71,11 @@ const PROTECTS_LESS: Record<CheckedKey, (source: AllValues, target: AllValues) =
   maxmemoryPolicy: (source, target) => reachOf(target) > reachOf(source),
   maxmemoryPrefixes: (...sides) =>
     bothEvict(...sides) &&
-    isWider(
-      sides.map((it) => it.maxmemoryPrefixes.map((prefix) => prefix.replace(/\*$/, ''))),
-      (outer, inner) => inner.startsWith(outer),
-    ),
+    (exposesQueues(...sides) ||
+      isWider(
+        sides.map((it) => it.maxmemoryPrefixes.map((prefix) => prefix.replace(/\*$/, ''))),
+        (outer, inner) => inner.startsWith(outer),
+      )),
   maxmemoryDatabases: (...sides) =>
     bothEvict(...sides) &&
     isWider(

@@ -7,10 +7,15 @@
 import type { Listing } from '../core/etcd/file/listing.ts';
 import type { FilePart } from '../core/etcd/file/writer.ts';
 
-/** Who saves the file, for the audit trail. */
+/** Who saves the file. */
 export interface FileCaller {
   readonly user: { readonly name: string };
   readonly address: string;
+  /**
+   * If the cluster needs a login, the file gets this user. Its password is null if it has logged in by a
+   * certificate.
+   */
+  readonly login: { readonly name: string; readonly password: string | null } | null;
 }
 
 export interface EtcdFilesPort {

@@ -8,23 +8,27 @@
  * 2. A token ends after 12 hours, and when its user or its password goes. Clients then log in again.
  * 3. A cluster without users ignores tokens, as etcd does. So does one after `auth disable`.
  * 4. Before a login the node catches up with its leader, so a user who was just added can log in anywhere.
+ * 5. A snapshot file needs its saver's password, because etcd cannot check our hashes. So the node keeps
+ *    the passwords of the last few logins that may save one, in memory only.
  */
-import { encodeUtf8 } from '../../base/text.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
-import { latin1 } from '../../core/commands/arguments.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import { answer } from './replies.ts';
+import { maySaveSnapshots } from './rights.ts';
 import { type Caller, type EtcdNode, storeOf } from './state.ts';
 import { TOKEN_LIFETIME_MS } from './token-keys.ts';
 import type { EtcdView } from './view.ts';
 
 const TOKENS_MAX = 16_384;
 const CHECKS_MAX = 4096;
+const SAVERS_MAX = 64;
 /** A password job names a connection. Ours count down from here, where no connection is. */
 const FIRST_CHECK = -(2 ** 48);
 const TOKEN = /^(([^:]{1,128}):(\d{1,16}):(\d{1,16}):([0-9a-f]{16})):(.{0,512})$/;
@@ -44,6 +48,8 @@ export class Logins {
   /** The tokens whose signature was right, the oldest first. */
   readonly #tokens = new Map<string, Token>();
   readonly #checks = new Map<number, (answer: PasswordAnswer) => void>();
+  /** Rule 5: the passwords by their user's name and their hash, the oldest first. */
+  readonly #savers = new Map<string, string>();
   #next = FIRST_CHECK;
 
   /** Takes the host's verdict on a password. Returns false if this object did not ask for the check. */
@@ -69,6 +75,18 @@ export class Logins {
     if (user !== null && (user.isOpen || user.passwords.includes(token!.hash))) return user;
     accessControl.report(call.login, 'login-missing', call.method.name);
     return ETCD_ERROR.INVALID_AUTH_TOKEN;
+  }
+
+  /** The password with which the caller got its token, or null if this node does not know it (rule 5). */
+  passwordOf({ call, user }: Caller): string | null {
+    return this.#savers.get(`${user.name}:${this.#tokens.get(call.token)?.hash ?? ''}`) ?? null;
+  }
+
+  #keepPassword(user: User, hash: string, { text }: Secret): void {
+    if (!maySaveSnapshots(user)) return;
+    this.#savers.delete(`${user.name}:${hash}`);
+    this.#savers.set(`${user.name}:${hash}`, decodeUtf8(latin1Bytes(text)));
+    if (this.#savers.size > SAVERS_MAX) this.#savers.delete(this.#savers.keys().next().value!);
   }
 
   /** Parses the call's token and verifies its signature (rule 1). Returns null if the token is not valid. */
@@ -114,6 +132,7 @@ export class Logins {
     const checked = (verdict: PasswordAnswer): void => {
       if (verdict === null) answer(node, call, ETCD_ERROR.TOO_MANY_REQUESTS);
       else if (user !== null && verdict.length > 0) {
+        this.#keepPassword(user, verdict[0]!, secret);
         const parts = [
           encodeMessage('AuthenticateResponse', {
             token: newToken(node, user, verdict[0]!),

@@ -10,6 +10,9 @@ export const isAdmin = ({ rights }: User): boolean => rights.has(RIGHT.ADMIN);
 /** Whether the user may make the calls that etcd keeps for the role `root`. */
 export const isRoot = (user: User): boolean => isAdmin(user) || user.etcdRoles.includes(ROOT);
 
+export const maySaveSnapshots = (user: User): boolean =>
+  isRoot(user) || user.rights.has(RIGHT.BACKUP);
+
 /** The length of the longest prefix that all keys of the range have. */
 export function sharedBytes(range: KeyRange): number {
   const { key, end } = range;

@@ -9,19 +9,21 @@
  * 3. Few saves run at once. A new one takes the place of one whose client has long stopped reading.
  * 4. A save waits for the leader, like a linearizable read. A node that is cut off may be behind, and one
  *    that has restarted has applied only its own snapshot. The file has no field that could say so.
+ * 5. Unless everybody may read all keys, the file has logins turned on, and the saver as its only user.
+ *    If this node does not know the saver's password, it refuses the token, and the client logs in again.
  */
-import { RIGHT } from '../../core/access/categories.ts';
+import { ACCESS } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import type { FilePart } from '../../core/etcd/file/writer.ts';
 import { type Call, OK, unimplemented } from '../../core/protocol/grpc/call.ts';
 import { FrozenKeys } from '../../core/store/etcd/frozen.ts';
 import type { Steps } from '../../core/store/etcd/walk.ts';
-import type { EtcdFileEvent, EtcdFilesPort } from '../../ports/etcd-files.ts';
+import type { EtcdFileEvent, EtcdFilesPort, FileCaller } from '../../ports/etcd-files.ts';
 import { refuseAtLimit } from './limits.ts';
 import { deny } from './logins.ts';
 import { endStream, openStream, send } from './replies.ts';
-import { isRoot } from './rights.ts';
+import { maySaveSnapshots } from './rights.ts';
 import { type Caller, type Done, type EtcdNode, type Stream, spaceOf } from './state.ts';
 
 export const SAVES_MAX = 3;
@@ -45,6 +47,17 @@ const notWritten = (cause: string): EtcdError => ({
   text: `apex-kv: this node cannot write the snapshot (${cause}); try another node`,
 });
 
+/** Rule 5. Returns null if the file needs no login. */
+function loginOf({ connections, etcd }: EtcdNode, caller: Caller): FileCaller['login'] {
+  const { users } = connections.logins;
+  const stranger = users.forEtcd(users.anonymous);
+  const readsAll = stranger?.etcdKeys.some(
+    ({ name, isPrefix, access }) => isPrefix && name === '' && (access & ACCESS.READ) !== 0,
+  );
+  if (readsAll || (stranger !== null && maySaveSnapshots(stranger))) return null;
+  return { name: caller.user.name, password: etcd.logins.passwordOf(caller) };
+}
+
 export class Snapshots {
   /** The running saves, by the numbers of their files. */
   readonly saves = new Map<number, Save>();
@@ -53,14 +66,17 @@ export class Snapshots {
   start(node: EtcdNode, caller: Caller): void {
     const { call, user } = caller;
     const { replies } = node.etcd;
-    if (!isRoot(user) && !user.rights.has(RIGHT.BACKUP)) replies.fail(call, deny(node, caller));
+    const login = loginOf(node, caller);
+    if (!maySaveSnapshots(user)) replies.fail(call, deny(node, caller));
+    else if (login?.password === null && call.token !== '')
+      replies.fail(call, ETCD_ERROR.INVALID_AUTH_TOKEN);
     else if (node.ports.etcdFiles === undefined)
       replies.fail(call, unimplemented(call.method.path));
     else if (!this.#makeRoom(node)) replies.fail(call, refuseAtLimit(node, call, 'etcd-snapshots'));
     else {
       const save = new Save(node, caller, ++this.#lastFile, node.ports.etcdFiles);
       this.saves.set(this.#lastFile, save);
-      save.start();
+      save.start(login);
     }
   }
 
@@ -101,7 +117,7 @@ class Save implements Stream {
   }
 
   /** Rule 4. */
-  start(): void {
+  start(login: FileCaller['login']): void {
     const node = this.#node;
     const address = node.connections.find(this.call.connection)?.address ?? '';
     openStream(node, this);
@@ -110,7 +126,7 @@ class Save implements Stream {
       if (error !== null) return this.end(isUnconfirmed ? UNCONFIRMED : error);
       this.#read(this.#keys.list(), (listing) => {
         this.#revision = listing.revision;
-        this.#port.begin(this.#file, listing, { user: this.user, address });
+        this.#port.begin(this.#file, listing, { user: this.user, address, login });
       });
     });
   }

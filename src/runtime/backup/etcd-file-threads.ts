@@ -38,7 +38,7 @@ export class EtcdFileThreads implements EtcdFilesPort {
   async #run(file: number, listing: Listing, caller: FileCaller): Promise<void> {
     const chunks = [...listing.versions.chunks, ...listing.leases.chunks];
     const worker = new Worker(new URL('./etcd-file-worker.ts', import.meta.url), {
-      workerData: listing,
+      workerData: { listing, login: caller.login },
       transferList: chunks.map(({ buffer }) => buffer),
     });
     this.#workers.set(file, worker);

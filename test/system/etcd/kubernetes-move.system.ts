@@ -234,7 +234,11 @@ async function moveBack({ site, server, controllers }: Plane): Promise<void> {
   await etcdctl(source, 'snapshot', 'save', file);
   await site.cluster.close();
   await succeed([tool, 'snapshot', 'restore', file, ...etcd.identityOf(0)]);
-  await etcd.start();
+  // The file's only user is the one that saved it, and a certificate with that name logs in.
+  const saver = { urls: etcd.urls, files: await etcd.authority.named('backup') };
+  await etcd.start(undefined, saver.files);
+  await etcdctl(saver, 'user', 'add', 'root', '--no-password');
+  await etcdctl(saver, 'user', 'grant-role', 'root', 'root');
   await Promise.all([
     server.start(etcd.urls, etcd.files, ...EVENT_FLAGS),
     demandEvent(etcd, 'moved-back'),

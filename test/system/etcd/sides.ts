@@ -93,7 +93,8 @@ export class RealEtcd implements Side {
     ];
   }
 
-  async start(members = [...this.ports.keys()]): Promise<void> {
+  /** Returns once `files` can read at each of these members. */
+  async start(members = [...this.ports.keys()], files = this.files): Promise<void> {
     const { cert, key, ca } = this.#plan.server;
     const urls = this.urls.split(',');
     for (const member of members) {
@@ -105,7 +106,7 @@ export class RealEtcd implements Side {
       ]);
     }
     for (const member of members)
-      await eventually(() => etcdctl({ urls: urls[member]!, files: this.files }, 'get', 'a'));
+      await eventually(() => etcdctl({ urls: urls[member]!, files }, 'get', 'a'));
   }
 
   async kill(members = [...this.ports.keys()]): Promise<void> {

@@ -39,6 +39,11 @@ export const TOMBSTONE = 0x74;
 
 /** The keys in the bucket `meta` that hold the compacted revision. */
 export const COMPACTION_KEYS = ['finishedCompactRev', 'scheduledCompactRev'];
+/** The key in the bucket `auth` whose value is the byte 1 if clients must log in. */
+export const AUTH_ENABLED_KEY = 'authEnabled';
+export const AUTH_REVISION_KEY = 'authRevision';
+/** The numbers of the protobuf fields of a user. A role has its name in the same field. */
+export const AUTH_FIELD = { NAME: 1, PASSWORD: 2, ROLES: 3 } as const;
 /** The numbers of the protobuf fields of a value in the bucket `lease`. */
 export const LEASE_FIELD = { ID: 1, TTL: 2, REMAINING_TTL: 3 } as const;
 

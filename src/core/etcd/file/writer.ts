@@ -5,25 +5,37 @@
  *    the next one needs, so the writer never holds more values than those of one part.
  * 2. The file names no storage version and no cluster version, so every etcd from 3.4 on opens it.
  * 3. Its last version has the listing's revision, because etcd's tools take the revision from there.
+ * 4. The file of a secured cluster has logins turned on, and one user with the role `root`.
  */
 import { putU32BE, putU64BE } from '../../../base/bytes.ts';
+import { ROOT } from '../../access/etcd-rules.ts';
+import { latin1Bytes } from '../../commands/arguments.ts';
 import { ProtoWriter } from '../protobuf.ts';
 import { BoltLayout, type Entries, entriesOf, PAGE_BYTES, type TreeNode } from './bolt-layout.ts';
-import { COMPACTION_KEYS, LEASE_FIELD, REVISION, SEPARATOR, TOMBSTONE, wordsOf } from './format.ts';
+import {
+  AUTH_ENABLED_KEY,
+  AUTH_FIELD,
+  AUTH_REVISION_KEY,
+  COMPACTION_KEYS,
+  LEASE_FIELD,
+  REVISION,
+  SEPARATOR,
+  TOMBSTONE,
+  wordsOf,
+} from './format.ts';
 import { cellOf, LEASE_ROW, type Listing, type Rows, sortedBy, VERSION_ROW } from './listing.ts';
 
 const PART_PAGES = 256;
 const FIRST_REVISION = 1;
 /** etcd's restore expects some of these buckets to exist. */
-const EMPTY_BUCKETS = [
-  'alarm',
-  'auth',
-  'authRoles',
-  'authUsers',
-  'cluster',
-  'members',
-  'members_removed',
-];
+const EMPTY_BUCKETS = ['alarm', 'cluster', 'members', 'members_removed'];
+
+/** The user of rule 4. */
+export interface FileUser {
+  readonly name: string;
+  /** The password's bcrypt hash. It is empty for a user who logs in by a certificate. */
+  readonly hash: string;
+}
 
 /** A running SHA-256. */
 export interface Digest {
@@ -42,12 +54,17 @@ export interface FilePart {
 /** Pass the KeyValues that a part has wanted to the next step, back to back. */
 export type FileWriter = Generator<FilePart, FilePart, Uint8Array>;
 
-export function* writeEtcdFile(listing: Listing, digest: Digest): FileWriter {
+export function* writeEtcdFile(
+  listing: Listing,
+  digest: Digest,
+  user: FileUser | null = null,
+): FileWriter {
   const { revision } = listing;
   const versions = new VersionEntries(listing);
   const marks = revision > FIRST_REVISION ? COMPACTION_KEYS : [];
   const layout = new BoltLayout({
     ...Object.fromEntries(EMPTY_BUCKETS.map((name) => [name, entriesOf([])])),
+    ...authBuckets(user),
     key: versions,
     lease: leaseEntries(listing.leases),
     meta: entriesOf(marks.map((name) => [name, versionName(revision, 0, false)])),
@@ -64,6 +81,28 @@ export function* writeEtcdFile(listing: Listing, digest: Digest): FileWriter {
   }
   yield { bytes, remainingBytes: 0, wanted: [] };
   return { bytes: new Uint8Array(digest.digest()), remainingBytes: 0, wanted: null };
+}
+
+/** Rule 4. */
+function authBuckets(user: FileUser | null): Record<string, Entries> {
+  const none = entriesOf([]);
+  if (user === null) return { auth: none, authRoles: none, authUsers: none };
+  const writer = new ProtoWriter();
+  writer.span(AUTH_FIELD.NAME, latin1Bytes(ROOT));
+  const role = writer.copy();
+  writer.clear().span(AUTH_FIELD.NAME, latin1Bytes(user.name));
+  writer.span(AUTH_FIELD.PASSWORD, latin1Bytes(user.hash));
+  writer.span(AUTH_FIELD.ROLES, latin1Bytes(ROOT));
+  const revision = new Uint8Array(8);
+  putU64BE(revision, 0, FIRST_REVISION);
+  return {
+    auth: entriesOf([
+      [AUTH_ENABLED_KEY, Uint8Array.of(1)],
+      [AUTH_REVISION_KEY, revision],
+    ]),
+    authRoles: entriesOf([[ROOT, role]]),
+    authUsers: entriesOf([[user.name, writer.copy()]]),
+  };
 }
 
 function* inParts(nodes: readonly TreeNode[]): Generator<TreeNode[]> {

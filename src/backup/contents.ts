@@ -1,6 +1,7 @@
 /** What a replica holds: its keys, its scripts and its catalog. All bytes are views of the store. */
 
 import { getU64BE } from '../base/bytes.ts';
+import { linesInForce } from '../core/access/in-force.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
 import { REVOKED_RECORD, type Revocation, readRevocations } from '../core/access/revoked-keys.ts';
 import { SINCE } from '../core/capabilities.ts';
@@ -228,6 +229,10 @@ export function usersOf(state: StoreState, name = USERS_RECORD): string[] {
   const record = readCatalog(state, name);
   return record === null ? [] : latin1(record.value).split('\n');
 }
+
+/** The users as the cluster's nodes enforce them. These lines mean the same at every feature level. */
+export const usersInForce = (state: StoreState): readonly string[] =>
+  linesInForce(usersOf(state), state.settings!.featureLevel);
 
 export function revocationsOf(state: StoreState): Revocation[] {
   const record = readCatalog(state, REVOKED_RECORD);

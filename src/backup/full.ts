@@ -58,7 +58,8 @@ export interface Written {
   readonly standby: string | null;
 }
 
-export interface FullJob extends Pick<FullManifest, 'cluster' | 'origin' | 'incomplete'> {
+export interface FullJob
+  extends Pick<FullManifest, 'cluster' | 'origin' | 'incomplete' | 'hasOldUsers'> {
   readonly place: Place;
   readonly name: string;
   readonly groups: number;
@@ -73,10 +74,10 @@ export async function writeFull(
   job: FullJob,
   snapshotOf: (group: number) => Promise<GroupSnapshot>,
 ): Promise<Written> {
-  const { place, name, cluster, origin, incomplete } = job;
+  const { place, name, cluster, origin, incomplete, hasOldUsers } = job;
   const writer = new FileWriter();
   const groups: FullManifest['groups'][number][] = [];
-  const manifest = { kind: 'full' as const, cluster, origin, incomplete, groups };
+  const manifest = { kind: 'full' as const, cluster, origin, incomplete, hasOldUsers, groups };
   let standby: string | null = null;
   async function* chunks() {
     yield writer.header;

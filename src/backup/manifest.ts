@@ -81,6 +81,8 @@ export interface FullManifest extends Common {
   readonly origin: 'create' | 'follow' | 'recover';
   /** Why it holds less than what was acknowledged. Missing: the writer knew of no reason. */
   readonly incomplete?: string | undefined;
+  /** `recover` has left out entries that changed, or may have changed, users or revocations. */
+  readonly hasOldUsers?: true | undefined;
   readonly groups: readonly (GroupState & Section)[];
 }
 

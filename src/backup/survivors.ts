@@ -1,5 +1,7 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
 
+import { entryIndex } from '../core/entry.ts';
+import { requestsOf } from '../core/entry-summary.ts';
 import { type Incompleteness, incompletenessOf } from '../core/store/completeness.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';
 import { listText } from '../runtime/groups/texts.ts';
@@ -15,7 +17,7 @@ import {
   type Selection,
   type Survivor,
 } from './directory.ts';
-import { AFTER_STOP, refusal } from './entries/omissions.ts';
+import { AFTER_STOP, changesAccess, refusal } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { type FullJob, type Written, writeFull } from './full.ts';
 import { causeText, demandComplete } from './incomplete.ts';
@@ -24,6 +26,8 @@ import type { Replica } from './replica.ts';
 const WHILE_RUNNING =
   'A running node may take writes that this backup lacks. Stop it and run this again, ' +
   'or use `kv backup create` if the cluster has a quorum';
+const OLD_USERS =
+  'note: changes of users or revocations are left out, so a restore of this backup needs --keep-users or --old-users';
 const OLDER = 'name only directories with an older snapshot';
 
 export interface Recovery {
@@ -68,6 +72,7 @@ export async function recover(
   };
   let replica: Replica | null = await survey(0);
   const { clusterId: cluster, groupCount: groups } = replica.state.settings!;
+  const hasOldUsers = losesAccess(sources, replica) || undefined;
   demandAll(directories, groups);
   selection.omissions?.demandWithin(
     Array.from({ length: groups }, (_, group) => survivorsOf(sources, group)[0]!.lastIndex),
@@ -80,6 +85,7 @@ export async function recover(
     throw new BackupError('BAD_FLAG', '--at is too early: the cluster had taken no write by then');
   }
   if (selection.time !== null) progress.say(AFTER_STOP);
+  if (hasOldUsers) progress.say(OLD_USERS);
   if (unsureGroups.length > 0) {
     const cause = `most voters of ${listText('group', unsureGroups)} have no intact log here`;
     progress.say(
@@ -100,13 +106,22 @@ export async function recover(
     throw new BackupError('SOURCE_INCOMPLETE', `${incomplete}. ${advice}`);
   }
   const written: Written = await writeFull(
-    { ...to, cluster, groups, origin: 'recover', incomplete, allowsIncomplete },
+    { ...to, cluster, groups, origin: 'recover', incomplete, allowsIncomplete, hasOldUsers },
     async (group) => {
       const own = replica ?? (await bestOf(sources, group, QUIET));
       return { pieces: own.snapshot(), time: own.state.logTime };
     },
   );
   return { ...to, ...written };
+}
+
+/** Whether the selection has left out a change of users or revocations. `state` is that of group 0. */
+function losesAccess(sources: Sources, { state }: Replica): boolean {
+  const { entries } = survivorsOf(sources, 0).find((it) => !sources.passedOver.has(it))!;
+  const isLost = (entry: Uint8Array): boolean =>
+    entryIndex(entry) > state.appliedIndex &&
+    [...requestsOf(entry)].some((it) => changesAccess(entry, it));
+  return sources.selection.omissions?.hasSkippedAccess === true || entries.some(isLost);
 }
 
 const clockOf = ({ state }: Replica): number => state.logTime - state.clockOffset;

@@ -35,6 +35,8 @@ import { masterBySentinel } from '../transfer/redis/sentinel.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
+import { CopyGuard } from '../transfer/safety/open-copy.ts';
+import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
 import {
   type Declaration,
   declareAll,
@@ -54,7 +56,7 @@ import {
   stepOf,
   type TargetFlags,
 } from './import/live.ts';
-import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
+import { addTlsFlags, handshakesOf, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, timeoutOption, valueParser } from './options/arguments.ts';
 import { ACCESS_HEADING } from './options/given-target.ts';
@@ -145,16 +147,30 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   const step = stepOf(flags, text);
   const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH, sentinelPassword };
   const to = flags.nodes ?? flags.to;
+  const [handshakes, allowsOpenCopy] = [handshakesOf(flags, tls), flags.allowOpenCopy === true];
   if (step !== null) {
     const { isTargetNamed, force, skipModuleData: skipsModuleData = false } = flags;
     return await runStep(
       step,
-      { redis: { ...redis, skipsModuleData }, to, access, isTargetNamed, isForced: force === true },
+      {
+        redis: { ...redis, skipsModuleData },
+        to,
+        access,
+        isTargetNamed,
+        isForced: force === true,
+        allowsOpenCopy,
+        handshakes,
+      },
       progress,
     );
   }
   const address = (await masterBySentinel(redis)) ?? url.address;
   const source = new Source({ ...url, address }, tls, flags.timeout);
+  const guard = new CopyGuard(
+    { nodes: to, access, timeoutMs: flags.timeout },
+    allowsOpenCopy,
+    progress,
+  );
   let target: Target | null = null;
   let copy: RedisImport | null = null;
   try {
@@ -168,6 +184,8 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
         Fence.openFor('redis', to, flags.timeout, access),
       );
     }
+    const visited = { name: source.name, address, timeoutMs: flags.timeout };
+    await watchOf(guard, () => visitRedis(visited, handshakes)).admit();
     copy = new RedisImport(source, target, progress);
     await copy.run(survey, wish, flags.match);
     const skipped = copy.skipped + copy.undeclared;
@@ -178,6 +196,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     throw error;
   } finally {
     source.close();
+    guard.close();
     await target?.close();
   }
 }

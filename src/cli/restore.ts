@@ -15,6 +15,7 @@ import { DIVERGED_TEXT } from '../backup/joining.ts';
 import { shortId } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { EtcdTarget } from '../backup/restore/etcd-target.ts';
+import { RestoreLogin } from '../backup/restore/login.ts';
 import { type MatchReport, type Move, restoreMatching } from '../backup/restore/match.ts';
 import { Target } from '../backup/restore/target.ts';
 import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
@@ -32,6 +33,7 @@ import { countText, leasedText, type Progress, sizeText } from '../terminal/prog
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
+import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../transfer/safety/open-copy.ts';
 import { WrittenKeys } from '../transfer/safety/written-keys.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
@@ -68,6 +70,8 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly allowJobLoss?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
+  readonly oldUsers?: true;
+  readonly allowOpenCopy?: true;
   readonly keepEtcdLeases?: true;
   readonly skipRefusedIndexes?: true;
   readonly trustClock?: true;
@@ -149,6 +153,13 @@ export function register(program: Command): void {
     )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
+    .addOption(
+      new Option(
+        '--old-users',
+        'restore the users and passwords of that moment, and not the latest',
+      ).conflicts(['keepUsers', 'match', 'prefix']),
+    )
+    .option(OPEN_COPY_FLAG, OPEN_COPY_HELP)
     .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
     .addOption(
       new Option(
@@ -231,14 +242,19 @@ async function restore(
   const access = await accessOf(flags);
   const { timeout: timeoutMs, match } = flags;
   const routes = await routesOf(flags.nodes, access);
-  const client = new ApexClient(routes.addresses, { ...clientOptionsOf(routes.access), timeoutMs });
+  const reached = { nodes: flags.nodes, access, timeoutMs };
+  const login = new RestoreLogin(reached, flags.allowOpenCopy === true, progress);
+  const newClient = () => {
+    const options = clientOptionsOf({ ...routes.access, login: login.access.login });
+    return new ApexClient(routes.addresses, { ...options, timeoutMs });
+  };
+  const target = new Target(newClient());
   const [written, connection] = [
     new WrittenKeys(),
     new ClusterConnection(flags.nodes, timeoutMs, access),
   ];
   const etcdTarget = new EtcdTarget(routes.addresses, routes.access, timeoutMs);
   try {
-    const target = new Target(client);
     const omissions = omissionsOf(flags, progress);
     const complete = await planOf(archives, flags, target, progress);
     const plan = await decryptablePlan(
@@ -253,17 +269,22 @@ async function restore(
       ? `before revision ${revisionsText(before)}`
       : `as of ${timeText(plan.time)}`;
     progress.say(`reading cluster ${plan.archive.id} ${when}`);
+    if (match !== undefined || flags.keepUsers) await login.demandClosed(job);
     if (match === undefined) {
+      const secure = async (users: readonly string[]): Promise<void> => {
+        if (await login.secure(users)) await target.replaceClient(newClient());
+      };
       const changeSettings = (change: SettingsChange) =>
-        configure(http(), access, change, timeoutMs);
+        configure(http(), login.access, change, timeoutMs);
       const choices = {
         trustsClock: flags.trustClock === true,
         keepsUsers: flags.keepUsers === true,
+        takesOldUsers: flags.oldUsers === true,
         keepsEtcdLeases: flags.keepEtcdLeases === true,
         skipsRefusedIndexes: flags.skipRefusedIndexes === true,
       };
       reportWhole(
-        await restoreWhole({ ...job, ...choices, changeSettings }),
+        await restoreWhole({ ...job, ...choices, changeSettings, secure }),
         job.isDryRun,
         progress,
       );
@@ -302,7 +323,8 @@ async function restore(
   } finally {
     connection.close();
     etcdTarget.close();
-    await Promise.all([client.close(), written.close()]);
+    await Promise.all([target.close(), written.close()]);
+    await login.close();
   }
 }
 

@@ -1,4 +1,5 @@
 import { homedir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
 
 /** A user with neither HOME nor a passwd entry gets the root folder, as from a container runtime. */
 export function homeFolder(): string {
@@ -7,4 +8,11 @@ export function homeFolder(): string {
   } catch {
     return '/';
   }
+}
+
+/** The folder for what `kv` keeps between its runs. XDG says to ignore a relative path. */
+export function stateFolder(environment: NodeJS.ProcessEnv = process.env): string {
+  const { XDG_STATE_HOME = '' } = environment;
+  const base = isAbsolute(XDG_STATE_HOME) ? XDG_STATE_HOME : join(homeFolder(), '.local', 'state');
+  return join(base, 'apex-kv');
 }

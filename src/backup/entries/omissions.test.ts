@@ -132,16 +132,34 @@ test('restore leaves out an entry that a later snapshot of the archive has', asy
   expect(lone).toEqual({ status: 2, text: expect.stringContaining('already has its effects') });
 });
 
-test('a stop in group 0 warns that it loses the later revocations', async () => {
+test('a recovered file that lacks a later revocation is restored only by choice', async () => {
   const node = await LoneNode.boot();
   const [early, late] = ['a'.repeat(64), 'b'.repeat(64)];
   await node.run(`CERTIFICATE REVOKE ${early} early`, 'RPUSH list a');
   await node.run(`CERTIFICATE REVOKE ${late} late`);
   await stop(node);
   const { entry } = await find(node, 'RPUSH');
-  const { text, target } = await recovered(node, '--before-entry', entry);
+  const file = join(node.directory, 'recovered.apexkv');
+  const { text } = await kv('recover', node.path, '--to', file, '--before-entry', entry);
+  expect(text).toMatch(/changes of users or revocations are left out/);
+  await expect(restored(file)).rejects.toThrow(/RESTORE_OLD_USERS/);
+  const target = await restored(file, '--old-users');
   expect(await target.run('CERTIFICATE REVOKED')).toEqual([[early, 'early']]);
-  expect(text).toMatch(/warning: .*revocations of certificates/);
+});
+
+test('a restore that leaves entries out brings back no removed user', async () => {
+  const node = await LoneNode.boot();
+  const folder = join(node.directory, 'archive');
+  const following = await node.follow((await locate(folder, {})).place);
+  await node.run('ACL SETUSER ann on nopass', 'RPUSH list a', 'ACL DELUSER ann');
+  const [push, removal] = [await find(node, 'RPUSH'), await find(node, 'ACL DELUSER')];
+  await following.stop();
+  const stopped = await restored(folder, '--before-entry', push.entry);
+  expect([await stopped.run(LIST), await stopped.run('ACL USERS')]).toEqual([[], ['default']]);
+  for (const flag of ['--skip-entry', '--before-entry'])
+    await expect(restored(folder, flag, removal.entry)).rejects.toThrow(/RESTORE_OLD_USERS/);
+  const chosen = await restored(folder, '--skip-entry', removal.entry, '--old-users');
+  expect(await chosen.run('ACL USERS')).toEqual(['ann', 'default']);
 });
 
 test('recover refuses a choice that it cannot honour', async () => {

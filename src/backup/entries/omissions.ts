@@ -12,11 +12,17 @@
  *    REPLAY_FAILED advises a stop at an entry that fails although it is skipped.
  */
 import { COMMAND_FLAG, rewritten } from '../../core/command.ts';
+import { STORE_COMMANDS } from '../../core/commands/table.ts';
 import { ENTRY_HEADER_BYTES, encodeEntry, readEntryHeader } from '../../core/entry.ts';
-import { describeEntry, type EntryRequest, requestsOf } from '../../core/entry-summary.ts';
+import {
+  commandsOf,
+  describeEntry,
+  type EntryRequest,
+  requestsOf,
+} from '../../core/entry-summary.ts';
 import { encodeChanges } from '../../core/settings.ts';
 import { OPERATION, type Settings } from '../../core/types.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText, Progress } from '../../terminal/progress.ts';
 import { BackupError } from '../failure.ts';
 import { listRequest, requestText } from './listing.ts';
 import { type EntryName, entryNameText } from './names.ts';
@@ -32,10 +38,11 @@ const AFTER_ETCD_SKIP =
   "warning: etcd's later revisions may be lower than they were, and a Txn that compares one then " +
   'takes its other branch. If a node had applied this entry, prefer --before-entry';
 export const AFTER_STOP =
-  'warning: all later writes of a stopped group are left out, even if they were acknowledged. In ' +
-  'group 0 that includes changes of users and passwords, and revocations of certificates';
+  'warning: all later writes of a stopped group are left out, even if they were acknowledged';
 
 export class Omissions {
+  /** Whether a request that was left out so far changes users or revocations. */
+  hasSkippedAccess = false;
   readonly #skips: readonly EntryName[];
   readonly #stops: readonly EntryName[];
   readonly #progress: Progress;
@@ -60,6 +67,16 @@ export class Omissions {
   firstIn(group: number): number {
     const own = [...this.#skips, ...this.#stops].filter((it) => it.group === group);
     return Math.min(...own.map(({ index }) => index));
+  }
+
+  stopsIn(group: number): boolean {
+    return this.#stops.some((it) => it.group === group);
+  }
+
+  /** For a replay to the log's end, which skips the entries at which this one stops. It says nothing. */
+  withoutStops(): Omissions {
+    const skips = [...this.#skips, ...this.#stops];
+    return new Omissions({ skips, stops: [] }, new Progress({ write() {} }));
   }
 
   /** `lastIndexes` has the end of each group's log. */
@@ -99,6 +116,7 @@ export class Omissions {
       this.#say(`leaving out ${group}:${index}:${listed.request}: ${requestText(listed)}`);
     }
     this.#say(AFTER_SKIP);
+    this.hasSkippedAccess ||= skipped.some((request) => changesAccess(entry, request));
     if (skipped.some(({ operation }) => operation === ETCD)) this.#say(AFTER_ETCD_SKIP);
     return skipped;
   }
@@ -111,6 +129,18 @@ export class Omissions {
 
 /** Whether `--skip-entry` without a request's number leaves this request out (rule 4). */
 export const isWrite = ({ operation }: EntryRequest): boolean => !KEPT.includes(operation);
+
+const ACCESS_COMMANDS = new Set(
+  STORE_COMMANDS.filter(({ record }) => record === 'users' || record === 'revoked').map(
+    ({ name }) => name,
+  ),
+);
+
+/** Whether the request may change users or revocations. It is not run to find that out. */
+export const changesAccess = (entry: Uint8Array, request: EntryRequest): boolean =>
+  [...commandsOf(entry, request, 0)].some(({ name }) =>
+    ACCESS_COMMANDS.has(name.toLowerCase().replace(' ', '|')),
+  );
 
 const isNamed = (request: EntryRequest, name: EntryName): boolean =>
   name.request === null ? isWrite(request) : name.request === request.ordinal + 1;

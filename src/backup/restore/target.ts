@@ -51,10 +51,20 @@ export function ringIn({ groups, named = '{}' }: GroupStatus): Ring {
 }
 
 export class Target {
-  readonly #client: ApexClient;
+  #client: ApexClient;
 
   constructor(client: ApexClient) {
     this.#client = client;
+  }
+
+  /** Goes on with another client, and closes the earlier one. */
+  async replaceClient(client: ApexClient): Promise<void> {
+    await this.#client.close();
+    this.#client = client;
+  }
+
+  close(): Promise<void> {
+    return this.#client.close();
   }
 
   async status(group: number): Promise<GroupStatus> {

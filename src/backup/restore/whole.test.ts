@@ -218,35 +218,6 @@ test("a restore counts collections by the target's feature level", async () => {
   expect(await newer.restore(plan)).toMatchObject({ keys: 1 });
 });
 
-test('a restore to an earlier moment names the users that return or change', async () => {
-  const [[source, target], place] = [await boot(), new MemoryPlace()];
-  const names = ['ann', 'bob', 'cat', 'dan'];
-  await source.run(...names.map((name) => `ACL SETUSER ${name} on nopass ~* +@read`), 'SET a 1');
-  const { time } = await source.backUp(place, 'early.apexkv');
-  await until(async () => (await new Target(source.client).status(0)).time > time);
-  await source.run('ACL DELUSER ann', 'ACL SETUSER bob off >new', 'ACL SETUSER cat -@read');
-  await source.run('ACL SETUSER eve', 'FLUSHALL');
-  await source.backUp(place, 'late.apexkv');
-  const notesOf = async (node: LoneNode): Promise<string[]> => {
-    const progress = new Transcript();
-    await node.restore(planAt(await archiveIn(place), time, null), { progress });
-    return progress.lines.filter((line) => line.includes('users'));
-  };
-  expect(await notesOf(target)).toEqual([
-    'note: users that the cluster lacks, and gets from the backup: ann, bob, cat, dan',
-    'note: users that were removed after that time, and return: ann',
-    'note: users that were changed after that time, and go back: bob (enabled, password), cat (rights)',
-    'note: users that were added after that time, and are left out: eve',
-  ]);
-  expect(await notesOf(source)).toEqual([
-    'note: users that the cluster lacks, and gets from the backup: ann',
-    'note: users of the cluster that the backup changes: bob (enabled, password), cat (rights)',
-  ]);
-  await target.run('FLUSHALL');
-  place.files.get('late.apexkv')![100]! ^= 1;
-  expect(await notesOf(target)).toEqual([expect.stringMatching(/later changes .* are unknown/)]);
-});
-
 test('a restore to an earlier moment also takes the later revocations', async () => {
   const [[source, target], place] = [await boot(), new MemoryPlace()];
   const all = ['own', 'early', 'late'].map((label, at) => [`${at}`.repeat(64), label]);

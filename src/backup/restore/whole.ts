@@ -1,7 +1,7 @@
 /**
  * Restores a whole backup into an empty cluster (ADR 0035).
  *
- *   replay → close the groups → settings, indexes, libraries → scripts, keys → count → users, and open the groups
+ *   replay → demand a login → close the groups → settings, indexes, libraries → scripts, keys → count → users, and open the groups
  *
  * Besides group 0, only one group of the backup is in memory at a time. Nothing is written before the
  * first is. If the cluster might not hold the data of a later group, all groups are replayed twice.
@@ -9,6 +9,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
+import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
@@ -40,8 +41,8 @@ import {
   type Item,
   itemsOf,
   librariesOf,
-  revocationsOf,
   scriptsOf,
+  usersOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
@@ -50,6 +51,7 @@ import { largePairText } from '../large-pairs.ts';
 import { laterDataIn, refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { lostRules } from '../lost-rules.ts';
+import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
@@ -62,20 +64,17 @@ import {
 } from './search-indexes.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
-import {
-  addRevocations,
-  chooseUsers,
-  haveEtcdRules,
-  type LatestUsers,
-  latestUsers,
-  restoredUsersOf,
-} from './users.ts';
+import { accessToRestore, addRevocations, chooseUsers, haveEtcdRules } from './users.ts';
 
 export type SettingsChange = SettingValues;
 
 export interface WholeJob extends Job {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
+  /** Whether the users are those of the restored moment, and not the latest. */
+  readonly takesOldUsers?: boolean;
+  /** Makes the cluster ask for a login if these users do. It is called before anything else is written. */
+  readonly secure?: (users: readonly string[]) => Promise<void>;
   readonly keepsEtcdLeases: boolean;
   /** Whether to go on without the search indexes that the cluster cannot hold. */
   readonly skipsRefusedIndexes?: boolean;
@@ -200,7 +199,8 @@ class WholeRestore {
   #hasFilledQuota = false;
   #etcdLeases: readonly EtcdLease[] = [];
   #users: string[] = [];
-  #latestUsers: LatestUsers | null = null;
+  /** The users of the backup's cluster, of which `#users` are set. */
+  #sourceUsers: readonly string[] = [];
   readonly #carriers: Carriers<Carrier> = {
     settings: inCatalog(({ state }) => this.#takeSettings(state)),
     users: inCatalog(({ state }) => this.#takeUsers(state)),
@@ -225,8 +225,7 @@ class WholeRestore {
   }
 
   async fill(): Promise<void> {
-    const { plan, target, isDryRun, keepsUsers } = this.#job;
-    if (!keepsUsers) this.#latestUsers = await latestUsers(this.#job, this.#status.cluster);
+    const { plan, target, isDryRun } = this.#job;
     for (const group of plan.groups) await this.#fillFrom(group);
     if (isDryRun) return;
     for (let group = 0; group < this.#status.groups; group++) {
@@ -485,6 +484,7 @@ class WholeRestore {
       (most, it) => Math.max(most, it.revision),
       Math.max(revisionAt(latest), state.revision),
     );
+    await this.#job.secure?.(this.#sourceUsers);
     const { settings } = this.report;
     if (Object.keys(settings).length > 0) await changeSettings(settings);
     for (let group = 0; group < this.#status.groups; group++) {
@@ -502,17 +502,21 @@ class WholeRestore {
 
   /** The users are written when the last group opens, and the revocations before the keys. */
   async #takeUsers(state: StoreState) {
-    if (this.#job.keepsUsers) return null;
+    const { keepsUsers, takesOldUsers = false, plan, progress } = this.#job;
+    if (keepsUsers) return null;
+    if (shortId(this.#status.cluster) === plan.archive.id && !takesOldUsers) {
+      if (usersOf(state).length > 0)
+        progress.say('note: the backup is of this cluster, whose users stay as they are');
+      return null;
+    }
     if (awaitingUsersOf(state).length > 0) {
       this.#job.progress.say(
         "note: this is a standby's backup, so its users are those after a promotion",
       );
     }
-    this.#users = await chooseUsers(
-      this.#job,
-      restoredUsersOf(state),
-      this.#latestUsers?.lines ?? null,
-    );
+    const { lines, revocations } = await accessToRestore(this.#job, state, takesOldUsers);
+    this.#sourceUsers = lines;
+    this.#users = await chooseUsers(this.#job, lines);
     if (this.#status.level === undefined && haveEtcdRules(this.#users)) {
       throw new BackupError(
         'FEATURE_LEVEL_TOO_LOW',
@@ -520,12 +524,10 @@ class WholeRestore {
       );
     }
     this.report.users = this.#users.length;
-    return this.#takeRevocations(state);
+    return this.#takeRevocations(revocations);
   }
 
-  /** A key that was stolen after the restored moment is still stolen, so the latest list counts. */
-  #takeRevocations(state: StoreState) {
-    const all = this.#latestUsers?.revocations ?? revocationsOf(state);
+  #takeRevocations(all: readonly Revocation[]) {
     if (all.length === 0) return null;
     if (this.#status.level !== undefined) return () => addRevocations(this.#job, all);
     const detail = 'the backup has revoked certificates, which need level 6';

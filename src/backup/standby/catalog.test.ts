@@ -39,6 +39,22 @@ test('a user that the source has removed cannot log in at the other site', async
   ]);
 });
 
+test("a standby's copy of a user loses an old password at once, and its own user stays", async () => {
+  const { source, target, follow, caughtUp, miss } = await start(1, 1);
+  const copies = ['live', 'missed'].map((name) => `ACL SETUSER ${name} on ${OWN} ~* +@read`);
+  await source.run(...copies, `ACL SETUSER own on ${THEIRS}`);
+  await target.run(...copies, `ACL SETUSER own on ${OWN}`);
+  const own = await target.run('ACL GETUSER own');
+  await follow();
+  await source.run(`ACL SETUSER live resetpass ${THEIRS}`, 'ACL SETUSER own off');
+  await miss(() => source.run('ACL SETUSER missed off'));
+  await follow();
+  await caughtUp();
+  for (const line of ['ACL GETUSER live', 'ACL GETUSER missed'])
+    expect(await target.run(line)).toEqual(await source.run(line));
+  expect(await target.run('ACL GETUSER own')).toEqual(own);
+});
+
 test("a standby takes its source's revocations at once, and keeps its own", async () => {
   const { source, target, follow, caughtUp, miss } = await start(1, 2);
   const all = ['own', 'early', 'live', 'missed'].map((label, at) => [`${at}`.repeat(64), label]);

@@ -14,12 +14,12 @@ import {
   recordAt,
   revocationsOf,
   scriptsOf,
-  usersOf,
+  usersInForce,
 } from '../contents.ts';
-import { absentFrom, haveEtcdRules, wouldOpen } from '../restore/users.ts';
+import { haveEtcdRules, usersToSet } from '../restore/users.ts';
 import type { Write } from './keys.ts';
 import type { MirroredPart, Mirroring, Step } from './mirror.ts';
-import { awaitingIn, removeUsers, sendRevocation, usersIn } from './users.ts';
+import { awaitingIn, followUsers, sendRevocation, usersIn } from './users.ts';
 
 /** A script's record starts with its place in the queue. */
 const PLACE_BYTES = 8;
@@ -30,9 +30,12 @@ export const toAll = (groups: readonly number[], words: Words, database = 0): Wr
 const touchesCatalog = (step: Step): boolean => step.kind !== 'round' || step.changed.has(CATALOG);
 
 /** users.ts has the rules. The source's users never let anonymous clients into a closed standby. */
-export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring): MirroredPart {
+export function mirroredUsers(
+  state: StoreState,
+  { sink, progress, admit }: Mirroring,
+): MirroredPart {
   const { fence } = sink;
-  let own: string[] = [];
+  let all: readonly string[] = [];
   let lines: string[] = [];
   let revoked = new Set<string>();
   let sent: string | null = null;
@@ -40,9 +43,13 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
     async prepare(step) {
       if (!touchesCatalog(step)) return;
       const isFirst = step.kind !== 'round';
-      if (isFirst) own = await usersIn(fence);
       const before = step.kind === 'catch-up' ? ((await awaitingIn(fence)) ?? []) : lines;
-      lines = usersOf(state).filter((line) => !wouldOpen(own, line));
+      if (isFirst || usersInForce(state).join() !== all.join()) {
+        all = usersInForce(state);
+        await admit(state);
+        await followUsers(sink, { before, after: all }, progress);
+        lines = usersToSet(await usersIn(fence), all);
+      }
       const getsRoles = haveEtcdRules(lines) && (isFirst || !haveEtcdRules(before));
       if (getsRoles && !knowsStandbys(await fence.status(CATALOG_GROUP))) {
         progress.say(
@@ -52,10 +59,10 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
           ),
         );
       }
-      await removeUsers(sink, absentFrom(lines, before), progress);
-      const all = revocationsOf(state);
-      for (const it of all) if (!revoked.has(it.digest)) await sendRevocation(fence, it, progress);
-      revoked = new Set(all.map(({ digest }) => digest));
+      const revocations = revocationsOf(state);
+      for (const it of revocations)
+        if (!revoked.has(it.digest)) await sendRevocation(fence, it, progress);
+      revoked = new Set(revocations.map(({ digest }) => digest));
     },
     *writes(step) {
       if (!touchesCatalog(step) || sent === lines.join('\n')) return;

@@ -36,8 +36,9 @@ import { groupFor } from '../../transfer/follow/search-commands.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { levelFailure } from '../../transfer/later-data.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
+import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
-import { itemsOf, usersOf } from '../contents.ts';
+import { itemsOf, usersInForce, usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { demandComplete } from '../incomplete.ts';
@@ -45,16 +46,16 @@ import { laterDataIn } from '../later-data.ts';
 import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
-import { absentFrom } from '../restore/users.ts';
 import { emptyEtcd } from './etcd.ts';
 import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
 import { KeyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
+import { guardedCluster } from './logins.ts';
 import { Mirror, type Mirroring, type Tail } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
-import { awaitingIn, removeUsers } from './users.ts';
+import { awaitingIn, followUsers } from './users.ts';
 
 const RETRY_MS = 1000;
 
@@ -63,6 +64,7 @@ interface Sides {
   /** The fence and the connection both lead to the target. */
   readonly fence: Fence;
   readonly connection: ClusterConnection;
+  readonly guard: CopyGuard;
   /** Whether the first copy may replace a copy of another history, or an unfinished one with many more keys. */
   readonly isForced?: boolean;
   /** An empty cluster that has taken over is closed only with force. By default a note names it. */
@@ -73,6 +75,7 @@ export class ClusterImporter {
   readonly #origin: ClusterOrigin;
   readonly #fence: Fence;
   readonly #connection: ClusterConnection;
+  readonly #guard: CopyGuard;
   readonly #progress: Progress;
   readonly #note: (topic: string, text: string) => void;
   readonly #seenSettings: Mirroring['seenSettings'] = new Map();
@@ -92,6 +95,7 @@ export class ClusterImporter {
     this.#origin = origin;
     this.#fence = fence;
     this.#connection = connection;
+    this.#guard = sides.guard;
     this.#progress = progress;
     this.#note = notesOn(progress);
     this.#history = new HistoryCheck(origin, fence);
@@ -155,6 +159,11 @@ export class ClusterImporter {
       await this.#demandFit();
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
+      const logins = guardedCluster(this.#origin.name, tails[0]!.replica.state);
+      await this.#guard.admit({
+        ...logins,
+        needsCertificate: await this.#origin.needsCertificate(),
+      });
       this.#explain();
     }
     const counter = new KeyCounter(() => tails.map(({ replica }) => replica.state));
@@ -180,6 +189,7 @@ export class ClusterImporter {
     const shared: Mirroring = {
       sink,
       connection: this.#connection,
+      admit: (state) => this.#guard.admit(guardedCluster(this.#origin.name, state), true),
       cluster: this.#origin.source.cluster,
       tails: this.#tails,
       notes: this.#keyNotes,
@@ -312,8 +322,11 @@ export class ClusterImporter {
     // must be gone before the next attempt meets the guard.
     if (this.#isForced || etcdKeys === 0) await emptyEtcd(sink, this.#connection);
     this.#isForced = false;
-    const removed = absentFrom(usersOf(this.#tails[0]!.replica.state), earlier);
-    await removeUsers(sink, removed, this.#progress);
+    await followUsers(
+      sink,
+      { before: earlier, after: usersInForce(this.#tails[0]!.replica.state) },
+      this.#progress,
+    );
     for (const [group, mirror] of mirrors.entries()) {
       const label = `copying group ${group} of ${mirrors.length}`;
       await mirror.copy((sent) => this.#progress.show(`${label}: ${sent} commands`, 0, 0));

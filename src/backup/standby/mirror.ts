@@ -63,6 +63,8 @@ export interface Mirroring {
   readonly sink: CommandSink;
   /** The connection through which the target is read. */
   readonly connection: ClusterConnection;
+  /** Returns once the target is no more open than the users of this state of group 0, or else throws. */
+  readonly admit: (state: StoreState) => Promise<void>;
   readonly cluster: string;
   readonly tails: readonly Tail[];
   readonly progress: Progress;

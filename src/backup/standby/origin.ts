@@ -35,6 +35,7 @@ import { failureOf } from '../../transfer/switch-over/messages.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { ReadEntry } from '../manifest.ts';
 import { Source } from '../source.ts';
+import { needsCertificate } from './logins.ts';
 import { throwOfSource } from './source-flags.ts';
 
 const RETRY_MS = 100;
@@ -72,6 +73,10 @@ export class ClusterOrigin implements Origin {
       cluster,
       progress,
     );
+  }
+
+  needsCertificate(): Promise<boolean> {
+    return needsCertificate(this.#cluster);
   }
 
   /** Opens a fence to the source, which must be at feature level 5 or higher. The caller closes the fence. */

@@ -6,6 +6,8 @@
  * 3. A site that goes back loses the users that the active site lacks.
  * 4. Neither rule 2 nor rule 3 removes the tool's own login, which might be the last admin.
  * 5. A certificate that the source revokes is revoked at the standby at once, and stays so.
+ * 6. A user of the standby that is equal to the source's changes with it at once, unless it is the tool's
+ *    login. Otherwise an old password or right would go on reading the copy.
  */
 
 import { promotedLines } from '../../core/access/promotion.ts';
@@ -19,8 +21,9 @@ import { shellWord } from '../../terminal/quoting.ts';
 import { Overtaken, unlessRefused } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
+import { asRecorded, wordsToSetUser } from '../../transfer/safety/open-copy.ts';
 import { adviceAt } from '../../transfer/switch-over/advice.ts';
-import { absentFrom, asRecorded, changedFrom } from '../restore/users.ts';
+import { absentFrom, changedFrom, wouldOpen } from '../restore/users.ts';
 
 export const usersIn = async (fence: Fence): Promise<string[]> =>
   (await fence.demand(['ACL', 'LIST'])).items.map((it) => asRecorded(textOf(it)!));
@@ -33,6 +36,38 @@ export async function awaitingIn(fence: Fence): Promise<string[] | null> {
   const reply = await fence.demand(['FOLLOW', 'AWAITING', `${CATALOG_GROUP}`]).catch(unlessRefused);
   return reply && (textOf(reply)!.match(/[^\n]+/g) ?? []);
 }
+
+/** Rules 2 and 6, for a change of the source's users. */
+export async function followUsers(
+  sink: CommandSink,
+  { before, after }: Record<'before' | 'after', readonly string[]>,
+  progress: Progress,
+) {
+  const { fence } = sink;
+  await removeUsers(sink, absentFrom(after, before), progress);
+  const changed = after.filter((line) => hasOtherIn(before, line));
+  if (changed.length === 0) return;
+  const own = await usersIn(fence);
+  const login = textOf(await fence.demand(['ACL', 'WHOAMI']));
+  const copied = own.filter((line) => before.some((it) => isSameUser(it, line))).map(nameIn);
+  for (const line of changed) {
+    const name = nameIn(line);
+    if (name === login || !copied.includes(name) || wouldOpen(own, line)) continue;
+    if (!(await sink.isIntact())) throw new Overtaken();
+    const reply = await fence.demand(wordsToSetUser(line)).catch(unlessRefused);
+    progress.say(
+      reply === null
+        ? `note: the source has changed the user ${name}, but ${fence.name} refused that change`
+        : `changed the user ${name} at ${fence.name}, as its source has done`,
+    );
+  }
+}
+
+const isSameUser = (left: string, right: string): boolean =>
+  left.replace(/ \d+/, '') === right.replace(/ \d+/, '');
+
+const hasOtherIn = (lines: readonly string[], line: string): boolean =>
+  lines.some((it) => nameIn(it) === nameIn(line) && !isSameUser(it, line));
 
 export async function removeUsers(sink: CommandSink, names: readonly string[], progress: Progress) {
   const { fence } = sink;

@@ -8,6 +8,7 @@ import { ClusterConnection } from '../../transfer/connection.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
+import { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { randomName } from '../../transfer/switch-over/drive.ts';
 import { ClusterImporter } from '../standby/importer.ts';
 import { lookoutFor } from '../standby/lookout.ts';
@@ -27,13 +28,16 @@ export async function start(from: number | LoneNode, to: number | LoneNode) {
   const old = await origin.fence();
   const fence = await Fence.open([target.address()], TIMEOUT_MS, ANONYMOUS);
   const connection = new ClusterConnection([target.address()], TIMEOUT_MS, ANONYMOUS);
+  const reached = { nodes: [target.address()], access: ANONYMOUS, timeoutMs: TIMEOUT_MS };
+  const guard = new CopyGuard(reached, false, progress);
   onTestFinished(async () => {
+    guard.close();
     connection.close();
     await Promise.all([old.close(), fence.close()]);
   });
   // A promotion with these sides finds the source gone, while the test can still read it.
   const lookout = lookoutFor({ ...cluster, nodes: [], http: [] }, fence);
-  const sides = { origin, old, fence, connection, lookout };
+  const sides = { origin, old, fence, connection, lookout, guard };
   let running: Promise<void> = new Promise(() => {});
   const caughtUp = () => Promise.race([running, catchUp(sides, TIMEOUT_MS, 'behind')]);
   const follow = async (): Promise<void> => {

@@ -292,6 +292,11 @@ export const BACKUPS = {
     'The cluster cannot hold a search index of the backup.',
     'Restore into a cluster with the same groups as the backed-up one, or with one group. To restore the keys without such indexes, add `--skip-refused-indexes`.',
   ),
+  RESTORE_OLD_USERS: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The users of the restored moment may have been removed or changed since, and the latest ones cannot be read.',
+    'Add `--keep-users` to set no users, or `--old-users` to take those of that moment and then repeat every later change.',
+  ),
   RESTORE_CONFLICT: applied(
     EXIT.PRECONDITION_FAILED,
     'Some keys exist with other values than in the backup, and were left as they are.',

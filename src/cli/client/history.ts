@@ -5,21 +5,15 @@
  * may hold a password are not saved. Read and write errors are ignored: the history is only a convenience.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { secretCommandOf } from '../../client/command-text.ts';
-import { homeFolder } from '../../terminal/home.ts';
+import { stateFolder } from '../../terminal/home.ts';
 
 export const HISTORY_LINES_MAX = 1000;
 const OWNER_ONLY = 0o600;
 
-/** XDG says to ignore a relative path. */
-export function historyFile(environment: NodeJS.ProcessEnv = process.env): string {
-  const { XDG_STATE_HOME = '' } = environment;
-  const folder = isAbsolute(XDG_STATE_HOME)
-    ? XDG_STATE_HOME
-    : join(homeFolder(), '.local', 'state');
-  return join(folder, 'apex-kv', 'history');
-}
+export const historyFile = (environment: NodeJS.ProcessEnv = process.env): string =>
+  join(stateFolder(environment), 'history');
 
 export function loadHistory(file: string): string[] {
   try {

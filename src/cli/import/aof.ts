@@ -18,6 +18,7 @@ export interface FileFlags {
   readonly match: string;
   readonly encoding?: string;
   readonly dryRun?: true;
+  readonly allowOpenCopy?: true;
   readonly skipHashCheck?: true;
   readonly skipCutTail?: true;
   readonly timeout: number;

@@ -3,12 +3,15 @@
  * (docs/operate/standby.md#move-to-another-cluster).
  */
 
+import { BackupError } from '../../backup/failure.ts';
 import { ClusterImporter } from '../../backup/standby/importer.ts';
+import { protectStandby } from '../../backup/standby/logins.ts';
 import { lookoutFor, withImporter } from '../../backup/standby/lookout.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { throwOfSource } from '../../backup/standby/source-flags.ts';
 import { cutOverFrom, promote, reopen, reopenForced } from '../../backup/standby/switch-over.ts';
 import { EXIT } from '../../base/exit.ts';
+import { isDenial } from '../../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -16,6 +19,7 @@ import { ClusterConnection } from '../../transfer/connection.ts';
 import { usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
+import { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { namesOf } from '../../transfer/switch-over/advice.ts';
 import { type AccessFlags, accessOf, unreadAccessOf } from '../options/access-flags.ts';
 import { compare, type LiveFlags, openedText, type Step, stepOf } from './live.ts';
@@ -54,6 +58,8 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
   }
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const connection = new ClusterConnection(to, flags.timeout, access);
+  const target = { nodes: to, access, timeoutMs: flags.timeout };
+  const guard = new CopyGuard(target, flags.allowOpenCopy === true, progress);
   let fence: Fence | null = null;
   try {
     await connection.open('--to');
@@ -61,11 +67,19 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
     fence.source = namesOf(from);
     const choices = { isForced, sparesSuccessor, acceptsSettings: flags.acceptSettings === true };
     if (step !== 'promote')
-      return await runStep(step, { from, fence, connection, ...choices }, progress);
+      return await runStep(step, { from, fence, connection, guard, ...choices }, progress);
     const lookout = withImporter(lookoutFor(from, fence), fence);
     await promote({ lookout, fence, connection, isForced }, progress);
     return EXIT.OK;
+  } catch (error) {
+    // A source that is secured refuses its importer before that has read the change.
+    const isRefusedBySource = error instanceof BackupError && isDenial(error.code);
+    if (step === 'follow' && isRefusedBySource) {
+      await protectStandby(from, { fence: fence!, guard }, progress);
+    }
+    throw error;
   } finally {
+    guard.close();
     connection.close();
     await fence?.close();
   }
@@ -75,6 +89,7 @@ interface Sides {
   readonly from: ClusterAccess;
   readonly fence: Fence;
   readonly connection: ClusterConnection;
+  readonly guard: CopyGuard;
   readonly isForced: boolean;
   readonly sparesSuccessor: boolean;
   readonly acceptsSettings: boolean;

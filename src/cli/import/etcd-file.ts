@@ -9,8 +9,9 @@ import { type EtcdSnapshot, readEtcdSnapshot } from '../../transfer/etcd-file/sn
 import { usage } from '../../transfer/failure.ts';
 import { Content } from '../../transfer/files/content.ts';
 import { copyOf, refusing } from '../../transfer/files/input-file.ts';
+import { closedIn } from '../../transfer/safety/exposure.ts';
 import type { FileJob } from './aof.ts';
-import { openTarget } from './etcd.ts';
+import { guardOf, openTarget } from './etcd.ts';
 
 export const ONLY_FOR_SNAPSHOTS = "--skip-hash-check is only for etcd's snapshot file.";
 
@@ -39,7 +40,15 @@ export async function fromEtcdFile(
     }
     if (!flags.dryRun) {
       const fence = await openTarget(flags, access);
-      await loadEtcdState(fence, snapshot, progress).finally(() => fence.close());
+      const guard = guardOf(flags, access, progress);
+      try {
+        const source = { name: `the etcd that saved ${path}`, exposure: closedIn('etcd') };
+        if (snapshot.needsLogin) await guard.admit(source);
+        await loadEtcdState(fence, snapshot, progress);
+      } finally {
+        guard.close();
+        await fence.close();
+      }
     }
     if (userCount > 0) {
       progress.say(

@@ -5,7 +5,7 @@ import type { Access } from '../../client/access.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { checkEtcd } from '../../transfer/etcd/check.ts';
-import { EtcdClient } from '../../transfer/etcd/client.ts';
+import { type EtcdAccess, EtcdClient } from '../../transfer/etcd/client.ts';
 import { EtcdComparison } from '../../transfer/etcd/compare.ts';
 import { copyOnce } from '../../transfer/etcd/copy.ts';
 import { cutOverFromEtcd } from '../../transfer/etcd/cut-over.ts';
@@ -16,6 +16,8 @@ import { usage } from '../../transfer/failure.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { follow } from '../../transfer/follow/loop.ts';
 import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
+import { CopyGuard } from '../../transfer/safety/open-copy.ts';
+import { type SourceWatch, visitEtcd, watchOf } from '../../transfer/safety/secured-sources.ts';
 import { type AccessFlags, accessOf } from '../options/access-flags.ts';
 import type { FileFlags } from './aof.ts';
 import {
@@ -27,7 +29,7 @@ import {
   type TargetFlags,
   untilCutOver,
 } from './live.ts';
-import { type TlsFlags, tlsOptionsOf } from './tls.ts';
+import { handshakesOf, type TlsFlags, tlsOptionsOf } from './tls.ts';
 
 interface Flags extends TargetFlags, TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
@@ -37,20 +39,29 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
   const [step, isForced] = [stepOf(flags, text), flags.force === true];
   if (isForced && step === null)
     throw usage('with etcd as the source, --force is only for --follow and --cut-over.');
-  const client = clientOf(text, flags);
+  const etcd = etcdAccessOf(text, flags);
+  const client = new EtcdClient(etcd);
   let fence: Fence | null = null;
+  let guard: CopyGuard | null = null;
   try {
     if (step === 'check')
       return reportCheck(await checkEtcd(client, await namedQuota(flags), progress), progress);
-    fence = await openTarget(flags, await accessOf({ ...flags, tls: flags.toTls }));
+    const access = await accessOf({ ...flags, tls: flags.toTls });
+    fence = await openTarget(flags, access);
+    guard = guardOf(flags, access, progress);
+    const logins = watchOf(guard, () =>
+      visitEtcd(client.name, etcd, handshakesOf(flags, etcd.tls)),
+    );
     fence.source = { name: client.name };
-    if (step === null) return await copy(client, fence, progress);
+    if (step === null) return await copy(client, fence, logins, progress);
     if (step === 'compare')
       return await compare(new EtcdComparison(client, fence, progress), progress);
     if (step === 'follow') {
       const feed = new EtcdFeed(client, fence, isForced, progress);
-      return await untilCutOver(follow(feed, fence, progress), fence, progress);
+      const sides = { fence, logins };
+      return await untilCutOver(() => follow(feed, sides.fence, progress, logins), sides, progress);
     }
+    if (!isForced) await logins.review(false);
     await cutOverFromEtcd(client, fence, isForced, progress);
     progress.say(
       'note: stop etcd now. A client that only watches or renews a lease would otherwise stay there',
@@ -58,6 +69,7 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
     return reportOpened(client.name, fence, isForced, progress);
   } finally {
     client.close();
+    guard?.close();
     await fence?.close();
   }
 }
@@ -68,7 +80,7 @@ async function namedQuota(flags: Flags): Promise<KnownQuota> {
   return await quotaAt(flags.nodes ?? flags.to, flags.timeout, access);
 }
 
-function clientOf(text: string, flags: Flags): EtcdClient {
+function etcdAccessOf(text: string, flags: Flags): EtcdAccess {
   const url = parseEtcdUrl(text);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw usage(`the source must be ${ETCD_URL_FORM}.`);
@@ -78,7 +90,12 @@ function clientOf(text: string, flags: Flags): EtcdClient {
     throw usage('--dry-run, --encoding and --skip-cut-tail are only for a file. Try --check.');
   }
   const tls = tlsOptionsOf(flags, url.usesTls, 'etcds');
-  return new EtcdClient({ ...withLoginOf(process.env, url), tls, timeoutMs: flags.timeout });
+  return { ...withLoginOf(process.env, url), tls, timeoutMs: flags.timeout };
+}
+
+export function guardOf(flags: FileFlags, access: Access, progress: Progress): CopyGuard {
+  const target = { nodes: flags.nodes ?? flags.to, access, timeoutMs: flags.timeout };
+  return new CopyGuard(target, flags.allowOpenCopy === true, progress);
 }
 
 export async function openTarget(flags: FileFlags, access: Access): Promise<Fence> {
@@ -88,8 +105,14 @@ export async function openTarget(flags: FileFlags, access: Access): Promise<Fenc
   return await Fence.openFor('etcd', to, flags.timeout, access);
 }
 
-async function copy(client: EtcdClient, fence: Fence, progress: Progress): Promise<number> {
+async function copy(
+  client: EtcdClient,
+  fence: Fence,
+  logins: SourceWatch,
+  progress: Progress,
+): Promise<number> {
   const before = await revisionOf(client);
+  await logins.admit();
   const { revision, keyCount } = await copyOnce(client, fence, progress);
   progress.say(`copied ${countText(keyCount, 'key')} and all leases, at revision ${revision}`);
   if ((await revisionOf(client).catch(() => revision)) > before) {

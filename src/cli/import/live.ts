@@ -9,18 +9,32 @@ import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
+import { EtcdWriter } from '../../transfer/etcd/target.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { SKIP_FLAG } from '../../transfer/follow/module-data.ts';
 import type { Unsealed } from '../../transfer/follow/origin.ts';
+import { CommandSink } from '../../transfer/follow/sink.ts';
 import { type KnownQuota, quotaAt } from '../../transfer/quota-advice.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
 import { type Following, followRedis } from '../../transfer/redis/importer.ts';
 import { mayHaveWritten } from '../../transfer/redis/later-writes.ts';
 import { isOfRedis, type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
+import {
+  CopyExposed,
+  CopyGuard,
+  OPEN_COPY_FLAG,
+  OPEN_COPY_HELP,
+} from '../../transfer/safety/open-copy.ts';
+import {
+  type Handshakes,
+  type SourceWatch,
+  visitRedis,
+  watchOf,
+} from '../../transfer/safety/secured-sources.ts';
 
 const STEPS = {
   check: [
@@ -46,7 +60,7 @@ const STEPS = {
 export type Step = keyof typeof STEPS;
 
 export type LiveFlags = {
-  readonly [Name in Step | 'force' | 'acceptSettings' | 'skipModuleData']?: true;
+  readonly [Name in Step | 'force' | 'acceptSettings' | 'skipModuleData' | 'allowOpenCopy']?: true;
 };
 
 export interface TargetFlags {
@@ -71,6 +85,7 @@ export function addLiveFlags(command: Command): Command {
     command.addOption(new Option(flag, text).conflicts([...others, ...OF_COPIES]));
   }
   command.option('--accept-settings', `with --cut-over from a cluster: ${ACCEPT_SETTINGS_HELP}`);
+  command.option(OPEN_COPY_FLAG, OPEN_COPY_HELP);
   command.option(
     SKIP_FLAG,
     'with --follow, --compare and --cut-over from Redis: leave out Bloom filters and the data of other modules',
@@ -110,6 +125,8 @@ export interface Move extends TargetFlags {
   readonly to: readonly Address[];
   readonly access: Access;
   readonly isForced: boolean;
+  readonly allowsOpenCopy: boolean;
+  readonly handshakes: Handshakes;
 }
 
 export async function runStep(step: Step, move: Move, progress: Progress): Promise<number> {
@@ -121,6 +138,11 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     progress.say(text),
   );
   const connection = new ClusterConnection(to, redis.timeoutMs, access);
+  const { timeoutMs } = redis;
+  const guard = new CopyGuard({ nodes: to, access, timeoutMs }, move.allowsOpenCopy, progress);
+  const logins = watchOf(guard, async () =>
+    visitRedis({ name: origin.name, address: await origin.entry(), timeoutMs }, move.handshakes),
+  );
   let fence: Fence | null = null;
   try {
     if (step === 'check') {
@@ -131,11 +153,11 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     if (step !== 'compare') connection.close();
     fence = await Fence.openFor('redis', to, redis.timeoutMs, access);
     if (step === 'follow')
-      return await follow({ origin, fence, isForced: move.isForced }, progress);
-    const { timeoutMs } = redis;
+      return await follow({ origin, fence, isForced: move.isForced, logins }, progress);
     const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
     if (step !== 'cutOver') return await compare(comparison, progress);
     await demandNoStandby({ origin, fence });
+    if (!move.isForced) await logins.review(false);
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     const options = { timeoutMs, checkValues, isOwnKind: isOfRedis };
     if (origin.skipsModuleData)
@@ -143,6 +165,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     return await open(move.isForced ? null : unsealed(origin), fence, options, progress);
   } finally {
     origin.close();
+    guard.close();
     connection.close();
     await fence?.close();
   }
@@ -163,17 +186,20 @@ export function reportCheck(obstacles: number, progress: Progress): number {
 
 async function follow(following: Following, progress: Progress): Promise<number> {
   await demandNoStandby(following);
-  return await untilCutOver(followRedis(following, progress), following.fence, progress);
+  return await untilCutOver(() => followRedis(following, progress), following, progress);
 }
 
 export async function untilCutOver(
-  importer: Promise<void>,
-  fence: Fence,
+  importer: () => Promise<void>,
+  { fence, logins }: { readonly fence: Fence; readonly logins: SourceWatch },
   progress: Progress,
 ): Promise<number> {
   try {
-    await importer;
+    // The source may have been secured while no importer ran, and may refuse this one.
+    await logins.review(false);
+    await importer();
   } catch (error) {
+    if (error instanceof CopyExposed) await removeCopy(fence, progress);
     const isFailure = error instanceof TransferFailure && error.exit !== EXIT.UNAVAILABLE;
     const status = isFailure ? await fence.status(0).catch(() => null) : null;
     if (status?.phase === 'following') {
@@ -185,6 +211,15 @@ export async function untilCutOver(
   }
   progress.say('the cluster was cut over');
   return EXIT.OK;
+}
+
+/** The source has just answered, so it still has all keys. */
+async function removeCopy(fence: Fence, progress: Progress): Promise<void> {
+  const sink = await CommandSink.begin(fence);
+  await sink.forgetMarks();
+  if (fence.api === 'etcd') await new EtcdWriter(fence, sink.attempt).clear();
+  else await sink.reset({ kind: 'forced' });
+  progress.say(`removed the copy from ${fence.name}, where everybody could read it`);
 }
 
 export async function compare(

@@ -33,6 +33,8 @@ test('a standby is not replaced from Redis, nor promoted while its source refuse
     access: ANONYMOUS,
     isTargetNamed: true,
     isForced: false,
+    allowsOpenCopy: false,
+    handshakes: { tls: null, withoutCertificate: null },
   };
   await expect(runStep('follow', move, new Transcript())).rejects.toThrow(
     /follows another cluster/,

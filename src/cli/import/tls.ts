@@ -7,6 +7,7 @@ import { type SavedText, savedTextOf } from '../../client/saved-text.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { STRICT_TLS } from '../../client/trust.ts';
 import { usage } from '../../transfer/failure.ts';
+import type { Handshakes } from '../../transfer/safety/secured-sources.ts';
 
 export interface TlsFlags {
   readonly tls?: true;
@@ -55,6 +56,13 @@ export function tlsOptionsOf(
     ...(flags.sni === undefined ? {} : { servername: flags.sni }),
     ...(flags.insecure ? { rejectUnauthorized: false } : {}),
   };
+}
+
+/** The options with which a source is visited without a login. */
+export function handshakesOf(flags: TlsFlags, tls: ConnectionOptions | null): Handshakes {
+  if (tls === null || flags.cert === undefined) return { tls, withoutCertificate: null };
+  const { cert: _cert, key: _key, ...others } = flags;
+  return { tls, withoutCertificate: { ...tls, secureContext: contextOf(others) } };
 }
 
 function contextOf(flags: TlsFlags) {

@@ -6,6 +6,7 @@
  */
 
 import { type Command, Option } from 'commander';
+import { OPEN_COPY_FLAG, OPEN_COPY_HELP } from '../../transfer/safety/open-copy.ts';
 import { CLUSTER_URL_FORM, type ClusterFlags, fromCluster } from '../import/cluster.ts';
 import { ACCEPT_SETTINGS_HELP, type Step } from '../import/live.ts';
 import { type AccessFlags, accessOf, withAccess } from '../options/access-flags.ts';
@@ -46,6 +47,7 @@ export function register(program: Command): void {
   for (const [verb, step, text, force] of VERBS) {
     const command = withSides(standby.command(verb)).description(text);
     if (force !== undefined) command.option('--force', force);
+    if (step === 'follow') command.option(OPEN_COPY_FLAG, OPEN_COPY_HELP);
     if (step === 'cutOver') command.option('--accept-settings', ACCEPT_SETTINGS_HELP);
     command.action((url: string, flags: ClusterFlags) =>
       runNamingBoth(url, flags.to, (progress) =>

@@ -310,7 +310,9 @@ function stepOf({ source, target, timeoutMs }: Move, step: 'follow' | 'cutOver')
     return (progress) => fromEtcd(source.url, flags, progress);
   }
   const redis = { url: parseRedisUrl(source.url)!, tls: null, timeoutMs, password: '' };
-  return (it) => runStep(step, { ...common, redis, access: ANONYMOUS, isForced: false }, it);
+  const choices = { isForced: false, allowsOpenCopy: false };
+  const handshakes = { tls: null, withoutCertificate: null };
+  return (it) => runStep(step, { ...common, ...choices, redis, handshakes, access: ANONYMOUS }, it);
 }
 
 const followerOf = (move: Move): Importer => ({

@@ -11,6 +11,7 @@ import { EXIT } from '../../base/exit.ts';
 import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
 import {
+  AUTH_ENABLED_KEY,
   COMPACTION_KEYS,
   DIGEST_BYTES,
   LEASE_FIELD,
@@ -44,6 +45,8 @@ export interface EtcdSnapshot extends EtcdState {
   readonly keys: Iterable<KeyValue>;
   readonly leases: readonly EtcdLease[];
   readonly userCount: number;
+  /** The etcd that saved the file had run `auth enable`. */
+  readonly needsLogin: boolean;
   /** One meta page is torn, so the file may lack the last writes of its etcd. */
   readonly hasTornMeta: boolean;
 }
@@ -60,7 +63,7 @@ export function readEtcdSnapshot(source: ByteSource, options: ReadOptions): Etcd
     file.demandPage();
     checkDigest(source, options);
   }
-  const buckets = file.buckets([...NEEDED_BUCKETS, 'authUsers']);
+  const buckets = file.buckets([...NEEDED_BUCKETS, 'auth', 'authUsers']);
   const missing = NEEDED_BUCKETS.find((name) => !buckets.has(name));
   if (missing !== undefined) {
     throw new FileFault(
@@ -77,6 +80,9 @@ export function readEtcdSnapshot(source: ByteSource, options: ReadOptions): Etcd
     keys: keysAt(places, source),
     leases: Array.from(buckets.get('lease')!, leaseIn),
     userCount: [...(buckets.get('authUsers') ?? [])].length,
+    needsLogin: [...(buckets.get('auth') ?? [])].some(
+      ({ key, value }) => textOf(key) === AUTH_ENABLED_KEY && value[0] === 1,
+    ),
     hasTornMeta: file.hasTornMeta,
   };
 }

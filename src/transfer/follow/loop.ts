@@ -6,6 +6,8 @@
  *    Later, an outage of either side only begins the next attempt.
  * 3. Groups without changes learn the position only while changes stream. A position that was stored
  *    during the copy would make a part of the source look like all of it.
+ * 4. The source may be secured at any time, and may then refuse the importer. So the loop reviews the
+ *    source's logins before the target is closed, every second, and after a failure.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -17,6 +19,7 @@ import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, Overtaken, TransferFailure } from '../failure.ts';
 import { type Counts, countsOf } from '../safety/counts.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
+import type { SourceWatch } from '../safety/secured-sources.ts';
 import type { Fence } from './fence.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { Lag } from './lag.ts';
@@ -25,6 +28,7 @@ import { CommandSink } from './sink.ts';
 
 const TICK_MS = 100;
 const WATCH_MS = 500;
+const REVIEW_MS = 1000;
 
 /**
  * outage   the next attempt may go on from the stored position
@@ -64,21 +68,28 @@ export interface Attempt {
 }
 
 /** Returns once the target takes writes. */
-export const follow = (feed: Feed, fence: Fence, progress: Progress): Promise<void> =>
-  new Importer(feed, fence, progress).run();
+export const follow = (
+  feed: Feed,
+  fence: Fence,
+  progress: Progress,
+  logins: SourceWatch | null = null,
+): Promise<void> => new Importer(feed, fence, progress, logins).run();
 
 class Importer {
   readonly #feed: Feed;
   readonly #fence: Fence;
   readonly #progress: Progress;
   readonly #heartbeat: Heartbeat;
+  readonly #logins: SourceWatch | null;
   /** The name that this importer's attempts start with, or null until it has closed the target. */
   #name: string | null = null;
   #needsSnapshot = false;
+  #reviewed: Promise<void> = Promise.resolve();
   /** The message of the latest setback, which a long outage does not repeat. */
   #said = '';
 
-  constructor(feed: Feed, fence: Fence, progress: Progress) {
+  constructor(feed: Feed, fence: Fence, progress: Progress, logins: SourceWatch | null) {
+    this.#logins = logins;
     this.#feed = feed;
     this.#fence = fence;
     this.#progress = progress;
@@ -87,6 +98,12 @@ class Importer {
 
   run(): Promise<void> {
     return this.#repeat().finally(() => this.#heartbeat.stop());
+  }
+
+  /** Rule 4. Reviews run one after the other, and each repeats the failure of an earlier one. */
+  #review(): Promise<void> {
+    this.#reviewed = this.#reviewed.then(() => this.#logins?.review(true));
+    return this.#reviewed;
   }
 
   async #repeat(): Promise<void> {
@@ -100,6 +117,8 @@ class Importer {
         if (error instanceof Overtaken) continue;
         const setback = this.#feed.setbackOf(error) ?? (isPassing(error) ? 'outage' : null);
         if (setback === 'opened') return;
+        ending.abort();
+        if (this.#name !== null) await this.#review();
         if (setback === null || (setback === 'outage' && this.#name === null)) throw error;
         this.#needsSnapshot ||= setback === 'gap';
         if (setback === 'outage') this.#heartbeat.noteOutage();
@@ -123,6 +142,7 @@ class Importer {
   async #attempt(signal: AbortSignal): Promise<void> {
     const occasion = { signal, isFirst: this.#name === null, needsSnapshot: this.#needsSnapshot };
     const attemptOn = await this.#feed.open(occasion);
+    if (occasion.isFirst) await this.#logins?.admit();
     // Opening may take long, and the target may have been opened meanwhile.
     if (await this.#isOpened()) throw new Overtaken();
     const sink = await CommandSink.begin(this.#fence, this.#name ?? undefined);
@@ -130,7 +150,8 @@ class Importer {
     this.#heartbeat.start();
     const attempt = attemptOn(sink);
     const acknowledging = every(TICK_MS, signal, () => attempt.acknowledge?.());
-    await Promise.race([acknowledging, this.#stream(attempt, sink, signal)]);
+    const reviewing = every(REVIEW_MS, signal, () => this.#review());
+    await Promise.race([acknowledging, reviewing, this.#stream(attempt, sink, signal)]);
     assert(false, 'internal', 'a stream of changes has ended without an error');
   }
 

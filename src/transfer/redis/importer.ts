@@ -34,6 +34,7 @@ import { RdbFile, SlotWasMoving } from '../rdb/rdb-file.ts';
 import { type Counts, totalOf } from '../safety/counts.ts';
 import { guardDeletion } from '../safety/guard.ts';
 import { demandKeys } from '../safety/second-check.ts';
+import type { SourceWatch } from '../safety/secured-sources.ts';
 import { bytesOfWords, commandsBetween, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
 import { demandFit } from './fit.ts';
@@ -60,10 +61,12 @@ export interface Following {
   readonly fence: Fence;
   /** Whether to follow even a Redis that has lost its keys. */
   readonly isForced: boolean;
+  readonly logins: SourceWatch;
 }
 
 /** Follows Redis until the cut-over. It outlasts outages of either side, once it has begun. */
-export async function followRedis({ origin, fence, isForced }: Following, progress: Progress) {
+export async function followRedis(following: Following, progress: Progress) {
+  const { origin, fence, isForced, logins } = following;
   await checkSource(origin, fence, progress);
   await demandFit(origin, fence);
   const feed: Feed = {
@@ -81,7 +84,7 @@ export async function followRedis({ origin, fence, isForced }: Following, progre
       return error.needsSnapshot ? 'gap' : 'outage';
     },
   };
-  await follow(feed, fence, progress);
+  await follow(feed, fence, progress, logins);
 }
 
 /** Checks PSYNC and the two sides' clocks, before the cluster is closed to writers. */

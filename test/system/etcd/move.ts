@@ -174,7 +174,7 @@ async function toNode(move: Move): Promise<Move> {
   const { site, etcd } = move;
   const node = await site.fixture.site({ size: 1 });
   const words = ['import', `etcds://${etcd.hosts}`, ...tlsFlagsOf(etcd.files), '--to', node.nodes];
-  const start = (...flags: string[]) => node.start([...words, ...flags]);
+  const start = (...flags: string[]) => node.start([...words, '--allow-open-copy', ...flags]);
   return { ...move, target: { urls: node.nodes, files: null }, start };
 }
 

@@ -33,7 +33,7 @@ async function differ(redis: Address, cluster: Cluster): Promise<void> {
 
 async function lackRights(redis: Address, cluster: Cluster): Promise<void> {
   await ask(redis, 'ACL', 'SETUSER', 'default', '-@all', '+psync', '+replconf', '+info');
-  using move = new Move(redis, cluster);
+  using move = new Move(redis, cluster, { flags: ['--allow-open-copy'] });
   await move.follow();
   demandEnd(await move.try('--cut-over'), EXIT.OK, /the streams were not compared/);
 }

@@ -35,7 +35,9 @@ async function expectAll({ to, folder }: Place, outcomes: readonly Outcome[]): P
   for (const [line, status, message] of outcomes) {
     const [variables, args] = line.split('import ').map((part) => part.split(' '));
     const command = ['env', ...variables!.filter(Boolean), LAUNCHER, 'import', ...args!] as const;
-    const ran = await run([...command, '--to', addressText(to)], { cwd: folder });
+    // The cluster is open, so only the rows about that refusal go without this flag.
+    const flags = status === EXIT.PRECONDITION_FAILED ? [] : ['--allow-open-copy'];
+    const ran = await run([...command, '--to', addressText(to), ...flags], { cwd: folder });
     // A slow run also prints its progress.
     const said = ran.stderr.replace(/^copied \d+ of about .*\n/gm, '');
     assert.match(said, message, `${line}\n${ran.stderr}`);
@@ -150,6 +152,7 @@ async function certificates(place: Place): Promise<string> {
         [`${secure} ${trust} ${own}`, EXIT.OK, COPIED],
         [`${bare} --tls --cacertdir . --sni redis ${own}`, EXIT.OK, COPIED],
         [`${secure} --insecure ${own}`, EXIT.OK, COPIED],
+        [`${secure} ${trust} ${own}`, EXIT.PRECONDITION_FAILED, /needs a login/],
         [`${secure} ${trust}`, EXIT.NOT_AUTHORISED, /certificate required.*--cert and --key/],
         [`${secure} ${own}`, EXIT.UNAVAILABLE, /self-signed.*--cacert/],
         [`${secure} --cacert redis.crt ${own}`, EXIT.UNAVAILABLE, /--sni/],

@@ -77,7 +77,7 @@ async function checkRuns(cluster: Cluster, address: Address): Promise<void> {
   const closed = `${HOST}:${await freePort(new Set())}`;
   const to = [closed, ...cluster.ids.map((id) => addressText(cluster.address(id)))].join(',');
   const kvImport = (...args: string[]): Promise<Ran> =>
-    run([LAUNCHER, 'import', '--to', to, ...args]);
+    run([LAUNCHER, 'import', '--to', to, '--allow-open-copy', ...args]);
   const url = `redis://:${encodeURIComponent(PASSWORD)}@${addressText(address)}`;
   for (const _ of ['first', 'repeated']) {
     const { status, stdout, stderr } = await kvImport(url);

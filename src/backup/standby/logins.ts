@@ -1,0 +1,51 @@
+/** Tells the guard of open copies (transfer/safety/open-copy.ts) what a source cluster shows without a login. */
+import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import type { Progress } from '../../terminal/progress.ts';
+import { isPassing, TransferFailure } from '../../transfer/failure.ts';
+import type { Fence } from '../../transfer/follow/fence.ts';
+import {
+  CLOSED,
+  exposureOf,
+  type Reached,
+  sightOfCluster,
+} from '../../transfer/safety/exposure.ts';
+import type { CopyGuard, Guarded } from '../../transfer/safety/open-copy.ts';
+import { namesOf } from '../../transfer/switch-over/advice.ts';
+import { usersInForce } from '../contents.ts';
+import { awaitingIn } from './users.ts';
+
+/** `state` is that of the source's group 0. */
+export function guardedCluster(name: string, state: StoreState): Guarded {
+  const users = usersInForce(state);
+  return { name, exposure: exposureOf(users), users };
+}
+
+/** Only an importer that has a certificate can have reached a source that demands one. */
+export async function needsCertificate(source: Reached): Promise<boolean> {
+  if ((source.access.tls?.certFile ?? null) === null) return false;
+  return (await sightOfCluster(source)) === 'certificate';
+}
+
+/**
+ * Closes the standby of a source that has refused the importer, if it refuses strangers too. The
+ * source's present users cannot be read, so the standby gets those that it last heard of. The source's
+ * refusal stays the command's error.
+ */
+export async function protectStandby(
+  source: Reached,
+  { fence, guard }: { readonly fence: Fence; readonly guard: CopyGuard },
+  progress: Progress,
+): Promise<void> {
+  try {
+    if (guard.isSettled || !['some', 'none'].includes(await sightOfCluster(source))) return;
+    const users = ((await awaitingIn(fence)) ?? []).filter((it) => nameIn(it) !== DEFAULT_USER);
+    await guard.protectCopy({ name: namesOf(source).name, exposure: CLOSED, users });
+  } catch (error) {
+    if (!(error instanceof TransferFailure)) throw error;
+    const start = isPassing(error)
+      ? `warning: ${fence.name} may be more open than its source`
+      : 'note';
+    progress.say(`${start}: ${error.message}`);
+  }
+}

@@ -141,6 +141,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'resumed-watchers', seconds: [40, 40], run: 'node bench/main.ts resumed-watchers' },
   { name: 'etcd-haproxy', seconds: [15, 15] },
   { name: 'audit', seconds: [50, 50], large: '' },
+  { name: 'secured', seconds: [120, 120] },
   { name: 'alerts', seconds: [110, 110] },
   { name: 'tls', seconds: [35, 35] },
   { name: 'standby-drill', seconds: [130, 130] },

@@ -176,9 +176,9 @@ export class Draft {
     const since = wanted - ABSENT_SINCE;
     const { keys, revision } = this.#before;
     const isChanged = this.#changes.some((it) => it.database === database && it.key === key);
-    const written = keys.lastWrites[database]!.get(key) ?? 0;
+    const created = keys.lastCreations[database]!.get(key) ?? 0;
     if (isChanged || this.#flushed.has(database) || since > revision) return false;
-    return Math.max(written, keys.skippedRevision) <= since;
+    return Math.max(created, keys.skippedRevision) <= since;
   }
 
   /** What a condition on the revision `wanted` reports if it fails. */
@@ -193,12 +193,15 @@ export class Draft {
   }
 
   /** Call it when the changes are final. */
-  noteWrites(): void {
+  noteCreations(): void {
     if (this.level < SINCE.watchedAbsence) return;
     const { keys, revision } = this.#before;
     if (this.revision > revision + 1) keys.skippedRevision = this.revision - 1;
-    for (const { database, key, isWrite } of this.#changes) {
-      if (isWrite) keys.lastWrites[database]!.set(key, this.revision);
+    const wasMissing = new Map<string, boolean>();
+    for (const { database, key, old, isWrite } of this.#changes) {
+      const name = `${database} ${key}`;
+      if (!wasMissing.has(name)) wasMissing.set(name, old === null || endOf(old) < this.time);
+      if (isWrite && wasMissing.get(name)) keys.lastCreations[database]!.set(key, this.revision);
     }
   }
 

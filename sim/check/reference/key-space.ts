@@ -80,8 +80,8 @@ export class KeySpace {
   readonly digest = new Sum();
   readonly collections = new Map<StoredKey, Place>();
   hasHadCollections = false;
-  /** The revision of each key's last committed write, also if the key is gone. It forgets nothing. */
-  readonly lastWrites = Array.from({ length: TABLES }, () => new Map<string, number>());
+  /** The revision in which each key was last created, also if it is gone. It forgets nothing. */
+  readonly lastCreations = Array.from({ length: TABLES }, () => new Map<string, number>());
   /** The last revision that a restore or an importer has skipped. */
   skippedRevision = 0;
   /** Hears of each call of `set`, after it. */

@@ -2,7 +2,7 @@
  * Checks reads on a replica against the reference store (checker: linearizable). GET returns
  * exactly the unexpired keys, with their values and revisions. A READ of their TTLs and
  * their count equals the reference's. A scan returns each once, at any page size. Each index gives the
- * reference's ranges. A key that came and went fails a condition from before its last write, and no later one.
+ * reference's ranges. A key that came and went fails a condition from before it came, and none from now.
  */
 
 import { encodeCommand } from '../../../src/core/command.ts';
@@ -135,9 +135,9 @@ function checkTtlsAndCount(
 
 function checkAbsences(state: StoreState, reference: ReferenceStore, database: number): void {
   const stored = reference.keys.databases[database]!;
-  const gone = [...reference.keys.lastWrites[database]!].filter(([key]) => !stored.has(key));
-  const checks = gone.slice(0, KEYS_MAX).flatMap(([key, written]) =>
-    [written - 1, reference.revision].map((since) => ({
+  const gone = [...reference.keys.lastCreations[database]!].filter(([key]) => !stored.has(key));
+  const checks = gone.slice(0, KEYS_MAX).flatMap(([key, created]) =>
+    [created - 1, reference.revision].map((since) => ({
       operation: TX.CHECK,
       key: bytesOf(key),
       condition: CONDITION.REVISION,
@@ -147,8 +147,16 @@ function checkAbsences(state: StoreState, reference: ReferenceStore, database: n
   if (checks.length === 0) return;
   const payload = encodeTransaction(checks);
   const expected = reference.read(textIn(payload, 0, payload.length), { database });
-  if (valueIn(readOf(state, [readCommandOf(database, payload)]), 0) === expected.value) return;
-  violate('linearizable', 'a key that came and went is judged differently than in the reference');
+  const actual = valueIn(readOf(state, [readCommandOf(database, payload)]), 0);
+  if (actual === expected.value) return;
+  const [ours, wanted] = [actual, expected.value!].map((rows) => decodeRows(bytesOf(rows)));
+  const at = wanted!.findIndex(({ status }, row) => status !== ours![row]?.status);
+  const [key, created] = gone[Math.max(0, at) >>> 1]!;
+  const what = at % 2 === 0 ? 'counts as unchanged' : 'is judged differently than in the reference';
+  violate(
+    'linearizable',
+    `key ${key}, which was created at revision ${created} and is gone, ${what}`,
+  );
 }
 
 function checkRanges(state: StoreState, reference: ReferenceStore, bound: string): void {

@@ -294,7 +294,7 @@ export class ReferenceStore {
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     for (const { database, old } of draft.ended) this.#release(database, old);
     if (!draft.isChanged) return result;
-    draft.noteWrites();
+    draft.noteCreations();
     this.revision = draft.revision;
     this.settings = draft.settings;
     record(this, command, draft.actions);

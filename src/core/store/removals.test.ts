@@ -74,7 +74,7 @@ test('a key that came and went is judged as by a store that forgets nothing', ()
       if (row.status !== STATUS.OK && row.revision >= ABSENT_SINCE) cameAndWent++;
       return row.status === STATUS.OK && stream.permille(500);
     });
-    for (const [database, keys] of reference.keys.lastWrites.slice(0, 16).entries()) {
+    for (const [database, keys] of reference.keys.lastCreations.slice(0, 16).entries()) {
       if (keys.size === 0) continue;
       const key = stream.pick([...keys.keys()]);
       const { revision } = ask(database, check(key, NO_SUCH_REVISION));

@@ -1,6 +1,6 @@
 /**
  * Conditions on a key's revision. From feature level 8 on, one may name an *absence*: ABSENT_SINCE
- * plus a revision of the group. It holds if the key is missing, and was not written after that revision.
+ * plus a revision of the group at which the key was missing. It holds if the key has stayed missing.
  */
 import { ABSENT_SINCE } from '../../transaction.ts';
 import type { StoreState } from '../state.ts';

@@ -30,6 +30,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '9fba6f63', featureLevel: 4, hasRedisProtocol: true },
   { commit: 'f759585b', featureLevel: 5, hasRedisProtocol: true },
   { commit: '2a6426e5', featureLevel: 6, hasRedisProtocol: true },
+  { commit: 'ccd55bc7', featureLevel: 7, hasRedisProtocol: true },
 ];
 
 export const releaseOf = (commit: string): Release => RELEASES.find((it) => it.commit === commit)!;

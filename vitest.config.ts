@@ -47,7 +47,7 @@ const SLOW = [
   'src/backup/{incomplete,standby/settings}.test.ts',
   'src/{cli/serve/misplaced,runtime/health/refusals,transfer/etcd/together}.test.ts',
   'src/transfer/{files,rdb}/round-trip.test.ts',
-  'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
+  'src/runtime/{access/refusals,members/{members,secret-host},tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',
   'src/{backup/standby/{catalog,search-indexes},transfer/writer}.test.ts',
   'src/runtime/native/daemon.test.ts',

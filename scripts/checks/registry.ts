@@ -144,6 +144,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'secured', seconds: [120, 120] },
   { name: 'alerts', seconds: [110, 110] },
   { name: 'tls', seconds: [35, 35] },
+  { name: 'peer-secret', seconds: [90, 90] },
   { name: 'standby-drill', seconds: [130, 130] },
   { name: 'redelivery', seconds: [40, 240], large: '' },
   { name: 'langgraph', seconds: [24, 24] },

@@ -35,6 +35,7 @@ import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import { chooseImplementations } from './serve/implementations.ts';
 import { JOIN_REMEDY, joinProblem } from './serve/join-check.ts';
+import { joinLoginProblem, joinLoginsOf } from './serve/join-logins.ts';
 import {
   askedOf,
   endpointsOf,
@@ -99,7 +100,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
     // A node with data uses its cluster's settings and ignores the flags.
     const problem = hasStore(directory)
       ? null
-      : (passwords.problem ?? formationProblem(flags.settings));
+      : (passwords.problem ?? joinLoginProblem(flags) ?? formationProblem(flags.settings));
     if (problem !== null) return logFailure(log, problem);
     for (const text of [...passwords.warnings, ...(directory.warning ? [directory.warning] : [])])
       log.warn({ component: 'node', event: 'node.warning' }, text);
@@ -165,6 +166,7 @@ async function runNode(
     exposure,
     asked: askedOf(flags),
     tls: opened.tls,
+    logins: joinLoginsOf(flags),
     hasDirectReads: flags.directReads === 'on',
     warmsUp: flags.warmUp === 'on',
     usesAio: flags.aio === 'on',

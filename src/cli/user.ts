@@ -1,4 +1,5 @@
 /** `kv user`: adds, changes and lists users, through the ACL commands. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { AccessError, asFailure } from '../client/access.ts';
@@ -229,8 +230,11 @@ async function guard(admin: AdminConnections, all: Accounts, name: string, rules
   const before = all.get(name)!;
   const after = changedBy(rules ?? ['off'], before);
   const closes = name === DEFAULT_USER && before.isEnabled && !after.isEnabled;
-  const open = closes ? await admin.unprotected() : [];
+  const open = closes ? await admin.unprotected(SINCE.peerSecret) : [];
   if (open.length === 0) return;
   const cause = `anyone who reaches ${open.join(' or ')} could still speak as a peer`;
-  throw new AccessError('BAD_FLAG', `${cause}; run all nodes with --tls require, or use --force`);
+  throw new AccessError(
+    'BAD_FLAG',
+    `${cause}; raise the feature level, run all nodes with --tls require, or use --force`,
+  );
 }

@@ -49,7 +49,7 @@ export interface AccessPort {
   usersChanged(names: readonly string[]): void;
   /** This node has applied a record of the audit trail. Null: the host wants no trail. */
   readonly audited: ((group: number, record: TrailRecord) => void) | null;
-  /** For INFO. Peers need no login, so users mean little unless TLS or loopback keeps strangers out. */
+  /** For INFO. Whether certificates or loopback keep strangers from speaking as peers. */
   arePeersProtected(): boolean;
   /** The reachable members, this node included, whose current certificate has this key digest. */
   membersWithKey(digest: string): readonly number[];

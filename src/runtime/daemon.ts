@@ -18,6 +18,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
+import type { Login } from '../client/access.ts';
 import type { DiskOperation } from '../core/disk.ts';
 import { luaEngine } from '../lua/index.ts';
 import { failNode } from '../node/common.ts';
@@ -62,6 +63,8 @@ import { RevocationHost } from './members/revocation-host.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { SavedOutage } from './members/saved-outage.ts';
 import { loadRoster } from './members/saved-roster.ts';
+import { loadSecret } from './members/secret-files.ts';
+import { SecretHost } from './members/secret-host.ts';
 import { type Collector, openCollector } from './memory/collector.ts';
 import { warnOfSmallHeap } from './memory/heap.ts';
 import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
@@ -77,6 +80,7 @@ import type { DaemonNet } from './net/contract.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
+import type { PeerSecret } from './peers/secret.ts';
 import { isPeerHandshake } from './peers/tls-call.ts';
 import { openProcessFacts } from './process-facts.ts';
 import type { Helper } from './supervision/contract.ts';
@@ -124,6 +128,8 @@ export interface DaemonOptions extends RosterSources {
   readonly syncsInTurn?: boolean;
   /** The daemon closes it. Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
+  /** The admins' logins with which a node that lacks the peers' secret asks for it. */
+  readonly logins?: readonly Login[];
 }
 
 export type DaemonEnd =
@@ -138,7 +144,7 @@ export type DaemonEnd =
 const HANG_UP_MS = 1000;
 
 const PEERS_OPEN =
-  'anyone who reaches a node can speak as a peer, which needs no login: use --tls require on all nodes';
+  'anyone who reaches a node can speak as a peer, which needs no login: raise the feature level, or use --tls require on all nodes';
 
 const stopwatch = (): number => Math.floor(performance.now() * 1000);
 
@@ -147,6 +153,7 @@ export class Daemon {
   readonly net: DaemonNet;
   readonly access: AccessHost;
   readonly tls: NodeTls | null;
+  readonly secret: PeerSecret;
   readonly #ending = Promise.withResolvers<DaemonEnd>();
   /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
   readonly ended = this.#ending.promise;
@@ -167,6 +174,7 @@ export class Daemon {
   readonly #flags: FlagWatch;
   readonly #refusals: RefusalWatch;
   readonly #revocations: RevocationHost | null;
+  readonly #secretHost: SecretHost;
   readonly #history: History;
   readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
@@ -200,9 +208,11 @@ export class Daemon {
       wakeUps: this.#loop,
       report: (operation, error) => this.#reportDisk(operation, error),
     });
+    this.secret = loadSecret(directory, log);
     this.net = openNet(listeners, {
       self: config.id,
       tls: this.tls,
+      secret: this.secret,
       peers: endpointsIn(new Roster(config), options),
       deliver: (event) => this.#accept(event),
       wakeUps: this.#loop,
@@ -230,6 +240,14 @@ export class Daemon {
     this.#flags = new FlagWatch(node.state, this.net.peers, options);
     const parts = { node: node.state, peers: this.net.peers, directory, log };
     this.#revocations = this.tls && new RevocationHost({ ...parts, tls: this.tls });
+    const { secret, access, tls } = this;
+    this.#secretHost = new SecretHost({
+      ...parts,
+      secret,
+      access,
+      tls,
+      logins: options.logins ?? [],
+    });
     this.#supervisor = this.#supervise();
     this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
     this.#watch = new Watch({
@@ -271,6 +289,12 @@ export class Daemon {
     return isRequiredHere && this.net.peers.links.every((link) => link.isTlsRequiredThere);
   }
 
+  /** Requests over HTTP check the certificate themselves, if one is required. */
+  #isProven(peer: number): boolean {
+    if (!this.secret.isRequired || this.tls?.isRequiredOfPeers === true) return true;
+    return this.net.peers.links.some((link) => link.endpoint.id === peer && link.reachesPeer);
+  }
+
   /** Asks the node to stop and refuses new connections. `ended` resolves when it has stopped. */
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
@@ -291,7 +315,7 @@ export class Daemon {
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
     const files = [this.#roster.close(), this.#outage.close(), this.#revocations?.close()];
-    await Promise.all([...files, this.#disk.close()]);
+    await Promise.all([...files, this.#secretHost.close(), this.#disk.close()]);
   }
 
   #build(config: NodeConfig): { readonly node: Node; readonly driver: NodeDriver } {
@@ -399,6 +423,7 @@ export class Daemon {
       directory: this.#options.directory,
       syncs,
       links: () => this.net.peers.links,
+      isProven: (peer) => this.#isProven(peer),
       browsers: this.#options.browsers,
       log,
       access: this.access,
@@ -428,7 +453,7 @@ export class Daemon {
     const { users } = this.node.state.connections.logins;
     if (exposure === null) return [];
     if (users.anonymous !== null) return users.anonymous.rights.isAll ? [exposure] : [];
-    return this.peersRequireTls() ? [] : [PEERS_OPEN];
+    return this.secret.isRequired || this.peersRequireTls() ? [] : [PEERS_OPEN];
   }
 
   #surroundings(): Surroundings {
@@ -482,6 +507,7 @@ export class Daemon {
     if (now >= this.#flags.lookAt) this.#flags.look(now);
     if (now >= this.#refusals.lookAt) this.#refusals.look(now);
     this.#revocations?.look(now);
+    this.#secretHost.look();
     const { failure, state } = this.node;
     this.#memory.check(settingsOf(state), fillingGroups(state));
     if (failure !== null) this.#fail(failure);

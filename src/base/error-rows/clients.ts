@@ -221,6 +221,11 @@ export const SECURITY = {
     'The user lacks the right for a key, a channel or a command.',
     'Ask an admin to give the user the missing right with `kv user grant`.',
   ),
+  PEER_SECRET_NEEDED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    "The cluster needs a login, and a node has neither its peers' secret nor a certificate. That node gets no data.",
+    "Start that node with an admin's current login in `--join-user` and `--join-password-file`.",
+  ),
   TLS_REQUIRED: notApplied(
     EXIT.NOT_AUTHORISED,
     'The node runs with `--tls require`, and the connection is not encrypted.',

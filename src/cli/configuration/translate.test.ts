@@ -181,7 +181,7 @@ test("a user's note names the rules that ACL SETUSER will refuse", () => {
 
 test.each([
   ['bind *\nprotected-mode no', /^Anyone who reaches/],
-  ['bind *\nrequirepass x', /speak as a peer/],
+  ['bind *\nrequirepass x', /^A node also listens/],
   ['listen-client-urls: http://10.0.0.2:2379', /etcdctl user list/],
 ])('%j gets a caution about the network', (source, caution) => {
   expect(translated(source).cautions[0]).toMatch(caution);

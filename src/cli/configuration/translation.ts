@@ -55,9 +55,6 @@ const OPEN_ADVICE: Readonly<Record<Product, string>> = {
   etcd: 'etcd keeps its users with its data, not in this file. If `etcdctl user list` shows any, set admin-password-file, and use `kv user add`.',
 };
 
-const STRANGERS_AS_PEERS =
-  'Without TLS, anyone who reaches the port can speak as a peer, which needs no password. Set tls to require-peers, as docs/operate/security.md describes.';
-
 const EMPTY: Advice = { text: 'An empty value has no effect.', needsAction: false };
 
 export class Translation {
@@ -163,10 +160,8 @@ export class Translation {
     const listen = `${this.get('listen') ?? LOOPBACK}`;
     if (isLoopback(listen)) return [];
     const hasLogin = this.has('admin-password-file') || this.has('requirepass-file');
-    const hasTls = this.has('tls');
     return [
       !hasLogin && `Anyone who reaches ${listen} can read and write. ${OPEN_ADVICE[this.#product]}`,
-      hasLogin && !hasTls && STRANGERS_AS_PEERS,
       'A node also listens at port + 1000 for gossip over UDP, and at port + 2000 for HTTP. Extend the rules of your firewall to them.',
     ].filter((it) => it !== false);
   }

@@ -27,6 +27,7 @@ import { integerWithin, parserOf, valueParser } from '../options/arguments.ts';
 import type { PasswordFlags } from './admin.ts';
 import { zoneOption } from './groups.ts';
 import { serveHttpOptions } from './http.ts';
+import type { JoinLoginFlags } from './join-logins.ts';
 import {
   asciiHost,
   CLIENT_PORT_MAX,
@@ -40,7 +41,7 @@ import { readServeTls, type ServeTls, serveTlsOptions } from './tls.ts';
 
 const HISTORY_BYTES_MIN = 64 * 1024;
 
-export interface ServeFlags extends PasswordFlags {
+export interface ServeFlags extends PasswordFlags, JoinLoginFlags {
   readonly id: NodeId;
   readonly port: number;
   readonly peers: readonly ListedPeer[];
@@ -135,6 +136,14 @@ export function serveOptions(): Option[] {
     new Option(
       '--requirepass-file <file>',
       'if the cluster needs no login yet, give the user default the password in this file, or the one in APEX_REQUIREPASS',
+    ),
+    new Option(
+      '--join-user <name>',
+      "the admin whose login gets an empty node the secret of its cluster's peers (default: admin)",
+    ),
+    new Option(
+      '--join-password-file <file>',
+      'the password of --join-user; without it, the node tries the passwords of the other flags',
     ),
     zoneOption(),
     awaitRestoreOption(),

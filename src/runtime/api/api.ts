@@ -62,6 +62,8 @@ export interface ApiSources extends StatusSources, UserSources, MemberSources, D
   readonly listeners: HttpListener;
   /** The members' HTTP ports, if they do not follow from their client ports. */
   readonly httpPortOf?: (node: number) => number;
+  /** False: another process than that member may be at its address. */
+  readonly isProven?: (node: number) => boolean;
   readonly openLocal: OpenLocal;
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;
@@ -118,6 +120,7 @@ export class Api {
       peerPortOf: sources.httpPortOf,
       urlPattern,
       tls,
+      isProven: sources.isProven,
     });
     const logins = new Logins(node.connections.logins.users, members);
     const callers = new Callers(sources, logins);

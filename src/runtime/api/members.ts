@@ -2,7 +2,9 @@
  * The cluster's nodes: where browsers reach them, and this node's requests to them.
  *
  * A request names this node with a random secret. The receiver checks a secret once, by asking the
- * node at its listed address whether it is its own. So this works with and without TLS.
+ * node at its listed address whether it is its own. So this works with and without TLS. A stranger
+ * at the address of a member that is down would pass that check. So where the peers' secret is
+ * required, a member counts here only while its link is up.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -41,6 +43,8 @@ export interface MemberOptions {
   /** `--http-url`, or null. */
   readonly urlPattern: string | null;
   readonly tls: NodeTls | null;
+  /** False: another process than that member may be at its address. */
+  readonly isProven?: ((node: number) => boolean) | undefined;
 }
 
 /** Fills in `{id}`, `{host}` and `{port}`. */
@@ -96,7 +100,7 @@ export class Members {
   async isPeer(headers: http.IncomingHttpHeaders): Promise<boolean> {
     const secret = `${headers[NODE_HEADER] ?? ''}`;
     const peer = this.peers.find(({ node }) => secret.startsWith(`${node}.`));
-    if (peer === undefined) return false;
+    if (peer === undefined || this.#options.isProven?.(peer.node) === false) return false;
     const digest = digestOf(secret);
     if (this.#confirmed.get(peer.node) === digest) return true;
     const answer = await this.#ask(peer, CHECK_PATH, { [CHECK_HEADER]: digest }, {});
@@ -127,6 +131,7 @@ export class Members {
     headers: http.OutgoingHttpHeaders,
     { body = null, withinMs = ANSWER_WITHIN_MS }: { body?: object | null; withinMs?: number },
   ): Promise<object | null> {
+    if (this.#options.isProven?.(node) === false) return null;
     const signal = AbortSignal.timeout(withinMs);
     const options = { method: body === null ? 'GET' : 'PUT', headers, signal };
     for (const agent of this.#agents.of(node)) {

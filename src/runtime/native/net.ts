@@ -81,10 +81,10 @@ export class NativeNet implements DaemonNet {
     this.#poller = poller;
     this.output = poller;
     const deliver = (event: NetEvent): void => this.#deliver(event);
-    this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, tls?.gossip ?? null);
     this.#admission = tls && new TlsAdmission(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.peers = new PeerLinks(options, this.#dialled.dial, deliver);
+    this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, this.peers.gossipKeys);
     this.peers.expressChanged = (peer, socket) => this.#entrust(socket?.id ?? null, peer);
     poller.start((kind, id, a, b) => this.#take(kind, id, a, b), options.wakeUps);
     this.peers.start();
@@ -331,10 +331,9 @@ export class NativeNet implements DaemonNet {
       unsentBytes: () => this.#poller.unsentBytes(id),
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
       destroy: () => this.#poller.order(ORDER.RESET, id),
+      admitted: () => this.#entrust(isExpress ? id : null, node),
     };
-    const stream = this.peers.adopt(incoming, node);
-    this.#streams.set(id, stream);
-    if (isExpress && stream.isAdmitted) this.#entrust(id, node);
+    this.#streams.set(id, this.peers.adopt(incoming, node));
   }
 
   /** Lets the reader confirm reads over an express link, until that connection closes. */

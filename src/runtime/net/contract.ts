@@ -9,6 +9,7 @@ import type { ReaderEvent, ReaderPort } from '../../ports/reader.ts';
 import type { Addon } from '../native/addon.ts';
 import type { Implementation } from '../native/choice.ts';
 import type { PeerLinks } from '../peers/connections.ts';
+import type { PeerSecret } from '../peers/secret.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import type { Output, WakeUps } from '../turn-loop.ts';
@@ -27,7 +28,15 @@ export interface DaemonNet extends NetPort {
   readonly isThreaded: boolean;
   readonly peers: Pick<
     PeerLinks,
-    'self' | 'links' | 'moving' | 'setPeers' | 'diagnose' | 'refuseRemoved' | 'membersWithKey'
+    | 'self'
+    | 'links'
+    | 'seeds'
+    | 'gossipKeys'
+    | 'moving'
+    | 'setPeers'
+    | 'diagnose'
+    | 'refuseRemoved'
+    | 'membersWithKey'
   >;
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
@@ -63,4 +72,6 @@ export interface DaemonNetOptions {
   readonly cluster?: () => string | null;
   /** Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
+  /** Without it, the node has no secret and admits every peer. */
+  readonly secret?: PeerSecret;
 }

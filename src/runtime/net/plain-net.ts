@@ -75,9 +75,9 @@ export class PlainNet implements DaemonNet {
     this.#deliver = deliver;
     this.#tls = tls;
     this.#tlsSockets = tls === null ? null : new TlsSockets(tls, true);
-    this.gossip = new Gossip(listeners.gossip, deliver, tls?.gossip);
     const dial = plainDial(new NameLookup().lookup, this.#tlsSockets);
     this.peers = new PeerLinks(options, dial, deliver);
+    this.gossip = new Gossip(listeners.gossip, deliver, this.peers.gossipKeys);
     this.#servers =
       listeners.peers === null ? [listeners.clients] : [listeners.clients, listeners.peers];
     const isShared = listeners.peers === null;
@@ -239,6 +239,7 @@ export class PlainNet implements DaemonNet {
       unsentBytes: () => socket.writableLength,
       write: (bytes: Uint8Array) => void socket.write(bytes),
       end: () => end(socket),
+      admitted: () => {},
     };
     const stream = this.peers.adopt(incoming, node);
     socket.once('close', stream.closed);

@@ -7,24 +7,27 @@ import { type Address, addressText } from '../../client/address.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import type { DaemonNetOptions } from '../net/contract.ts';
 import type { HttpListener } from '../net/listeners.ts';
-import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
+import { GOSSIP_KEY_BYTES, GossipKeys } from '../tls/gossip-keys.ts';
 import type { Admitted, NodeTls } from '../tls/node-tls.ts';
 import { refusalFrame } from '../tls/refusal.ts';
 import { diagnosePeers, type PeerDiagnosis } from './diagnosis.ts';
 import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
-import { encodeAnswer, type Instance } from './greeting-answer.ts';
+import { encodeAnswer, type Instance, type SecretOffer } from './greeting-answer.ts';
 import { type DialLink, type LinkSocket, PeerLink } from './link.ts';
 import { LinkSet, type PeerSet } from './link-set.ts';
+import { PeerSecret } from './secret.ts';
 import { type IncomingSocket, type PeerStream, PeerStreams } from './streams.ts';
 
 const LOOK_MS = 1000;
 /** A running peer dials at least once in this time. */
 const CALLED_WITHIN_MS = 4000;
-const REFUSED: PeerStream = { isAdmitted: false, push: () => {}, closed: () => {} };
+const REFUSED: PeerStream = { push: () => {}, closed: () => {} };
 
 export class PeerLinks {
   readonly self: Instance;
+  readonly gossipKeys: GossipKeys;
+  readonly #secret: PeerSecret;
   readonly #links: LinkSet;
   readonly #streams: PeerStreams;
   readonly #firstContact: FirstContact;
@@ -49,6 +52,7 @@ export class PeerLinks {
       listeners,
       reportNoise,
       tls = null,
+      secret = new PeerSecret(),
       cluster = () => null,
       stretch = (limitMs) => limitMs,
     }: DaemonNetOptions & { readonly listeners: HttpListener },
@@ -58,6 +62,14 @@ export class PeerLinks {
     const { host, ports } = listeners;
     this.self = { node: self, nonce: randomInt(1, 2 ** 32) };
     this.#tls = tls;
+    this.#secret = secret;
+    this.gossipKeys = tls?.gossip ?? new GossipKeys(self, false, null);
+    this.gossipKeys.isSecretRequired = secret.isRequired;
+    secret.changed = () => this.#secretChanged();
+    const keyed = (peer: NodeId, key: Uint8Array): void => {
+      const { value } = secret;
+      this.gossipKeys.add(peer, key, () => secret.value === value, false);
+    };
     this.#cluster = cluster;
     this.#deliver = deliver;
     this.#listening = { host, port: ports.peerPort ?? ports.port };
@@ -81,6 +93,7 @@ export class PeerLinks {
         greeting,
         dial,
         tls,
+        proving: { self, secret, keyed },
         changed,
         express,
       });
@@ -88,12 +101,15 @@ export class PeerLinks {
     });
     this.#links.set({ members: peers.filter(({ id }) => id !== self), parting: [], seeds: [] });
     this.#streams = new PeerStreams({
-      answerFor: (node, gossipKey) => this.#answerFor(node, gossipKey),
+      self,
+      secret,
+      keyed,
+      answerFor: (node, gossipKey, offer) => this.#answerFor(node, gossipKey, offer),
       reportForgery: ({ address }, node, sender) => tls?.forgedFrame(address, node, sender),
-      deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
+      deliver,
       heard: (node) => this.find(node)?.heard(),
       trafficOf: (node) => this.find(node) ?? null,
-      called: (node) => this.find(node)?.called(performance.now()),
+      called: (node, isExpress) => this.#called(node, isExpress),
       reportNoise,
     });
     const isCalledBy = (node: NodeId): boolean => this.#streams.isCalledBy(node);
@@ -103,6 +119,10 @@ export class PeerLinks {
   /** The members' links, sorted by id. */
   get links(): readonly PeerLink[] {
     return this.#links.members;
+  }
+
+  get seeds(): readonly PeerLink[] {
+    return this.#links.seeds;
   }
 
   /** The members that have not answered at their new addresses. */
@@ -115,7 +135,7 @@ export class PeerLinks {
     const members = set.members.filter(({ id }) => id !== this.self.node);
     const before = this.#links.every.map(({ endpoint }) => endpoint.id);
     for (const link of this.#links.set({ ...set, members })) link.dial();
-    for (const id of before) if (this.find(id) === undefined) this.#tls?.gossip.forget(id);
+    for (const id of before) if (this.find(id) === undefined) this.gossipKeys.forget(id);
   }
 
   start(): void {
@@ -145,7 +165,6 @@ export class PeerLinks {
     }
     this.#uncalledSince = null;
     const stream = this.#streams.adopt(socket, node, this.#newGossipKey(socket, node));
-    this.#firstContact.update(performance.now());
     const closed = (): void => {
       admitted?.closed();
       stream.closed();
@@ -192,6 +211,20 @@ export class PeerLinks {
     for (const link of this.#links.every) link.close(reset);
   }
 
+  #called(node: NodeId, isExpress: boolean): void {
+    const now = performance.now();
+    if (!isExpress) this.find(node)?.called(now);
+    this.#firstContact.update(now);
+  }
+
+  #secretChanged(): void {
+    if (this.#isClosed) return;
+    this.gossipKeys.isSecretRequired = this.#secret.isRequired;
+    this.gossipKeys.dropUntrusted();
+    this.#streams.secretChanged();
+    for (const link of this.#links.every) link.secretChanged();
+  }
+
   /** The certificate is checked first, so that a stranger cannot make this node dial anyone. */
   #admit(socket: IncomingSocket, node: NodeId): Admitted | Failure | null {
     if (this.#tls === null) return null;
@@ -212,7 +245,7 @@ export class PeerLinks {
     const tls = this.#tls;
     if (tls === null || isExpress || this.find(node) === undefined) return null;
     if (handshake === null) {
-      tls.gossip.stopSigning(node);
+      if (!this.#secret.isRequired) tls.gossip.stopSigning(node);
       return null;
     }
     const key = randomBytes(GOSSIP_KEY_BYTES);
@@ -220,7 +253,7 @@ export class PeerLinks {
     return key;
   }
 
-  #answerFor(caller: NodeId, gossipKey: Uint8Array | null): Uint8Array {
+  #answerFor(caller: NodeId, gossipKey: Uint8Array | null, secret: SecretOffer): Uint8Array {
     const link = this.find(caller);
     const offer = this.#tls?.isRequiredOfPeers ? 'require' : 'allow';
     return encodeAnswer({
@@ -233,11 +266,12 @@ export class PeerLinks {
       gossipKey,
       keyDigest: this.#tls?.keyDigest ?? null,
       cluster: this.#cluster(),
+      secret,
     });
   }
 
   #look(): void {
-    this.#streams.repeatAnswers();
+    this.#streams.look();
     const now = performance.now();
     this.#links.endMoves();
     for (const link of this.#links.every) link.look(now);

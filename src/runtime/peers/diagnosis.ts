@@ -57,6 +57,7 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
 
 function seedProblem(view: PeerView, { endpoint, refusal, answer, remoteAddress }: Link) {
   const seed = `--join ${addressText(endpoint)}`;
+  if (refusal?.code === 'PEER_SECRET_NEEDED') return `${refusal.code}: ${refusal.detail}`;
   if (refusal !== null) return `${refusal.code}: ${seed}: ${refusal.detail}`;
   if (answer !== null) return answer.address === null ? null : incomingProblem(view, answer);
   const isAbsent = remoteAddress === null && view.isNeverCalled;
@@ -67,6 +68,9 @@ function seedProblem(view: PeerView, { endpoint, refusal, answer, remoteAddress 
 function outgoingProblem({ self, links }: PeerView, link: Link): string | null {
   const { id } = link.endpoint;
   const address = addressText(link.endpoint);
+  // Its text names the peer if that matters. Otherwise all links report the same problem.
+  if (link.refusal?.code === 'PEER_SECRET_NEEDED')
+    return `${link.refusal.code}: ${link.refusal.detail}`;
   if (link.refusal !== null) {
     return `${link.refusal.code}: the link to node ${id} at ${address}: ${link.refusal.detail}`;
   }

@@ -34,7 +34,8 @@ export class ExpressLink {
   socket: LinkSocket | null = null;
 
   constructor(options: AttemptOptions & ExpressOptions) {
-    this.#options = options;
+    const proving = options.proving && { ...options.proving, keyed: null };
+    this.#options = { ...options, proving };
   }
 
   /** Dials, unless there is a connection or a dial is under way. */
@@ -56,15 +57,19 @@ export class ExpressLink {
       this.close();
   }
 
+  secretChanged(): void {
+    this.#attempt?.secretChanged();
+  }
+
   close(): void {
     this.#attempt?.abandon();
     this.#forget();
   }
 
-  #answered({ socket }: Attempt, node: number): void {
+  #answered({ socket, isReady }: Attempt, node: number): void {
     this.#silentLooks = 0;
     if (node !== this.#options.endpoint.id) this.close();
-    else if (this.socket === null) {
+    else if (this.socket === null && isReady) {
       this.socket = socket;
       this.#options.changed(socket);
     }

@@ -11,6 +11,7 @@ const plain = {
   gossipKey: null,
   keyDigest: null,
   cluster: null,
+  secret: null,
 } as const;
 const bare: GreetingAnswer = { ...plain, address: null, isUnreachable: false, reached: null };
 const reached = { node: nodeId(3), nonce: 9 };
@@ -40,6 +41,19 @@ test.each([null, 'ab'.repeat(32)])(
     expect(new AnswerReader().push(withoutFlag)).toEqual({ ...answer, cluster: null });
   },
 );
+
+test('the offer of the secret comes last, and a reader that does not know it skips it', () => {
+  const [challenge, ticketDigest, token] = [16, 32, 32].map((n, at) => new Uint8Array(n).fill(at));
+  const parts = { challenge: challenge!, ticketDigest: ticketDigest!, token: token! };
+  const secret = { hasSecret: true, isRequired: false, verdict: 'wrong', ...parts } as const;
+  const answer = { ...full, cluster: 'cd'.repeat(16), secret };
+  const bytes = encodeAnswer(answer);
+  const hex = `cd0102${'00'.repeat(16)}${'01'.repeat(32)}${'02'.repeat(32)}`;
+  expect(Buffer.from(bytes.subarray(-83)).toString('hex')).toBe(hex);
+  expect(new AnswerReader().push(bytes)).toEqual(answer);
+  const withoutFlag = bytes.with(7, bytes[7]! & ~128);
+  expect(new AnswerReader().push(withoutFlag)).toEqual({ ...answer, secret: null });
+});
 
 test('an answer has the documented layout', () => {
   const hex = 'a9414e53 0019 0001 0002 f1f2f3f4 0003 00000009 0003 613a31';

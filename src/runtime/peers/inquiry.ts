@@ -8,7 +8,7 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { TlsSockets } from '../tls/sockets.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, type AttemptOptions } from './attempt.ts';
 import { plainDial } from './dial.ts';
 import { peerGreeting } from './greeting.ts';
 import type { GreetingAnswer } from './greeting-answer.ts';
@@ -17,9 +17,16 @@ import { NameLookup } from './name-lookup.ts';
 /** `address` has the peer port. Returns null if no node answers in time, or one side refuses the other. */
 export type Inquire = (address: Address) => Promise<GreetingAnswer | null>;
 
-export function inquiriesOf(self: NodeId, tls: NodeTls | null): Inquire {
+export function inquiryOptions(
+  self: NodeId,
+  tls: NodeTls | null,
+): Omit<AttemptOptions, 'endpoint'> {
   const dial = plainDial(new NameLookup().lookup, tls && new TlsSockets(tls));
-  const options = { greeting: peerGreeting(self, true), dial, tls, stretch: (ms: number) => ms };
+  return { greeting: peerGreeting(self, true), dial, tls, proving: null, stretch: (ms) => ms };
+}
+
+export function inquiriesOf(self: NodeId, tls: NodeTls | null): Inquire {
+  const options = inquiryOptions(self, tls);
   const inquire = (address: Address, isTls: boolean): ReturnType<Inquire> =>
     new Promise((resolve) => {
       const endpoint = { ...address, id: NOBODY, gossipPort: 0 };

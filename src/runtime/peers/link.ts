@@ -29,6 +29,7 @@ import type { Handshake } from '../tls/node-tls.ts';
 import { Attempt, type AttemptEvents, type AttemptOptions } from './attempt.ts';
 import { ExpressLink, type ExpressOptions } from './express.ts';
 import type { GreetingAnswer } from './greeting-answer.ts';
+import type { CallerProof } from './proof.ts';
 
 /** Two frames of the largest size. */
 const QUEUE_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
@@ -94,6 +95,8 @@ export class PeerLink {
   #upgradeAfter = 0;
   /** TLS has worked last time, or the peer has asked for it. */
   #prefersTls = false;
+  /** The last connection's answer has asked for the secret. */
+  #isSecretRequiredThere = false;
   #redial: NodeJS.Timeout | null = null;
   #failures = 0;
   #failuresSinceHeard = 0;
@@ -142,10 +145,22 @@ export class PeerLink {
     return this.#failuresWhileRunning >= UNREACHABLE_AFTER_DIALS;
   }
 
+  /** How far the present connection is with the proof of the secret. */
+  get proof(): CallerProof['state'] {
+    return this.#current?.proof?.state ?? 'none';
+  }
+
+  secretChanged(): void {
+    this.#current?.secretChanged();
+    this.#upgrade?.secretChanged();
+    this.express.secretChanged();
+  }
+
   dial(): void {
     if (this.#isClosed) return;
     const isTls = this.#prefersTls || (this.#options.tls?.isRequiredOfPeers ?? false);
-    const plain = this.refusal === null ? 'plain' : 'answered-plain';
+    const plain =
+      this.refusal === null && !this.#isSecretRequiredThere ? 'plain' : 'answered-plain';
     this.#current = new Attempt(this.#options, isTls ? 'tls' : plain, this.#events);
   }
 
@@ -206,6 +221,8 @@ export class PeerLink {
   #answered(attempt: Attempt, answer: GreetingAnswer): void {
     if (attempt !== this.#current) return;
     this.answer = answer;
+    this.#options.proving?.secret.answered();
+    if (!this.isUp) this.refusal = attempt.refusal ?? this.refusal;
     // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
     if (!this.reachesPeer) return;
     this.#wasAnswered = true;
@@ -263,6 +280,7 @@ export class PeerLink {
   #closed(attempt: Attempt): void {
     if (attempt !== this.#current && attempt !== this.#upgrade) return;
     this.refusal = attempt.refusal;
+    this.#isSecretRequiredThere = attempt.answer?.secret?.isRequired ?? false;
     if (attempt.refusal !== null) {
       this.#prefersTls = this.#options.tls !== null && attempt.refusal.code === 'TLS_REQUIRED';
     }
@@ -281,6 +299,7 @@ export class PeerLink {
 
   #lost(): void {
     const isUnanswered = this.answer === null;
+    const hasLasted = this.isUp && performance.now() - this.#upSince >= BACKOFF_MS_MAX;
     this.#dropUpgrade();
     this.express.close();
     this.#current = null;
@@ -298,7 +317,7 @@ export class PeerLink {
     if (this.#isReportedUp) this.#options.changed(false);
     this.#isReportedUp = false;
     if (this.#isClosed) return;
-    if (!isUnanswered && performance.now() - this.#upSince >= BACKOFF_MS_MAX) this.dial();
+    if (!isUnanswered && hasLasted) this.dial();
     else
       this.#redial = setTimeout(
         () => this.dial(),

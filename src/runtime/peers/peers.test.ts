@@ -7,11 +7,11 @@ import { PEER_FRAME_BYTES_MAX, PeerFrameWriter } from '../../core/protocol/peer-
 import { until } from '../testing/cluster.ts';
 import { freePort } from '../testing/ports.ts';
 import { plainDial } from './dial.ts';
+import { FrameCutter } from './frame-cutter.ts';
 import { GREETING_BYTES_MAX, peerGreeting, readGreeting } from './greeting.ts';
 import { encodeAnswer } from './greeting-answer.ts';
 import { PeerLink } from './link.ts';
 import { NameLookup } from './name-lookup.ts';
-import { FrameCutter } from './streams.ts';
 
 function frame(bytes: number): Uint8Array {
   const writer = new PeerFrameWriter();
@@ -133,6 +133,7 @@ describe('a link', () => {
       express: { greeting: peerGreeting(nodeId(1), true), changed: () => {} },
       dial: plainDial(new NameLookup().lookup),
       tls: null,
+      proving: null,
       stretch: (limitMs) => limitMs,
       vanished: () => {},
       changed: (up) => changes.push(up),
@@ -164,6 +165,7 @@ describe('a link', () => {
         gossipKey: null,
         keyDigest: null,
         cluster: null,
+        secret: null,
         offersExpress,
       },
     });

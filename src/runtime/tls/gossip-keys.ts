@@ -6,6 +6,8 @@
  * 2. Keys live only in memory. So no datagram of an earlier run is valid.
  * 3. A node signs with the key that it last got, or last saw the peer use.
  * 4. Each counter is accepted once. Datagrams may overtake each other within a window.
+ * 5. A plain connection brings a key with its proof of the peers' secret. Such a key signs only while
+ *    that secret is required.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { RefusalLog } from './refusal-log.ts';
@@ -26,6 +28,7 @@ interface Key {
   readonly secret: Uint8Array;
   /** False once the peer's certificate is revoked, or its authority has gone. */
   readonly isTrusted: () => boolean;
+  readonly isOfTls: boolean;
   sent: number;
   highest: number;
   /** The counter last accepted in each place of the window. */
@@ -35,24 +38,31 @@ interface Key {
 export class GossipKeys {
   /** The datagrams of these nodes are dropped. The links that tell them of their removal bring keys. */
   removed: readonly number[] = [];
+  isSecretRequired = false;
   readonly #self: number;
-  readonly #isRequired: boolean;
-  readonly #refusals: RefusalLog;
+  readonly #isTlsRequired: boolean;
+  /** Null: the node has no TLS, and drops datagrams without a word. */
+  readonly #refusals: RefusalLog | null;
   readonly #startedAt = performance.now();
   /** Newest first. */
   readonly #keys = new Map<number, Key[]>();
   readonly #signing = new Map<number, Key>();
 
-  constructor(self: number, isRequired: boolean, refusals: RefusalLog) {
+  constructor(self: number, isTlsRequired: boolean, refusals: RefusalLog | null) {
     this.#self = self;
-    this.#isRequired = isRequired;
+    this.#isTlsRequired = isTlsRequired;
     this.#refusals = refusals;
   }
 
-  add(peer: number, secret: Uint8Array, isTrusted: () => boolean): void {
+  get #isRequired(): boolean {
+    return this.#isTlsRequired || this.isSecretRequired;
+  }
+
+  add(peer: number, secret: Uint8Array, isTrusted: () => boolean, isOfTls = true): void {
     const known = this.#keys.get(peer) ?? [];
     if (known.some((key) => timingSafeEqual(key.secret, secret))) return;
-    const key = { secret, isTrusted, sent: 0, highest: 0, seen: new Array(WINDOW).fill(0) };
+    const seen = new Array(WINDOW).fill(0);
+    const key = { secret, isTrusted, isOfTls, sent: 0, highest: 0, seen };
     this.#keys.set(peer, [key, ...known].slice(0, KEYS_PER_PEER_MAX));
     this.#signing.set(peer, key);
   }
@@ -80,6 +90,7 @@ export class GossipKeys {
   seal(peer: number, datagram: Uint8Array): Uint8Array | null {
     const key = this.#signing.get(peer);
     if (key === undefined) return this.#isRequired ? null : datagram;
+    if (!key.isOfTls && !this.isSecretRequired) return datagram;
     const bytes = Buffer.alloc(HEAD_BYTES + datagram.length + MAC_BYTES);
     bytes[0] = SIGNED;
     bytes.writeUInt16LE(this.#self, 2);
@@ -94,7 +105,7 @@ export class GossipKeys {
   open(received: Uint8Array): Uint8Array | null {
     if (received[0] !== SIGNED) {
       if (!this.#isRequired) return received;
-      this.#refusals.add('datagram-unsigned', 'refused a gossip datagram: it is not signed', null);
+      this.#refusals?.add('datagram-unsigned', 'refused a gossip datagram: it is not signed', null);
       return null;
     }
     const bytes = Buffer.from(received.buffer, received.byteOffset, received.length);
@@ -104,7 +115,7 @@ export class GossipKeys {
     const counter = bytes.readUIntLE(8, 6);
     if (counter <= key.highest - WINDOW || key.seen[counter % WINDOW] === counter) {
       const message = `refused a gossip datagram of node ${peer}: it is a replay`;
-      this.#refusals.add('datagram-replayed', message, null);
+      this.#refusals?.add('datagram-replayed', message, null);
       return null;
     }
     key.seen[counter % WINDOW] = counter;
@@ -125,7 +136,7 @@ export class GossipKeys {
     const key = isForUs ? keys?.find((one) => timingSafeEqual(macOf(one, bytes), mac)) : undefined;
     if (key !== undefined) return key;
     const message = 'refused a gossip datagram: its signature fits no key of its sender';
-    this.#refusals.add('datagram-invalid', message, null);
+    this.#refusals?.add('datagram-invalid', message, null);
     return null;
   }
 }

@@ -306,11 +306,21 @@ test('a policy without a scope spares job queues, and the prefix * does not', ()
     'HSET {shop}:mail:1 data job',
     'SET {shop}:mail:1:lock token EX 9999',
     'SET {shop}:mail:id 1',
+    'SET locks:report token EX 9999',
   ];
   const jobs = writes.map((line) => line.split(' ')[1]!);
-  client.ask(...writes, 'HSET user:7:page html text', 'RPUSH recent page', 'EXPIRE recent 9999');
+  client.ask(
+    ...writes,
+    'HSET user:7:page html text',
+    'SET block:7 html EX 9999',
+    'RPUSH recent page',
+    'EXPIRE recent 9999',
+  );
   client.fill(names('a', 0, 1500));
-  expect([client.count(jobs), client.count(['user:7:page', 'recent'])]).toEqual([jobs.length, 0]);
+  expect([client.count(jobs), client.count(['user:7:page', 'block:7', 'recent'])]).toEqual([
+    jobs.length,
+    0,
+  ]);
   expect(client.say('CONFIG SET maxmemory-prefixes *')).toBe('OK');
   client.fill(names('b', 0, 1500));
   expect(client.count(jobs)).toBe(0);

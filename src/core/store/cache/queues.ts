@@ -3,8 +3,9 @@
  *
  * 1. lists, sorted sets and streams without a time to live,
  * 2. the keys with the names that the usual libraries give their jobs,
- * 3. the collections, the counter and the locks of a BullMQ queue under any prefix. Its keys start
- *    with `PREFIX:NAME:`, and among them are `meta` and `id`.
+ * 3. the collections and the counter of a BullMQ queue under any prefix. Its keys start
+ *    with `PREFIX:NAME:`, and among them are `meta` and `id`,
+ * 4. locks, of jobs or of anything else: keys with a time to live and the word `lock` in their name.
  *
  * Only the leader's choice and the census ask this. Apply does not, so the rules may change.
  */
@@ -20,7 +21,9 @@ const QUEUE_TYPES: readonly number[] = [TYPE.LIST, TYPE.ZSET, TYPE.STREAM];
 const PREFIXES = 'bull: asynq: rq: resque: celery _kombu. unacked queues'
   .split(' ')
   .map(latin1Bytes);
-const BULL_STRINGS = [':id', ':lock'].map(latin1Bytes);
+const BULL_COUNTER = latin1Bytes(':id');
+const LOCK = latin1Bytes('lock');
+const LOCK_WORD = /(?<![a-z])(?:red)?locks?(?![a-z])/;
 /** They bound the lookups for one key. */
 const [QUEUE_NAME_BYTES_MAX, QUEUE_NAME_PARTS_MAX] = [256, 6];
 
@@ -32,15 +35,23 @@ export function belongsToQueue(table: Table, record: RecordView): boolean {
     const { length } = prefix;
     if (keyBytes >= length && equalRanges(bytes, keyAt, prefix, 0, length)) return true;
   }
-  return (isTyped || isBullString(record)) && hasBullSiblings(table, record);
+  if (record.deadline !== NO_DEADLINE && isNamedLock(record)) return true;
+  return (isTyped || isBullCounter(record)) && hasBullSiblings(table, record);
 }
 
-function isBullString({ bytes, keyAt, keyBytes }: RecordView): boolean {
-  for (const suffix of BULL_STRINGS) {
-    const at = keyBytes - suffix.length;
-    if (at > 0 && equalRanges(bytes, keyAt + at, suffix, 0, suffix.length)) return true;
+/** It looks for the bytes first, so that most keys of a cache need no string. */
+function isNamedLock({ bytes, keyAt, keyBytes }: RecordView): boolean {
+  const end = keyAt + Math.min(keyBytes, QUEUE_NAME_BYTES_MAX);
+  for (let at = keyAt; at + LOCK.length <= end; at++) {
+    if (bytes[at] === LOCK[0] && equalRanges(bytes, at, LOCK, 0, LOCK.length))
+      return LOCK_WORD.test(latin1(bytes.subarray(keyAt, end)));
   }
   return false;
+}
+
+function isBullCounter({ bytes, keyAt, keyBytes }: RecordView): boolean {
+  const at = keyBytes - BULL_COUNTER.length;
+  return at > 0 && equalRanges(bytes, keyAt + at, BULL_COUNTER, 0, BULL_COUNTER.length);
 }
 
 function hasBullSiblings(table: Table, { bytes, keyAt, keyBytes }: RecordView): boolean {

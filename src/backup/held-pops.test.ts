@@ -13,9 +13,12 @@ import { cutOverFrom, promote } from './standby/switch-over.ts';
 import { LoneNode, Transcript } from './testing/backup-stage.ts';
 import { expectReplaced, numbers, start, TIMEOUT_MS } from './testing/standby-stage.ts';
 
+/** The pops empty the key that has it. */
+const EXPIRY = Date.UTC(2200, 0);
 const READS = [
   'LRANGE qa 0 -1',
   'LRANGE qgone 0 -1',
+  'EXPIRETIME qgone',
   'LRANGE qlong 0 -1',
   'ZRANGE qz 0 -1 WITHSCORES',
 ];
@@ -32,6 +35,7 @@ async function bootSource(groupCount: number) {
   const node = await LoneNode.boot({ groupCount, named }, { redeliverMs: 1e7, trailingEntries: 0 });
   // The second element of qgone needs several records.
   await node.run('RPUSH qa 1 2 3 4 5', ['RPUSH', 'qgone', 'a', 'b'.repeat(300_000)]);
+  await node.run(`PEXPIREAT qgone ${EXPIRY}`);
   await node.run(['RPUSH', 'qlong', ...numbers(2500)], 'ZADD qz 0.1 a 2 b 3 c');
   const pop = async (...lines: string[]): Promise<RespConnection> => {
     const connection = new RespConnection(node.address(), { timeoutMs: 30_000 });

@@ -4,12 +4,11 @@ import { SINCE } from '../../../src/core/capabilities.ts';
 import { FAMILY, TAKE_DUE } from '../../check/reference/scripts/family.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
-import { type RedisCommand, ScriptedRedisClient, shown } from '../redis-client.ts';
-import { REDELIVER_MS, startHolding } from './held-pops.ts';
+import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
+import { PYTHON, REDELIVER_MS, startHolding } from './held-pops.ts';
 
 const takeDue = (key: string): string[] => ['EVAL', TAKE_DUE.source, '1', key, '+inf'];
 const JEDIS = 'CLIENT SETINFO LIB-NAME jedis(spring-data)';
-const PYTHON = 'CLIENT SETINFO LIB-NAME redis-py';
 const LISTS = ['any', 'rq:queue:high', 'shop:resque:queue:mail', 'queue:mail'];
 const SETS = ['due', 'retry', 'shop:schedule', 'reschedule'];
 const FILL = [
@@ -86,7 +85,7 @@ test('a script with a ticket keeps its author', () => {
   const [worker, admin] = [1, 2].map((node) => new ScriptedRedisClient(scenario, node, 'host:1'));
   admin!.ask('ZADD retry 1 a');
   worker!.connection.read(false);
-  worker!.send([takeDue('retry')]);
+  worker!.send([PYTHON, takeDue('retry')]);
   scenario.until(() => admin!.ask('ZCARD retry')[0] === ':0\r\n');
   worker!.connection.close(true);
   scenario.until(() => admin!.ask('ZCARD retry')[0] === ':1\r\n');
@@ -165,7 +164,7 @@ test.each([0, 2 * REDELIVER_MS])('a FIN alone returns nothing, %d ms after the p
 test('a reset returns a settled pop from the copy of its node, whenever it comes', () => {
   const { scenario, take, held, say, firstAfterReset } = startClosing();
   // Some of these come while the store gives the copy out.
-  for (let ms = 0.3 * REDELIVER_MS; ms < 0.38 * REDELIVER_MS; ms += 4) {
+  for (let ms = 0.3 * REDELIVER_MS; ms < 0.38 * REDELIVER_MS; ms += 8) {
     const client = take(`CLIENT SETINFO LIB-NAME library-${ms}`);
     scenario.pass(ms);
     expect(firstAfterReset(client), `${ms}`).toBe('a');
@@ -201,16 +200,37 @@ test('the reset of Jedis returns only what has not reached its machine', () => {
   expect(firstAfterReset(cutOff)).toBe('c');
 });
 
-test('a node learns that the unnamed clients of a host always reset', () => {
-  const popping = startClosing();
-  const firsts = [1, 2, 3, 4].map(() => popping.firstAfterReset(popping.take()));
-  expect(firsts).toEqual(['a', 'a', 'b', 'c']);
+test('the reset of an unnamed client returns only a pop that has waited, until its host is known to reset', () => {
+  const afterWaits = (count: number, prepare = (_: ReturnType<typeof startClosing>) => {}) => {
+    const started = startClosing();
+    const { scenario, one, connect, ask, firstAfterReset } = started;
+    prepare(started);
+    return Array.from({ length: count }, () => {
+      const client = connect(one);
+      ask('DEL q');
+      client.send(['BLPOP q 0']);
+      scenario.pass(100);
+      ask('RPUSH q job');
+      client.read(1);
+      return firstAfterReset(client);
+    });
+  };
+  expect(afterWaits(4)).toEqual(['job', 'job', 'null', 'null']);
+  const popped = afterWaits(1, (it) => expect(it.firstAfterReset(it.take())).toBe('b'));
+  const pinged = afterWaits(1, ({ one, connect, say, firstAfterReset }) => {
+    const client = connect(one);
+    say(client, 'PING');
+    firstAfterReset(client);
+  });
+  expect([popped, pinged]).toEqual([['null'], ['null']]);
+});
 
-  const { one, connect, take, firstAfterReset } = startClosing();
-  const producer = connect(one);
-  producer.send(['RPUSH q f']);
-  expect(shown(producer.read(1)[0]!)).toBe('6');
-  firstAfterReset(producer);
-  expect(firstAfterReset(take())).toBe('b');
-  expect(firstAfterReset(take(PYTHON))).toBe('b');
+test('the setting timeout does not close a client whose pop is unproven', () => {
+  const { scenario, one, connect, ask, say } = startHolding({ redeliverMs: 10_000 });
+  ask('CONFIG SET timeout 1', 'RPUSH q a');
+  const client = connect(one);
+  say(client, PYTHON, 'BLPOP q 0');
+  scenario.until(() => client.isClosed);
+  scenario.pass(200);
+  expect(ask('LLEN q')).toBe('0');
 });

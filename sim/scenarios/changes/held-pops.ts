@@ -5,6 +5,8 @@ import { type Knobs, startThree } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient, shown } from '../redis-client.ts';
 
 export const REDELIVER_MS = 2000;
+/** The reset of a client that names no library may be its way to close. */
+export const PYTHON = 'CLIENT SETINFO LIB-NAME redis-py';
 
 export function startHolding(knobs: Knobs = {}, redeliverPrefixes: string[] = []) {
   const settings = { named: { ...USUAL_NAMED, redeliverPrefixes }, ...knobs.settings };
@@ -18,9 +20,10 @@ export function startHolding(knobs: Knobs = {}, redeliverPrefixes: string[] = []
   const leaders = () => scenario.replicas().filter(({ raft }) => raft.leading !== null);
   const held = () => leaders().reduce((sum, { store }) => sum + heldElements(store), 0);
   let hosts = 0;
-  /** A client on a host of its own, whose machine takes no reply. */
+  /** A client of a named library on a host of its own, whose machine takes no reply. */
   const deaf = (node: number, ...commands: RedisCommand[]) => {
     const [client, before] = [new ScriptedRedisClient(scenario, node, `host-${++hosts}`), held()];
+    say(client, PYTHON);
     client.connection.read(false);
     client.send(commands);
     scenario.until(() => held() > before);

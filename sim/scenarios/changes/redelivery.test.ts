@@ -6,7 +6,7 @@ import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { QueueClients } from '../../workloads/redis/queue-clients.ts';
 import { type Knobs, NODE_FAULTS } from '../directed.ts';
 import { shown } from '../redis-client.ts';
-import { REDELIVER_MS, startHolding } from './held-pops.ts';
+import { PYTHON, REDELIVER_MS, startHolding } from './held-pops.ts';
 
 const start = (knobs: Knobs = {}, prefixes = ['q', '{q']) => startHolding(knobs, prefixes);
 
@@ -85,7 +85,7 @@ test("a worker's next pop confirms the one before, without a write of its own", 
 test('a silent worker is confirmed by its machine, and one that closes in order at once', () => {
   const { scenario, one, connect, ask, say, held, settle } = start();
   ask('RPUSH q a b c d');
-  say(connect(one), 'BLPOP q 0');
+  say(connect(one), PYTHON, 'BLPOP q 0');
   scenario.pass(0.2 * REDELIVER_MS);
   expect(held()).toBe(1);
   settle(0.2 * REDELIVER_MS);
@@ -178,7 +178,7 @@ test.each([
   scenario.pass(100);
   const client = connect(1);
   client.connection.read(false);
-  client.send([`LPOP ${key}`, `BLPOP ${key} 0`]);
+  client.send([PYTHON, `LPOP ${key}`, `BLPOP ${key} 0`]);
   scenario.pass(100);
   expect(held()).toBe(2);
   client.connection.close(true);
@@ -261,6 +261,7 @@ test('with several groups, a worker has only one element under way', () => {
   );
   ask('RPUSH qa 1 2', `RPUSH ${far} 3 4`);
   const worker = connect(one);
+  say(worker, PYTHON);
   for (const keys of [`qa ${far}`, `${far} qa`, `qa ${far}`, `qa ${far}`]) {
     say(worker, `BLPOP ${keys} 0`);
     expect(held()).toBe(1);

@@ -201,7 +201,7 @@ export interface StoreState {
   /** Keys that this replica has removed because they expired, and to make room. */
   expiredKeys: number;
   evictedKeys: number;
-  /** Elements of held pops that this replica has put back, and that met a key of another type. */
+  /** Elements of held pops that this replica has put back, and that it has dropped. */
   returnedElements: number;
   droppedElements: number;
   readonly quotaRefusals: QuotaRefusals;

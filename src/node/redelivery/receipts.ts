@@ -194,8 +194,8 @@ export class Receipts implements PopReceipts {
       }
     }
     const isUrgent = oldest !== undefined && this.#isUrgent;
-    const grace = redelivery.resetting.has(this.#connection) ? SHORT_GRACE_SHARE : GRACE_SHARE;
-    const writtenBy = isUrgent ? now : now - this.#msOf(grace);
+    const isShort = oldest !== undefined && redelivery.resetting.excuses(this.#connection, oldest);
+    const writtenBy = isUrgent ? now : now - this.#msOf(isShort ? SHORT_GRACE_SHARE : GRACE_SHARE);
     if (oldest !== undefined && oldest.since <= writtenBy && this.#question === null) {
       this.#question = { sentBytes: this.#sentBytes, writtenBy };
       ports.net.askUnacknowledged(this.#connection.id);
@@ -222,11 +222,10 @@ export class Receipts implements PopReceipts {
 
   /** Rule 7. Call it before the connection's unproven replies are all confirmed. */
   #keepCopy(): void {
-    const { resetting } = this.#node.redelivery;
     const { hasDefaults } = this.#node.connections.out.call.heldKeys;
     const [pop, { slots, bytesOut }] = [this.#written.at(-1)!, this.#connection];
     const isLast = slots.tail === pop.slot + 1 && bytesOut === this.#bytesOut;
-    if (!isLast || !hasDefaults || this.#isUrgent || resetting.has(this.#connection)) return;
+    if (!isLast || !hasDefaults || this.#isUrgent) return;
     pop.copy = 'wanted';
     this.#kept = pop;
     this.#keptUntil = pop.since + COPY_MS;
@@ -254,10 +253,9 @@ export class Receipts implements PopReceipts {
 
   reset(): void {
     const [node, connection, kept] = [this.#node, this.#connection, this.#kept];
-    const { checksum } = kept ?? this.#written.at(-1)!;
     // These replies have certainly not arrived.
     if (connection.unsent > 0 || this.#stalledSince !== null) return;
-    const reply = checksum ^ connection.lastCommand;
+    const reply = kept ?? this.#written.at(-1)!;
     if (!node.redelivery.resetting.showsUnread(connection, reply))
       this.#prove(this.#written.length);
     else if (kept !== null && node.now < this.#keptUntil) {

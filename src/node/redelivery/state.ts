@@ -44,6 +44,8 @@ export class Pop {
   since = 0;
   /** The connection's count of sent bytes after its reply. */
   endsAt = 0;
+  /** It is a blocking pop that has found no element at first. */
+  hasWaited = false;
   /** A checksum of the start of its reply. */
   checksum = 0;
   /**

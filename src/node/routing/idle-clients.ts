@@ -28,6 +28,8 @@ function isSpared({ connections, watch }: RoutingView, connection: Connection): 
   if (address === HTTP_ADDRESS || mode === 'peer') return true;
   if (slots.pending > 0 || unsent > 0 || isPaused || backlog.length > 0 || login.wait !== null)
     return true;
+  // Closing it now would return a popped element that it has probably read.
+  if (connection.receipts?.isWaiting === true) return true;
   if (http !== null) return http.dialect.openCalls > 0;
   if (resp !== null && (resp.flow !== 'open' || resp.subscriptions !== null)) return true;
   const watchers = watch.watchers.outlets.byConnection.get(id)?.watchers.size ?? 0;

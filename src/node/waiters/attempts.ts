@@ -110,6 +110,7 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   const mayHold =
     kind === 'pop' && node.connections.out.call.heldKeys.holds(wait.command, wait.args);
   const pop = mayHold ? beginPop(node, queue.route, connection, slot) : null;
+  if (pop !== null) pop.hasWaited = waiter.isBlocked;
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     pop,
     answered: (outcome) => {

@@ -237,7 +237,7 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   );
   counter(
     'apex_redeliver_dropped_elements_total',
-    "Popped elements that this node's replicas could not put back, because their key had another type.",
+    "Popped elements that this node's replicas could not put back, because their key had expired or had another type.",
     () => sumOver(node, ({ store }) => store.droppedElements),
   );
   counter(

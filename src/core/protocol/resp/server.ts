@@ -138,7 +138,7 @@ export interface ServerStatus {
   readonly revocationsRevision: number;
   readonly expiredKeys: number;
   readonly evictedKeys: number;
-  /** The elements of held pops: now, put back so far, and dropped at a key of another type. */
+  /** The elements of held pops: now, put back so far, and dropped so far. */
   readonly heldElements: number;
   readonly returnedElements: number;
   readonly droppedElements: number;

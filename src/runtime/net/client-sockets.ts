@@ -6,7 +6,8 @@
  * 3. A flushing close discards input but reads on until the other end closes. Closing with unread
  *    bytes sends a reset, which may overtake the last replies. A client that does not read them
  *    within `LINGER_MS` loses them.
- * 4. A client's FIN ends only its own direction. Any other socket closes at the FIN.
+ * 4. A client's FIN ends only its own direction. Any other socket closes at the FIN. A reset
+ *    after the FIN closes the connection.
  *
  * The node, not this file, limits connections and unsent bytes.
  */
@@ -19,6 +20,7 @@ import { SendQueues, type SocketEnds } from './send-queues.ts';
 /** A client that does not take its last replies within this loses them. */
 export const LINGER_MS = 5000;
 
+const RESET_POLL_MS = 50;
 const NO_BYTES = new Uint8Array(0);
 
 type Deliver = (event: NetEvent) => void;
@@ -43,7 +45,9 @@ class ClientSocket {
     this.#queue = new WriteQueue(socket, () => this.#taken());
     socket.allowHalfOpen = true;
     socket.once('end', () => {
-      if (!this.#isClosing) deliver({ kind: 'half-closed', connection: id });
+      if (this.#isClosing) return;
+      this.#watchForReset();
+      deliver({ kind: 'half-closed', connection: id });
     });
   }
 
@@ -84,9 +88,12 @@ class ClientSocket {
   }
 
   /** Node stops reading at a FIN, so only a write finds a reset that follows it. */
-  findReset(): void {
-    const { readableEnded, writable } = this.#socket;
-    if (readableEnded && writable && this.unsentBytes === 0) this.#socket.write(NO_BYTES);
+  #watchForReset(): void {
+    const socket = this.#socket;
+    const timer = setInterval(() => {
+      if (!socket.writable) clearInterval(timer);
+      else if (this.unsentBytes === 0) socket.write(NO_BYTES);
+    }, RESET_POLL_MS).unref();
   }
 
   pause(): void {
@@ -152,7 +159,6 @@ export class ClientSockets {
   askUnacknowledged(connection: ConnectionId): void {
     const client = this.find(connection);
     if (client === null) return;
-    client.findReset();
     // What leaves this queue before the kernel is asked counts twice, which is safe.
     const { unsentBytes } = client;
     this.#sendQueues.ask(client.ends, (queued) => {

@@ -34,6 +34,8 @@ export class DraftCollections implements Workspace {
   readonly #touched: OpenCollection[] = [];
   /** So many of `#open` stay open until the request ends. */
   #keptOpen = 0;
+  /** What the visits of a script's running command count for the request's limit. */
+  #visitBytes = 0;
   /** The request has closed one early. */
   #hasClosed = false;
   /** An earlier request has left it open, and the running one has not used it yet. */
@@ -61,6 +63,7 @@ export class DraftCollections implements Workspace {
   visit(cells: number): void {
     this.budget.spent += WORK.CELL * cells;
     this.#draft.workBytes += VISIT_BYTES * cells;
+    if (this.#draft.isInLongScript) this.#visitBytes += VISIT_BYTES * cells;
   }
 
   reserve(length: number): number {
@@ -171,8 +174,11 @@ export class DraftCollections implements Workspace {
   /**
    * Closes the collections that a script's command has only read, or has deleted. They then take no memory and
    * do not count for the request's limit, so a script can walk as many collections as strings.
+   * Nor do the command's visits count any longer, because the script's fuel bounds its time.
    */
   #closeUnchanged(): void {
+    this.#draft.workBytes -= this.#visitBytes;
+    this.#visitBytes = 0;
     const open = this.#open;
     while (open.length > this.#keptOpen) {
       const collection = open.pop()!;
@@ -204,6 +210,7 @@ export class DraftCollections implements Workspace {
 
   end(): void {
     const open = this.#open;
+    this.#visitBytes = 0;
     if (open.length === 0 && !this.#hasClosed) return;
     this.#held = null;
     this.#hasClosed = false;

@@ -235,6 +235,8 @@ test('a long script may send more than a request, but not without end', () => {
 });
 
 describe('from level 8 on', () => {
+  /** With so many rounds for each key, a script needs about 65 budgets. */
+  const SPIN = 5_680;
   const HASHES = 3_000;
   const FILL = `for n = 1, ${HASHES} do redis.call('hset', 'h' .. n, 'f', n) end`;
   /** Opening a hash counts 512 bytes, and messages use up nearly all other work of the request. */
@@ -242,6 +244,18 @@ describe('from level 8 on', () => {
     for n = 1, 32 do redis.call('publish', 'c', text) end
     for n = 1, ${HASHES} do local key = 'h' .. n ${body} end return sum`;
   const READ = "sum = sum + redis.call('hget', key, 'f')";
+
+  test('the keys that a script finds raise its limit, but reading one key again does not', () => {
+    const reading = (key: string) =>
+      evalOf(
+        `for n = 0, ${KEYS - 1} do for m = 1, ${SPIN} do end redis.call('get', ${key}) end return 1`,
+      );
+    const statusAt = (level: number, key: string) =>
+      filled(BUDGET, level).one(call(reading(key))).status;
+    expect(statusAt(8, "'k' .. n")).toBe(STATUS.VALUE);
+    expect(statusAt(8, "'k1'")).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    expect(statusAt(7, "'k' .. n")).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
 
   test.each([
     ['reads', READ],

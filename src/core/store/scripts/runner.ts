@@ -239,7 +239,8 @@ export class ScriptRunner implements Scripts {
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
     const isAtLongLevel = settings!.featureLevel >= SINCE.longScripts;
-    fuel.begin(settings!.scriptBudget, this.#fuelUsed, isAtLongLevel && !hasRunAway);
+    const mayWalk = settings!.featureLevel >= SINCE.fullerScripts;
+    fuel.begin(settings!.scriptBudget, this.#fuelUsed, isAtLongLevel && !hasRunAway, mayWalk);
     this.#run.fuel = fuel.granted;
     this.#run.isVersion74 = settings!.featureLevel >= SINCE.redis8;
     budget.spent = 0;

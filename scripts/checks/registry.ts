@@ -146,7 +146,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'tls', seconds: [35, 35] },
   { name: 'peer-secret', seconds: [90, 90] },
   { name: 'standby-drill', seconds: [130, 130] },
-  { name: 'redelivery', seconds: [40, 240], large: '' },
+  { name: 'redelivery', seconds: [140, 450], large: '' },
   { name: 'langgraph', seconds: [24, 24] },
   { name: 'memory', seconds: [130, 130], large: '' },
   { name: 'memory-collections', seconds: [160, 160], large: '' },

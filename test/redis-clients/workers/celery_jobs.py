@@ -6,6 +6,7 @@ import sys
 import celery
 
 app = celery.Celery("celery_jobs", broker=os.environ["REDIS_URL"])
+app.conf.task_default_queue = os.environ.get("CELERY_QUEUE", "celery")
 if "VISIBILITY_SECONDS" in os.environ:
     app.conf.broker_transport_options = {
         "visibility_timeout": int(os.environ["VISIBILITY_SECONDS"]),

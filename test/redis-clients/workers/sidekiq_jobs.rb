@@ -20,7 +20,8 @@ end
 
 if $PROGRAM_NAME == __FILE__
   $stdin.each_line do |line|
-    NoteJob.perform_async(line.strip)
+    job = line.strip
+    job.start_with?('later') ? NoteJob.perform_in(1, job) : NoteJob.perform_async(job)
     puts 'added'
   rescue StandardError => e
     puts "refused #{e.message.inspect}"

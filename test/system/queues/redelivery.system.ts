@@ -1,7 +1,8 @@
-/** Real workers of Sidekiq and Celery lose no job through kills of their node. */
+/** Real workers lose no job through kills of nodes, and run none twice without a kill. */
 
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
 import { sized } from '../harness/size.ts';
+import { throughKills, withoutKills } from './defaults.ts';
 import { redelivery } from './redelivery.ts';
 import { installPython } from './workers.ts';
 
@@ -18,4 +19,22 @@ const testAt = (isQuotaFull: boolean) => async (fixture: Fixture) => {
 sideBySide(
   () => systemTest('kills: each job runs, and few run twice', testAt(false), OPTIONS),
   () => systemTest('quota: the same holds at a full quota', testAt(true), OPTIONS),
+);
+
+systemTest(
+  'calm: without a setting or a kill, no job comes twice',
+  async (fixture) => {
+    await installed();
+    return await withoutKills(fixture, sized(90, 300, 1500));
+  },
+  { needs: ['sidekiq', 'mvn', 'javac'] },
+);
+
+systemTest(
+  'defaults: without a setting, Sidekiq, Celery and RQ lose no job through kills',
+  async (fixture) => {
+    await installed();
+    return await throughKills(fixture, sized(2, 10, 40));
+  },
+  OPTIONS,
 );

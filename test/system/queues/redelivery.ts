@@ -1,11 +1,11 @@
 /**
- * With `redeliver-prefixes`, real workers of Sidekiq and Celery run every job while their node is killed.
+ * Real workers of Sidekiq and Celery run every job while their node is killed.
  *
  * The real producers add all jobs first. The test then hands them to the workers in portions, so that
  * both are busy at each kill, and so that this also works at a full quota.
  */
 
-import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
@@ -13,6 +13,7 @@ import { succeed } from '../harness/programs.ts';
 import { connect } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { setQuota } from './quota.ts';
+import { ask, figure, RECOVERY_MS, Runs } from './runs.ts';
 import { JobQueue } from './workers.ts';
 
 /** The workers use the first node. The test uses the last, which is never killed. */
@@ -20,7 +21,6 @@ const [VICTIM, WITNESS] = [1, 3];
 const LISTS = { Celery: 'celery', Sidekiq: 'queue:default' } as const;
 /** Celery itself puts back the tasks that it had fetched ahead. By default it waits an hour. */
 const CELERY = { VISIBILITY_SECONDS: '5' };
-const RECOVERY_MS = 90_000;
 const MOVE = "for _ = 1, ARGV[1] do redis.call('RPOPLPUSH', KEYS[1], KEYS[2]) end";
 const BALLAST = 'b'.repeat(4096);
 
@@ -28,66 +28,6 @@ export interface Plan {
   readonly jobs: number;
   readonly kills: number;
   readonly isQuotaFull: boolean;
-}
-
-/** Counts the jobs that a worker reports, and supervises it. */
-class Runs {
-  total = 0;
-  restarts = 0;
-  readonly #queue: JobQueue;
-  readonly jobs = new Set<string>();
-  #goal: { readonly jobs: number; readonly reach: () => void } | null = null;
-
-  constructor(queue: JobQueue) {
-    this.#queue = queue;
-    this.#watch();
-  }
-
-  /** Celery can crash in its own clean-up, if it holds tasks when it finds the server unreachable. */
-  supervise(): void {
-    const { name, worker } = this.#queue;
-    if (worker.isRunning) return;
-    demand(name === 'Celery', `the worker of ${name} has exited:\n${worker.output.slice(-2000)}`);
-    this.restarts++;
-    this.#queue.replaceWorker();
-    this.#watch();
-  }
-
-  #watch(): void {
-    const { worker } = this.#queue;
-    let read = 0;
-    const take = (): void => {
-      const end = worker.output.lastIndexOf('\n') + 1;
-      for (const job of worker.output.slice(read, end).match(/(?<=ran )job-\d+/g) ?? []) {
-        this.total++;
-        this.jobs.add(job);
-      }
-      read = end;
-      if (this.#goal !== null && this.jobs.size >= this.#goal.jobs) this.#goal.reach();
-    };
-    for (const stream of [worker.child.stdout, worker.child.stderr]) stream.on('data', take);
-  }
-
-  /** Returns at once when the goal is reached, because a poll would let Sidekiq finish its portion. */
-  async untilRun(jobs: number): Promise<void> {
-    const reached = new Promise<void>((reach) => {
-      this.#goal = { jobs, reach };
-    });
-    const polled = until(`${this.#queue.name} runs ${jobs} jobs`, RECOVERY_MS, async () => {
-      this.supervise();
-      return this.jobs.size >= jobs;
-    });
-    await Promise.race([reached, polled]);
-  }
-}
-
-async function ask(cluster: Cluster, id: number, ...words: Word[]): Promise<string> {
-  const connection = connect(cluster.address(id));
-  return textOf(await connection.call(...words).finally(() => connection.close())) ?? '';
-}
-
-async function figure(cluster: Cluster, id: number, name: string): Promise<number> {
-  return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(await ask(cluster, id, 'INFO'))![1]);
 }
 
 /** Returns once the jobs wait in a list that no worker reads, and the worker has started. */
@@ -119,7 +59,7 @@ async function fillQuota(cluster: Cluster): Promise<void> {
 
 export async function redelivery(fixture: Fixture, plan: Plan): Promise<string> {
   const { jobs, kills, isQuotaFull } = plan;
-  const cluster = await fixture.cluster({ flags: ['--redeliver-prefixes', 'queue:,celery'] });
+  const cluster = await fixture.cluster();
   const [celery, sidekiq] = await Promise.all([
     prepare(fixture, cluster, 'Celery', jobs),
     prepare(fixture, cluster, 'Sidekiq', jobs),

@@ -56,8 +56,13 @@ export class JobQueue {
   readonly #added: string[] = [];
   #lastAdding: Promise<unknown> = Promise.resolve();
 
-  /** `more` has further variables for the environment of both. */
-  constructor(fixture: Fixture, name: ProgramName, { host, port }: Address, more = {}) {
+  /** `more` has further variables for the environment of both. RQ_QUEUES names the queues of RQ's worker. */
+  constructor(
+    fixture: Fixture,
+    name: ProgramName,
+    { host, port }: Address,
+    more: NodeJS.ProcessEnv = {},
+  ) {
     const url = `redis://${host}:${port}/0`;
     const python = { PYTHONPATH: PYTHON, PYTHONDONTWRITEBYTECODE: '1' };
     const options = {
@@ -65,7 +70,8 @@ export class JobQueue {
       env: { ...python, ...more, REDIS_URL: url, RQ_REDIS_URL: url },
     };
     this.name = name;
-    this.#startWorker = () => fixture.start(PROGRAMS[name][0], options);
+    const queues = (name === 'RQ' && more.RQ_QUEUES?.split(' ')) || [];
+    this.#startWorker = () => fixture.start([...PROGRAMS[name][0], ...queues], options);
     this.worker = this.#startWorker();
     this.#producer = fixture.start(PROGRAMS[name][1], { ...options, input: null });
     this.#answers = createInterface(this.#producer.child.stdout)[Symbol.asyncIterator]();

@@ -6,7 +6,7 @@
  * their arguments, their strings, and a string joined with an argument. Any other is then an error.
  */
 import { SINCE } from '../../core/capabilities.ts';
-import { newCommandView, readCommand, rewritten } from '../../core/command.ts';
+import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/commands/payload.ts';
 import { CHANNEL_BYTES_MAX } from '../../core/commands/publish.ts';
@@ -55,8 +55,10 @@ export function withSubscriberCounts(
   const payload = source.subarray(head.valueAt, head.valueAt + head.valueBytes);
   const condition = { database: 0, kind: CONDITION_KIND.SUBSCRIBERS, revision: 0, key };
   if (payload.length + CONDITION_BYTES + key.length > TX_BYTES_MAX) return null;
-  const author = source.subarray(head.keyAt, head.valueAt);
-  const copy = rewritten(head, author, withCondition(payload, condition));
+  const { operation, flags, database } = head;
+  const fields = (flags & COMMAND_FLAG.SESSION) === 0 ? { operation, flags, database } : head;
+  const value = withCondition(payload, condition);
+  const copy = encodeCommand({ ...fields, key: source.subarray(head.keyAt, head.valueAt), value });
   return { ...request, source: copy, at: 0, bytes: copy.length };
 }
 

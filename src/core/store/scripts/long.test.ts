@@ -245,7 +245,7 @@ describe('from level 8 on', () => {
     for n = 1, ${HASHES} do local key = 'h' .. n ${body} end return sum`;
   const READ = "sum = sum + redis.call('hget', key, 'f')";
 
-  test('the keys that a script finds raise its limit, but reading one key again does not', () => {
+  test('the keys that a script finds raise its limit, but reading two keys again does not', () => {
     const reading = (key: string) =>
       evalOf(
         `for n = 0, ${KEYS - 1} do for m = 1, ${SPIN} do end redis.call('get', ${key}) end return 1`,
@@ -253,7 +253,7 @@ describe('from level 8 on', () => {
     const statusAt = (level: number, key: string) =>
       filled(BUDGET, level).one(call(reading(key))).status;
     expect(statusAt(8, "'k' .. n")).toBe(STATUS.VALUE);
-    expect(statusAt(8, "'k1'")).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    expect(statusAt(8, "'k' .. 1000 + n % 2")).toBe(STATUS.SCRIPT_WORK_LIMIT);
     expect(statusAt(7, "'k' .. n")).toBe(STATUS.SCRIPT_WORK_LIMIT);
   });
 

@@ -1,13 +1,7 @@
 /** How far a group may exceed its quota. */
 import { CATALOG, SCRIPTS } from '../types.ts';
+import { marginOf } from './margin-size.ts';
 import { logicalBytes, type StoreState } from './state.ts';
-
-/** The margin for draining a queue is this share of the limit, up to this size. */
-export const MARGIN_SHARE = 16;
-export const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
-
-export const marginOf = (limitBytes: number): number =>
-  Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
 
 /** A job's record may add twice its own bytes and this many, however full the group is. */
 export const RECORD_SLACK_BYTES = 16 * 1024;

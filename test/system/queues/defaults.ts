@@ -21,6 +21,8 @@ const VARIABLES = { CELERY_QUEUE: 'invoices', RQ_QUEUES: 'urgent default' };
 const RETURN_MS = 15_000;
 /** So many plain jobs wait for each worker, so that it is busy at a kill. */
 const BACKLOG = 10;
+/** RQ forks for each job, so it gets fewer. */
+const RQ_SLOWDOWN = 6;
 const JEDIS = join(CLIENTS, 'workers/jedis');
 const JARS = join(REPOSITORY, 'build/queue-workers/jars');
 
@@ -77,8 +79,9 @@ export async function withoutKills(fixture: Fixture, jobs: number): Promise<stri
   const cluster = await fixture.cluster();
   const loads = await startLoads(fixture, cluster);
   const work = async (load: Load): Promise<void> => {
-    for (let job = 0; job < jobs; job++) await load.addOne();
-    await load.runs.untilRun(jobs);
+    const count = load.queue.name === 'RQ' ? jobs / RQ_SLOWDOWN : jobs;
+    for (let job = 0; job < count; job++) await load.addOne();
+    await load.runs.untilRun(count);
   };
   const [ofJedis] = await Promise.all([runJedis(cluster, jobs), ...loads.map(work)]);
   await untilNothingIsHeld(cluster);
@@ -93,7 +96,7 @@ export async function withoutKills(fixture: Fixture, jobs: number): Promise<stri
   );
   const returned = await figure(cluster, 1, 'redeliver_returned');
   demand(returned === 0, `${returned} jobs were put back`);
-  return `Sidekiq, Celery, RQ and Jedis each ran ${jobs} jobs once`;
+  return `Sidekiq, Celery and Jedis each ran ${jobs} jobs once, and RQ ${jobs / RQ_SLOWDOWN}`;
 }
 
 /** Returns the jobs that Jedis has run. */

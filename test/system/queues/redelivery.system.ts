@@ -4,6 +4,7 @@ import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture
 import { sized } from '../harness/size.ts';
 import { throughKills, withoutKills } from './defaults.ts';
 import { redelivery } from './redelivery.ts';
+import { usedMargin } from './used-margin.ts';
 import { installPython } from './workers.ts';
 
 const PLAN = sized({ jobs: 600, kills: 2 }, { jobs: 4000, kills: 4 }, { jobs: 20_000, kills: 20 });
@@ -35,6 +36,15 @@ systemTest(
   async (fixture) => {
     await installed();
     return await throughKills(fixture, sized(2, 10, 40));
+  },
+  OPTIONS,
+);
+
+systemTest(
+  'margin: no job is lost while another program uses up the margin of a full quota',
+  async (fixture) => {
+    await installed();
+    return await usedMargin(fixture);
   },
   OPTIONS,
 );

@@ -61,7 +61,7 @@ export class JobQueue {
     fixture: Fixture,
     name: ProgramName,
     { host, port }: Address,
-    more: NodeJS.ProcessEnv = {},
+    more: { RQ_QUEUES?: string; VISIBILITY_SECONDS?: string } = {},
   ) {
     const url = `redis://${host}:${port}/0`;
     const python = { PYTHONPATH: PYTHON, PYTHONDONTWRITEBYTECODE: '1' };

@@ -160,6 +160,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'peer-called':
       noteCaller(node, event.peer, 'silent');
       break;
+    case 'peer-has-other-secret':
+      noteCaller(node, event.peer, 'secured');
+      break;
     case 'peer-refused':
       noteRefusedPeer(node, event.peer);
       break;

@@ -84,6 +84,8 @@ export type NetEvent =
   | { readonly kind: 'peer-gone'; readonly peer: NodeId }
   /** A node without a link from this one has connected. NOBODY: it needs TLS, which this one lacks. */
   | { readonly kind: 'peer-called'; readonly peer: NodeId }
+  /** Such a node sends no frames, because it requires a secret that this one does not have. */
+  | { readonly kind: 'peer-has-other-secret'; readonly peer: NodeId }
   /** The net has refused a connection of this node, because the node was removed. */
   | { readonly kind: 'peer-refused'; readonly peer: NodeId }
   | { readonly kind: 'gossip'; readonly bytes: Uint8Array };

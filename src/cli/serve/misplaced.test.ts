@@ -1,10 +1,15 @@
 /** Daemons that restart with flags which disagree with their directories, and what the tools say. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EXIT } from '../../base/exit.ts';
+import { nodeId } from '../../base/units.ts';
 import { Daemon } from '../../runtime/daemon.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { openListeners } from '../../runtime/net/listeners.ts';
+import { peerGreeting } from '../../runtime/peers/greeting.ts';
 import {
   good,
   removeDirectory,
@@ -240,4 +245,16 @@ test('an empty node without certificates forms no cluster while a peer calls it 
   caller.destroy();
   await until(() => performance.now() > daemon.node.state.formation!.config.formsAt + 500);
   expect(await pageOf(one)).not.toMatch(/^ready$/m);
+});
+
+test('a new lone node stops serving for a caller that greets, waits for a secret and hangs up', async () => {
+  const [one] = await threePorts();
+  await start(1, one);
+  await untilReady(one);
+  const caller = connect({ host: HOST, port: one });
+  caller.write(peerGreeting(nodeId(2)));
+  await once(caller, 'data');
+  await sleep(3000);
+  caller.destroy();
+  await untilSays(one, 'WRONG_CLUSTER: node 2 calls this node');
 });

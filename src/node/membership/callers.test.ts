@@ -33,6 +33,7 @@ test.each([
   [NOBODY, 'silent', null],
   [STRANGER, 'silent', null],
   [STRANGER, 'foreign', null],
+  [STRANGER, 'secured', null],
   [LISTED, 'old-leader', null],
 ] as const)('a young cluster that node %d calls as %s is claimed by %s', (id, sign, wanted) => {
   const node = startEmpty('own');

@@ -8,8 +8,8 @@
  *    show that it has no cluster either. A call counts without a frame, because a member may send
  *    none to a node that lacks its certificates or its secret.
  * 2. A call may come too late. In the first minute of a node that started empty, a frame for an
- *    earlier store, or a peer's TLS handshake that it cannot answer, takes it out of service until
- *    it restarts.
+ *    earlier store takes it out of service until it restarts. So does a caller that needs
+ *    certificates or a secret which the node lacks, but only at a lone node: such a call proves nothing.
  * 3. After that, only the other cluster's leader does so, and only while it calls: both clusters
  *    would take writes. A leftover node without a quorum must not stop a restored cluster.
  * 4. A TLS handshake does not name its caller. At a node that lists peers it may come from one of
@@ -35,7 +35,9 @@ export type Sign =
   | 'empty'
   /** It belongs to another cluster. */
   | 'foreign'
-  /** That cluster knows an earlier store of this node. */
+  /** It requires a secret that this node lacks. */
+  | 'secured'
+  /** Its cluster knows an earlier store of this node. */
   | 'old-peer'
   /** The caller also leads a group of that cluster. */
   | 'old-leader';
@@ -72,7 +74,8 @@ export function noteCaller(node: MembershipView, id: NodeId, sign: Sign): void {
   if (isKnown ? sign !== 'silent' : callers.signs.size < CALLERS_MAX) callers.signs.set(id, sign);
   if (id === NOBODY) callers.tlsCallAt = now;
   if (node.cluster === null || callers.claim?.until === Number.POSITIVE_INFINITY) return;
-  const isOld = sign === 'old-peer' || sign === 'old-leader' || (id === NOBODY && isLone(node));
+  const isUnproved = id === NOBODY || sign === 'secured';
+  const isOld = sign === 'old-peer' || sign === 'old-leader' || (isUnproved && isLone(node));
   if (isOld && now < callers.youngUntil) {
     callers.claim = { by: id, until: Number.POSITIVE_INFINITY };
   } else if (sign === 'old-leader') {

@@ -13,7 +13,7 @@ export const ADDRESS_REMEDY =
   'Record the address at which the node runs with `kv member move`, or restart it at the recorded one.';
 
 const HOW_TO_RETURN =
-  "`--join MEMBER` and the members' flags for TLS (docs/operate/members.md#replace-a-node)";
+  "`--join MEMBER` and the members' flags for TLS or an admin's login (docs/operate/members.md#replace-a-node)";
 const HOW_TO_SEPARATE = 'stop the callers or remove this node there, and then restart it';
 
 const callersText = (ids: readonly NodeId[]): string =>

@@ -22,7 +22,9 @@ import { type IncomingSocket, type PeerStream, PeerStreams } from './streams.ts'
 const LOOK_MS = 1000;
 /** A running peer dials at least once in this time. */
 const CALLED_WITHIN_MS = 4000;
-const REFUSED: PeerStream = { push: () => {}, closed: () => {} };
+/** An empty node that calls sends its first frame sooner than this. */
+const SILENT_CALL_MS = 2500;
+const REFUSED: PeerStream = { push: () => {}, isSilent: () => true, closed: () => {} };
 
 export class PeerLinks {
   readonly self: Instance;
@@ -110,6 +112,7 @@ export class PeerLinks {
       heard: (node) => this.find(node)?.heard(),
       trafficOf: (node) => this.find(node) ?? null,
       called: (node, isExpress) => this.#called(node, isExpress),
+      hasOtherSecret: (node) => this.#reportOtherSecret(node),
       reportNoise,
     });
     const isCalledBy = (node: NodeId): boolean => this.#streams.isCalledBy(node);
@@ -165,7 +168,12 @@ export class PeerLinks {
     }
     this.#uncalledSince = null;
     const stream = this.#streams.adopt(socket, node, this.#newGossipKey(socket, node));
+    const openedAt = performance.now();
     const closed = (): void => {
+      // Without a secret here, no proof begins. A caller that requires one waits, and then hangs up.
+      const hasWaited = stream.isSilent() && performance.now() - openedAt >= SILENT_CALL_MS;
+      const isPlain = socket.handshake === null && !socket.isExpress;
+      if (hasWaited && isPlain && !this.#secret.isRequired) this.#reportOtherSecret(node);
       admitted?.closed();
       stream.closed();
       this.#reportIfGone(node);
@@ -215,6 +223,10 @@ export class PeerLinks {
     const now = performance.now();
     if (!isExpress) this.find(node)?.called(now);
     this.#firstContact.update(now);
+  }
+
+  #reportOtherSecret(peer: NodeId): void {
+    if (this.find(peer) === undefined) this.#deliver({ kind: 'peer-has-other-secret', peer });
   }
 
   #secretChanged(): void {

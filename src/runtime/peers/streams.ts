@@ -47,6 +47,8 @@ const WAITING_LOOKS_MAX = 30;
 /** A connection over which a node sends us frames. */
 export interface PeerStream {
   readonly push: (bytes: Uint8Array) => void;
+  /** Whether no byte has followed the greeting. */
+  readonly isSilent: () => boolean;
   /** The connection is gone. */
   readonly closed: () => void;
 }
@@ -93,6 +95,8 @@ export interface PeerStreamsOptions {
   readonly reportForgery: (socket: IncomingSocket, node: NodeId, sender: number) => void;
   /** A connection of `node` was admitted. */
   readonly called: (node: NodeId, isExpress: boolean) => void;
+  /** `node` has sent a wrong proof. */
+  readonly hasOtherSecret: (node: NodeId) => void;
   /** A plain connection of `node` has brought a key for gossip. */
   readonly keyed: (node: NodeId, gossipKey: Uint8Array) => void;
 }
@@ -127,7 +131,9 @@ export class PeerStreams {
     if (this.#waiting.size > WAITING_MAX) this.#drop(this.#waiting.values().next().value!);
     const cutter = new FrameCutter(this.#takerOf(incoming));
     let traffic = this.#options.trafficOf(node);
+    let isSilent = true;
     const push = (bytes: Uint8Array): void => {
+      if (bytes.length > 0) isSilent = false;
       if (incoming.state === 'over') return;
       if (incoming.state === 'admitted') {
         if (!socket.isExpress) heard(node);
@@ -142,7 +148,7 @@ export class PeerStreams {
         this.#drop(incoming);
       }
     };
-    return { push, closed: () => this.#forget(incoming) };
+    return { push, isSilent: () => isSilent, closed: () => this.#forget(incoming) };
   }
 
   isCalledBy(node: NodeId): boolean {
@@ -191,6 +197,7 @@ export class PeerStreams {
   #takeProof(incoming: Incoming, proof: Proof | null): void {
     const { socket, node } = incoming;
     const gossipKey = proof && incoming.proof.check(proof);
+    if (incoming.proof.offer.verdict === 'wrong') this.#options.hasOtherSecret(node);
     if (gossipKey !== null && socket.handshake === null && !socket.isExpress)
       this.#options.keyed(node, gossipKey);
     this.#judge(incoming);

@@ -29,6 +29,7 @@ const KINDS = [
   'peer-refused',
   'unacknowledged',
   'peer-called',
+  'peer-has-other-secret',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -63,6 +64,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       break;
     case 'peer-gone':
     case 'peer-called':
+    case 'peer-has-other-secret':
     case 'peer-refused':
       writer.u32(event.peer);
       break;
@@ -118,6 +120,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, peer: reader.u32() as NodeId, up: reader.u8() === 1 };
     case 'peer-gone':
     case 'peer-called':
+    case 'peer-has-other-secret':
     case 'peer-refused':
       return { kind, peer: reader.u32() as NodeId };
     case 'disk':

@@ -47,7 +47,7 @@ function nodeOf({
     phase: 'serving',
     failure: null,
     stopping: null,
-    connections: { logins: { users: { isKnown: true } } },
+    connections: { logins: { users: { isKnown: true }, accessControl: { isSeeding: false } } },
     cluster,
     now: NOW,
     self: { id: 1, store: 'old-1' },

@@ -20,7 +20,7 @@ const {
  *   pattern?: Buffer, condition: Api.Condition, conditions: Api.KeyCondition[],
  *   commands: Api.Command[], calls: Line[], words: Buffer[], source: string, readOnly?: boolean,
  *   channels?: string[], patterns?: string[], cursor?: string, values?: boolean, waitMs?: number,
- *   range: Api.Range }} Line
+ *   range: Api.Range, ifUnchanged: boolean }} Line
  */
 
 const HEX_FIELDS = [

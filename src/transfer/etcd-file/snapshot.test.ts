@@ -36,6 +36,7 @@ describe.each([
       revision,
       keyCount: 3,
       userCount: 1,
+      needsLogin: false,
       hasTornMeta: false,
       leases: [{ id: 7n, ttlSeconds: 600, leftMs: 600_000 }],
     });

@@ -24,7 +24,12 @@ const OVER_HTTP = [
   'member remove \\d+',
   'group (?:pause|resume)-healing',
 ];
-const OVER_CLIENT_PORT = [`user revoke ${WORD} --all`, `tls revoke \\w+`];
+const OVER_CLIENT_PORT = [
+  'user add admin --admin',
+  'user disable default',
+  `user revoke ${WORD} --all`,
+  `tls revoke \\w+`,
+];
 /** These name their nodes themselves, and lack only the flags of TLS and login. */
 const WITH_NODES = `(?:member add|config set) ${WORD} ${WORD} --(?:to|nodes) ${WORD}`;
 

@@ -24,10 +24,9 @@ import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { fieldsIn } from '../../core/switch-over/status.ts';
 import { stateFolder } from '../../terminal/home.ts';
 import type { Progress } from '../../terminal/progress.ts';
-import { shellWord } from '../../terminal/quoting.ts';
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { namesOf, targetFlags } from '../switch-over/advice.ts';
+import { adviceAt, namesOf } from '../switch-over/advice.ts';
 import {
   CLOSED,
   type Exposure,
@@ -180,11 +179,8 @@ export class CopyGuard {
   }
 
   get #advice(): string {
-    const at = [
-      `--nodes ${shellWord(this.name)}`,
-      ...targetFlags(namesOf(this.target), '--tls').map(shellWord),
-    ].join(' ');
-    const steps = `Run \`kv user add admin --admin ${at}\` and \`kv user disable default ${at}\``;
+    const text = 'Run `kv user add admin --admin` and `kv user disable default`';
+    const steps = adviceAt(namesOf(this.target), text);
     return `${steps}, and repeat this command with that login in APEX_USER and APEX_PASSWORD. To accept an open copy, add ${OPEN_COPY_FLAG}.`;
   }
 

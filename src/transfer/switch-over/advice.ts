@@ -67,7 +67,7 @@ function sourceFlags({ reach }: Named): string[] {
 }
 
 /** `tlsFlag` turns TLS on where no other flag implies it. */
-export function targetFlags({ reach }: Named, tlsFlag: string): string[] {
+function targetFlags({ reach }: Named, tlsFlag: string): string[] {
   if (reach === undefined) return [];
   const { tls, login } = reach.access;
   const files = wordsOf({

@@ -106,10 +106,7 @@ interface Copying {
 /** Demands that the tool refuses an open target at which it has no login, and writes no key. */
 async function demandRefusal(target: Site, { words, env = {} }: Copying): Promise<void> {
   const { status, output } = await target.attempt(words(target.nodes), { env });
-  assert.match(
-    output,
-    /needs a login.* kv user add|needs a login.*`kv user add.*--allow-open-copy/s,
-  );
+  assert.match(output, /needs a login.*`kv user add admin --admin --to .*--allow-open-copy/);
   assert.equal(status, REFUSED);
   const address = target.cluster.address(1);
   assert.equal(await ask(address, 'DBSIZE'), '0');

@@ -155,8 +155,12 @@ test('the advice of kv standby leads through a switch-over and back', async () =
   const goBack = adviceIn(refusal, 'standby go-back').replace('FILE', () => saved);
   const said = await pasteWell(`export APEX_SOURCE_PASSWORD=secret; ${goBack}`);
   expect(await east.node.run('DBSIZE')).toBe(0);
-  void paste(`export APEX_SOURCE_PASSWORD=secret; ${adviceIn(said, 'standby follow')}`);
-  await until(async () => (await east.node.run('GET key').catch(() => null)) === 'east');
+  await pasteWell(`${adviceIn(said, 'user add')} --new-password-file ${shellWord(sides.at(-1)!)}`);
+  const logins = 'export APEX_SOURCE_PASSWORD=secret APEX_USER=admin APEX_PASSWORD=secret';
+  void paste(`${logins}; ${adviceIn(said, 'standby follow')}`);
+  const asAdmin = ['--to', east.address, '--user', 'admin', ...sides.slice(-2)];
+  await until(() => holdsKey(asAdmin).catch(() => false));
+  await expect(east.node.run('GET key')).rejects.toThrow(/AUTH_REQUIRED/);
 });
 
 test('kv tls init prints flags that name its files', async () => {

@@ -1,4 +1,5 @@
 /** Tells the guard of open copies (transfer/safety/open-copy.ts) what a source cluster shows without a login. */
+import { linesInForce } from '../../core/access/in-force.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -11,9 +12,9 @@ import {
   sightOfCluster,
 } from '../../transfer/safety/exposure.ts';
 import type { CopyGuard, Guarded } from '../../transfer/safety/open-copy.ts';
-import { namesOf } from '../../transfer/switch-over/advice.ts';
+import { adviceAt, namesOf } from '../../transfer/switch-over/advice.ts';
 import { usersInForce } from '../contents.ts';
-import { awaitingIn } from './users.ts';
+import { awaitingIn, usersIn } from './users.ts';
 
 /** `state` is that of the source's group 0. */
 export function guardedCluster(name: string, state: StoreState): Guarded {
@@ -48,4 +49,14 @@ export async function protectStandby(
       : 'note';
     progress.say(`${start}: ${error.message}`);
   }
+}
+
+/** Tells the operator of a site that has gone back if its importer would refuse it. */
+export async function adviseLogin(active: Fence, guard: CopyGuard, progress: Progress) {
+  const users = linesInForce(await usersIn(active), await active.level());
+  const source = { name: active.name, exposure: exposureOf(users) };
+  if (!(await guard.isMoreOpenThan(source)) || (await guard.hasLogin())) return;
+  const cause = `${active.name} needs a login, so its standby must need one too`;
+  const steps = 'first run `kv user add admin --admin`, and give the importer that login';
+  progress.say(`note: ${cause}: ${adviceAt(namesOf(guard.target), steps)}`);
 }

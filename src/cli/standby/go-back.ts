@@ -1,5 +1,6 @@
 /** `kv standby go-back`: connects to both clusters, at their client and their HTTP ports. */
 
+import { adviseLogin } from '../../backup/standby/logins.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { makeStandby, type Site } from '../../backup/standby/way-back.ts';
 import { EXIT } from '../../base/exit.ts';
@@ -7,6 +8,7 @@ import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
+import { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { commandText } from '../../transfer/switch-over/advice.ts';
 import { type ClusterFlags, sourceOf } from '../import/cluster.ts';
 import { accessOf } from '../options/access-flags.ts';
@@ -24,6 +26,7 @@ export async function runGoBack(url: string, flags: GoBackFlags, progress: Progr
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const http = flags.toHttp ?? httpAddressesIn({ addresses: nodes.map(addressText) });
   const connection = new ClusterConnection(nodes, timeoutMs, access);
+  const guard = new CopyGuard({ nodes, access, timeoutMs }, false, progress);
   const sites: Site[] = [];
   const reach = async (cluster: ClusterAccess): Promise<Site> => {
     const origin = await ClusterOrigin.open(cluster, progress);
@@ -40,11 +43,13 @@ export async function runGoBack(url: string, flags: GoBackFlags, progress: Progr
       confirmMoved({ active: from, old: to }, flags.clientsMoved === true, progress);
     const isForced = flags.force === true;
     await makeStandby({ active, old, connection, path, isForced, confirm }, progress);
+    await adviseLogin(active.fence, guard, progress);
     progress.say(
       `next, run ${commandText('follow', { source: active.origin, target: old.origin })}`,
     );
     return EXIT.OK;
   } finally {
+    guard.close();
     connection.close();
     await Promise.all(sites.map(({ fence }) => fence.close()));
   }

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Address } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import type { LogPosition } from '../../../src/runtime/backup/types.ts';
 import type { Cluster, Health } from '../harness/cluster.ts';
 import { run } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
@@ -119,18 +120,45 @@ async function groupOf({ http }: Door): Promise<string> {
 }
 
 /** Reads a stream until it has the value, or ends. */
-async function judgeStream(response: Response): Promise<Answer> {
+async function untilValue(response: Response): Promise<string> {
   let text = '';
   for await (const chunk of response.body!) {
     text += Buffer.from(chunk).toString('latin1');
     if (text.includes(VALUE)) break;
   }
-  return judge(text, /AUTH_REQUIRED/);
+  return text;
 }
 
+const judgeStream = async (response: Response): Promise<Answer> =>
+  judge(await untilValue(response), /AUTH_REQUIRED/);
+
+const logFrom = async (door: Door, login: Login | null, { index = 0, term = 0 } = {}) =>
+  await request(door, login, `backup/log?${await groupOf(door)}&after=${index}&term=${term}`);
+
+/** A node that has restarted lacks the entries before its snapshot, so it gets the value again. */
 async function byLog(door: Door, login: Login | null): Promise<Answer> {
-  return await judgeStream(
-    await request(door, login, `backup/log?${await groupOf(door)}&after=0&term=0`),
+  const text = await untilValue(await logFrom(door, login));
+  if (login === null || !text.includes('BACKUP_GAP')) return judge(text, /AUTH_REQUIRED/);
+  const position = await (
+    await request(door, login, `backup/position?${await groupOf(door)}`)
+  ).json();
+  const connection = connect(door.address);
+  await connection
+    .pipeline([
+      ['AUTH', login.user, login.password],
+      ['SET', KEY, VALUE],
+    ])
+    .finally(() => connection.close());
+  return await judgeStream(await logFrom(door, login, position as LogPosition));
+}
+
+/** Demands that a new copy was closed before it got the value. Its log shows the order of the two. */
+export async function demandClosedFirst(door: Door, login: Login): Promise<void> {
+  const text = await untilValue(await logFrom(door, login));
+  assert.match(
+    text.slice(0, text.indexOf(VALUE) + 1),
+    /SETUSER.{0,16}default/s,
+    'the copy was open when it got the value',
   );
 }
 

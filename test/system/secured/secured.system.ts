@@ -18,6 +18,7 @@ import type { Login, Site } from '../harness/site.ts';
 import {
   type Api,
   type Door,
+  demandClosedFirst,
   demandSecured,
   doorOf,
   ENTRANCES,
@@ -28,6 +29,7 @@ import {
   snapshotOf,
   VALUE,
 } from './entrances.ts';
+import { demandClosedToPeers } from './peers.ts';
 
 const PASSWORD = 'tulip-7';
 const as = (user: string): Login => ({ user, password: PASSWORD });
@@ -155,17 +157,16 @@ async function crossMoves(fixture: Fixture, url: string, api: Api): Promise<numb
   const [plain, live] = await Promise.all([newTarget(fixture), newTarget(fixture)]);
   await (await copyInto(plain, importing())).succeed();
   await (await copyInto(live, importing('--follow'))).untilSaid(/caught up/);
+  for (const { cluster } of [plain, live]) await demandClosedFirst(doorOf(cluster), OPERATOR);
   const cells = (await cross('a plain import', plain)) + (await cross('a live move', live));
   await live.kv(importing('--cut-over').words(live.nodes), { login: OPERATOR });
-  const entrances = entrancesOf(api).filter((it) => it.api !== null);
-  return (
-    cells + (await demandSecured('a finished move', doorOf(live.cluster), OPERATOR, entrances))
-  );
+  return cells + (await cross('a finished move', live));
 }
 
 async function crossImportedSnapshot(fixture: Fixture, file: string): Promise<number> {
   const target = await newTarget(fixture);
   await (await copyInto(target, { words: (nodes) => ['import', file, '--to', nodes] })).succeed();
+  await demandClosedFirst(doorOf(target.cluster), OPERATOR);
   return await demandSecured(
     'an imported snapshot',
     doorOf(target.cluster),
@@ -186,7 +187,7 @@ async function withEtcd<Result>(
   );
 }
 
-/** The restore has no login, and the archive's moment is from before the source was secured. */
+/** The restore has no login, and its moment is from before the source was secured. */
 async function crossRestore(
   fixture: Fixture,
   words: readonly string[],
@@ -196,6 +197,7 @@ async function crossRestore(
   await demandRefusal(target, { words: () => [...words, '--prefix', KEY] });
   await demandRefusal(target, { words: () => [...words, '--keep-users'] });
   await target.kv(words);
+  await demandClosedFirst(doorOf(target.cluster), login);
   const users = await target.connect({ login }).call(['ACL', 'USERS']);
   assert.doesNotMatch(`${users}`, /kv-restore/);
   return await demandSecured('a restore', doorOf(target.cluster), login);
@@ -215,19 +217,22 @@ async function crossStandby(fixture: Fixture, source: Site, login: Login, promot
   const importer = await copyInto(target, { words: () => verb('follow', source, target), env });
   await importer.untilSaid(/caught up/);
   const door = doorOf(target.cluster);
+  await demandClosedFirst(door, OPERATOR);
   let cells = await demandSecured('a standby', door, OPERATOR);
+  cells += await demandClosedToPeers(target, OPERATOR);
   const opening = promotes
     ? [...verb('promote', source, target), '--force']
     : verb('switch-over', source, target);
   await target.kv(opening, { env, login: OPERATOR });
-  const entrances = ENTRANCES.filter((it) => it.api !== null);
-  cells += await demandSecured('an opened standby', door, login, entrances);
+  cells += await demandSecured('an opened standby', door, login);
   const save = ['--save', join(fixture.folder, 'saved.jsonl'), '--clients-moved'];
   await source.kv([...verb('go-back', target, source), ...save], { env, login });
   await source.start(verb('follow', target, source), { env, login }).untilSaid(/caught up/);
-  return (
-    cells + (await demandSecured('a site that went back', doorOf(source.cluster), login, entrances))
-  );
+  return cells + (await demandSecured('a site that went back', doorOf(source.cluster), login));
+}
+
+async function momentIn(site: Site, place: string): Promise<string> {
+  return /\d{4}-\d\d-\d\dT[\d:.]+Z/.exec((await site.kv(['backup', 'list', place])).stdout)![0];
 }
 
 async function crossCluster(fixture: Fixture, { login, secure }: Way<Source>, promotes: boolean) {
@@ -237,6 +242,8 @@ async function crossCluster(fixture: Fixture, { login, secure }: Way<Source>, pr
   const [address, archive] = [cluster.address(1), fixture.emptyFolder()];
   await send(address, `SET ${KEY} ${VALUE}`);
   await sendToEtcd(address, `put ${KEY} ${VALUE}`);
+  await site.kv(['backup', 'create', archive]);
+  const moment = await momentIn(site, archive);
   const early = await followOpenly(fixture, `apex://${site.nodes}`);
   await secure({
     address,
@@ -250,15 +257,11 @@ async function crossCluster(fixture: Fixture, { login, secure }: Way<Source>, pr
     },
   });
   const door = doorOf(cluster);
-  let cells = await demandSecured(
-    'the source',
-    door,
-    login,
-    ENTRANCES.filter((it) => it.api !== null),
-  );
+  let cells = await demandSecured('the source', door, login);
   cells += await demandClosedLater(early, login, null);
+  cells += await demandClosedToPeers(site, login);
   await site.kv(['backup', 'create', archive], { login });
-  cells += await crossRestore(fixture, ['restore', archive], login);
+  cells += await crossRestore(fixture, ['restore', archive, '--at', moment], login);
   cells += await crossImportedSnapshot(fixture, snapshotOf(door));
   cells += await withEtcd(fixture, [snapshotOf(door)], (etcd) =>
     demandSecured('a snapshot in etcd', etcd, login, ETCD_API),

@@ -1,6 +1,7 @@
 /** Blocking commands on a simulated cluster: who is served, when, and what survives. */
 import { expect, test } from 'vitest';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
+import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { QueueClients } from '../../workloads/redis/queue-clients.ts';
 import { type Knobs, startThree } from '../directed.ts';
@@ -8,6 +9,8 @@ import { bulk } from '../redis-client.ts';
 
 const array = (...words: string[]): string => `*${words.length}\r\n${words.map(bulk).join('')}`;
 const NIL = '*-1\r\n';
+/** Only the waiter's node looks after a popped element then. redelivery.test.ts has the default. */
+const NO_REDELIVERY = { settings: { named: { ...USUAL_NAMED, redeliverPrefixes: ['off'] } } };
 
 function start(knobs: Knobs = {}) {
   const { scenario, leader, one, other, connect } = startThree(knobs);
@@ -192,7 +195,7 @@ test('CLIENT UNBLOCK and a lost right end a wait', () => {
 });
 
 test.each(['close', 'half-close'])('a pop is undone after a %s', (how) => {
-  const { scenario, leader, one, connect, block, awaitAttempt, waiters } = start();
+  const { scenario, leader, one, connect, block, awaitAttempt, waiters } = start(NO_REDELIVERY);
   const client = block(one, 'BLMPOP 0 1 q RIGHT COUNT 2');
   const producer = connect(leader);
   producer.send(['RPUSH q a b c']);
@@ -212,7 +215,7 @@ test.each([
   ['has run', true],
   ['has not run', false],
 ])('an attempt that %s outlasts its timeout and a long outage', (_, hasRun) => {
-  const { scenario, leader, one, connect, block, awaitAttempt } = start();
+  const { scenario, leader, one, connect, block, awaitAttempt } = start(NO_REDELIVERY);
   const client = block(one, 'BLPOP q 1');
   if (!hasRun) scenario.until(() => !scenario.state(leader).feeds.listeners.isEmpty);
   connect(leader).send(['RPUSH q a']);

@@ -13,6 +13,7 @@
  */
 
 import type { Socket } from 'node:net';
+import { constants } from 'node:os';
 import { WriteQueue } from '../../base/write-queue.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import { SendQueues, type SocketEnds } from './send-queues.ts';
@@ -21,7 +22,15 @@ import { SendQueues, type SocketEnds } from './send-queues.ts';
 export const LINGER_MS = 5000;
 
 const RESET_POLL_MS = 50;
-const NO_BYTES = new Uint8Array(0);
+
+/**
+ * A socket that was reset has no peer. This asks the handle, because `remoteAddress` is cached. An empty
+ * write would fail too, but with TLS Node ignores its error.
+ */
+function isReset(socket: Socket): boolean {
+  const { _handle: handle } = socket as { _handle?: { getpeername?(address: object): number } };
+  return handle?.getpeername?.({}) === -constants.errno.ENOTCONN;
+}
 
 type Deliver = (event: NetEvent) => void;
 
@@ -87,12 +96,12 @@ class ClientSocket {
     if (this.#queue.waitingBytes === 0) this.#socket.end();
   }
 
-  /** Node stops reading at a FIN, so only a write finds a reset that follows it. */
+  /** Node stops reading at a FIN, so it would not notice a reset that follows. */
   #watchForReset(): void {
     const socket = this.#socket;
     const timer = setInterval(() => {
       if (!socket.writable) clearInterval(timer);
-      else if (this.unsentBytes === 0) socket.write(NO_BYTES);
+      else if (isReset(socket)) socket.destroy();
     }, RESET_POLL_MS).unref();
   }
 

@@ -87,6 +87,18 @@ test('a message does not overtake the reply that confirms its subscription', () 
   expect(client.read(2).map(({ items }) => items.length)).toEqual([MANY + 1, 3]);
 });
 
+test.each(['SUBSCRIBE news', 'PSUBSCRIBE n*'])(
+  'one in which %s could miss a message is refused, and runs nothing',
+  (subscribe) => {
+    const { client, other } = start();
+    const commands = [subscribe, 'INCR n', 'PUBLISH news own'];
+    expect(client.ask('MULTI', ...commands, ...PINGS.slice(0, 256), 'EXEC').at(-1)).toMatch(
+      /^-EXECABORT .*SUBSCRIBE/,
+    );
+    expect(other.ask('EXISTS n', 'PUBLISH news hello')).toEqual([':0\r\n', ':0\r\n']);
+  },
+);
+
 test('a message that overtakes it has the protocol from before its HELLO', () => {
   const { client, other, begin } = start();
   client.ask('HELLO 3', 'SUBSCRIBE news');

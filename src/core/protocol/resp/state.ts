@@ -56,6 +56,8 @@ export interface Queue {
   /** The estimated work of each local command, and the sum of that. */
   readonly localWorks: number[];
   localWork: number;
+  /** Whether it has a SUBSCRIBE or a PSUBSCRIBE. */
+  subscribes: boolean;
   /** What the connection might do at MULTI. */
   readonly rights: Rights;
   /** It has a CLIENT TRACKING or CLIENT CACHING, and a command that may read keys after that. */

@@ -5,7 +5,8 @@
  *    wrong number of words or an exceeded limit aborts the queue.
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
  * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
- * 4. Many local commands run over several turns (long-exec.ts).
+ * 4. Many local commands run over several turns (long-exec.ts). A subscription among them would miss
+ *    the messages since the commands on keys, so EXEC refuses a long transaction that has both.
  * 5. By rule 2, a CLIENT TRACKING or CLIENT CACHING comes too late for the reads after it. So the
  *    client is then told to drop its cache.
  */
@@ -42,8 +43,12 @@ const QUEUED_LOCAL_BYTES = 1024;
 const QUEUED_REPORT_BYTES = 128 * 1024;
 
 const TRACKING_NAMES = ['client|tracking', 'client|caching'];
+const SUBSCRIBING_NAMES = ['subscribe', 'psubscribe'];
 
 const QUEUED = literal('+QUEUED\r\n');
+const LATE_SUBSCRIPTION = error(
+  'EXECABORT Transaction discarded because it has a SUBSCRIBE among too many local commands. Subscribe before MULTI.',
+);
 const WATCH_FAILED: Reply = (out) => out.nullArray();
 
 const newQueue = (state: RespState, isAborted: boolean): Queue => ({
@@ -54,6 +59,7 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   bytes: 0,
   localWorks: [],
   localWork: 0,
+  subscribes: false,
   rights: state.login.rights,
   changesTracking: false,
   hasUntrackedReads: false,
@@ -89,6 +95,7 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
     const work = workOf(command);
     queue.localWorks.push(work);
     queue.localWork += work;
+    queue.subscribes ||= SUBSCRIBING_NAMES.includes(command.name);
     queue.changesTracking ||= TRACKING_NAMES.includes(command.name);
   } else if (queue.changesTracking && hasFlag(command, COMMAND.READS | COMMAND.SCRIPT)) {
     queue.hasUntrackedReads = true;
@@ -154,10 +161,11 @@ const exec: Answer = (call, state) => {
   const refused = queue.rights === state.login.rights ? null : recheck(call, state, queue);
   if (refused !== null) return refuse(call, refused);
   if (watched?.isBroken === true) return WATCH_FAILED;
+  const isLong = queue.localWork > LOCAL_WORK_MAX;
+  if (isLong && queue.subscribes && queue.replies.includes(null)) return LATE_SUBSCRIPTION;
   call.blocks = queue.localWork > 0;
   call.isExec = true;
   const parts = sendQueue(call, queue, watched);
-  const isLong = queue.localWork > LOCAL_WORK_MAX;
   call.localWork = isLong ? 0 : queue.localWork;
   if (isLong) return inSlices(call, state, queue, parts);
   return counted(call, state, queue, inArray(queue.replies.length, parts));

@@ -57,6 +57,25 @@ export function collectionTests(site: Site): void {
       await call('FLUSHDB');
     }));
 
+  test('a collection that has changed since it was loaded is not deleted', () =>
+    site.visit(async (page) => {
+      const eraseKey = async (): Promise<void> => {
+        await button(page, 'Delete').click();
+        await button(page, 'Delete the key').click();
+      };
+      await call('RPUSH', 'jobs', 'seen');
+      await open(page, 'jobs');
+      await rows(page).first().waitFor();
+      await call('RPUSH', 'jobs', 'unseen');
+      await eraseKey();
+      await page.getByText('so it was not deleted').waitFor();
+      assert.equal(await call('LLEN', 'jobs'), 2);
+      await button(page, 'Reload').click();
+      await rows(page).nth(1).waitFor();
+      await eraseKey();
+      await until(async () => (await call('EXISTS', 'jobs')) === 0);
+    }));
+
   test('a large list is paged, and one of many equal elements is edited or removed', () =>
     site.visit(async (page) => {
       await call(

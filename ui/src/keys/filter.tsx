@@ -9,7 +9,7 @@ import { replaceQuery } from '../route.ts';
 import { KINDS, sizeText } from './collections/kinds.ts';
 import { DeleteButton } from './controls.tsx';
 import { shownKey } from './names.ts';
-import { describe, type Place, remove } from './store.ts';
+import { describe, type Place, removeUnchanged } from './store.ts';
 
 export function Filter(props: { place: Place; onChange: (key: string, exists: boolean) => void }) {
   const { place, onChange } = props;
@@ -23,7 +23,7 @@ export function Filter(props: { place: Place; onChange: (key: string, exists: bo
   const { facts } = state;
   if (facts === null) return <Empty title="The key was deleted or has expired" />;
   const erase = () =>
-    remove(place, null).then(() => {
+    removeUnchanged(place, facts.revision).then(() => {
       onChange(place.key, false);
       replaceQuery({ key: null });
     }, fail);

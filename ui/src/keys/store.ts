@@ -73,14 +73,24 @@ export async function write(
   return { value, revision: answer.revision, expiresAt };
 }
 
-/** False if the key no longer has `revision`. Null stands for any. */
-export function remove(place: Place, revision: number | null): Promise<boolean> {
-  const match = revision === null ? '*' : `"${revision}"`;
-  const request = { method: 'DELETE', headers: { 'if-match': match } } as const;
+/** False if the key no longer has `revision`. */
+export function remove(place: Place, revision: number): Promise<boolean> {
+  const request = { method: 'DELETE', headers: { 'if-match': `"${revision}"` } } as const;
   return call(pathOf({ ...place, isDocument: false }), request).then(
     () => true,
     unless('CONDITION_FAILED', false),
   );
+}
+
+/** Throws if the key no longer has `revision`. */
+export async function removeUnchanged(place: Place, revision: number): Promise<void> {
+  if (await remove(place, revision)) return;
+  throw new ApiError({
+    code: 'CONDITION_FAILED',
+    detail: 'the key has changed since it was loaded, so it was not deleted',
+    remedy:
+      'Reload it, and delete it again. `DEL` in the console deletes a key that keeps changing.',
+  });
 }
 
 export function copy(op: 'rename' | 'copy', { db, key }: Place, to: string): Promise<unknown> {

@@ -9,7 +9,7 @@ import { Icon } from '../../parts/icon.tsx';
 import { replaceQuery } from '../../route.ts';
 import { DeleteButton, Expiry } from '../controls.tsx';
 import { shownKey } from '../names.ts';
-import { type Place, remove, type Ttl } from '../store.ts';
+import { type Place, removeUnchanged, type Ttl } from '../store.ts';
 import { readPage, readWhole, type Start, send } from './calls.ts';
 import { ElementForm, type Subject, unsavedSubject } from './form.tsx';
 import { KINDS, sizeText } from './kinds.ts';
@@ -87,7 +87,7 @@ export function Collection(props: CollectionProps) {
     });
   const erase = () =>
     attempt(async () => {
-      await remove(place, null);
+      await removeUnchanged(place, page.revision);
       onChange(place.key, false);
       replaceQuery({ key: null });
     });

@@ -7,7 +7,7 @@
  *    came too early. Any other difference fails at once.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, HOST } from '../../../src/runtime/testing/ports.ts';
@@ -22,7 +22,7 @@ const PAUSE_MS = 200;
 /** An election is under way, or the archive lacks the last second. */
 const TOO_EARLY = /LOADING|CLUSTERDOWN|TRYAGAIN|NO_LEADER|BACKUP_NOT_FOUND/;
 
-/** The page's folder and first port are replaced by these. */
+/** `folder` stands for that of `npm start`, and `firstPort` for the page's first port. */
 function environmentOf(folder: string, firstPort: number): NodeJS.ProcessEnv {
   const inherited = Object.keys(process.env).filter((name) => name.startsWith('APEX_'));
   return {
@@ -68,15 +68,19 @@ systemTest(
   'tutorial: every command prints what docs/start.md says',
   async (fixture) => {
     const [folder, firstPort] = [join(fixture.folder, 'cluster'), await freePorts(3, new Set())];
-    const env = environmentOf(folder, firstPort);
+    const npmStartFolder = join(fixture.folder, 'npm-start');
+    const env = environmentOf(npmStartFolder, firstPort);
     const page = readFileSync(join(REPOSITORY, 'docs/start.md'), 'utf8')
       .replace(/\b[79]00[1-3]\b/g, (port) => `${Number(port) - PAGE_FIRST_PORT + firstPort}`)
-      .replaceAll('.apex-dev', folder);
+      .replaceAll('.apex-tutorial', folder);
     const steps = stepsOf(page);
     assert(steps.length > 0, 'docs/start.md has no commands');
     let second: Started | null = null;
     let revision = REVISION;
-    fixture.defer(() => run(['scripts/dev-run.sh', 'stop'], { env }));
+    for (const each of [folder, npmStartFolder])
+      fixture.defer(() =>
+        run(['scripts/dev-run.sh', 'stop'], { env: environmentOf(each, firstPort) }),
+      );
     for (const { command, expected } of steps) {
       const step = { command: command.replaceAll(REVISION, revision), expected };
       console.log(`$ ${step.command}`);
@@ -88,6 +92,7 @@ systemTest(
         await second.end('SIGINT');
         await untilPrinted(second, step);
       } else revision = (await enter(step, env)) ?? revision;
+      assert(!existsSync(npmStartFolder), 'the tutorial uses the folder of `npm start`');
     }
     return `${steps.length} steps`;
   },

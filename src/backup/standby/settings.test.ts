@@ -42,6 +42,18 @@ test('a switch-over stops for a standby that protects less, until the operator a
   expect(progress.lines.join('\n')).toMatch(/differ: timeout \(.*\nwarning: .* durability \(/);
 });
 
+test('a switch-over stops for the prefix *, which evicts the queues that no scope spares', async () => {
+  const { source, target, sides, progress, follow } = await start(1, 1);
+  await source.run(LRU);
+  await target.run(`${LRU} maxmemory-prefixes *`);
+  await follow();
+  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
+    /maxmemory-prefixes.*--accept-settings/,
+  );
+  await source.run('SETTINGS SET maxmemory-prefixes *');
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+});
+
 test('a switch-over sees the eviction of a standby at level 5', async () => {
   const old = await LoneNode.boot({ featureLevel: 5 });
   const { sides, progress, follow } = await start(1, old);

@@ -92,7 +92,7 @@ export function addLiveFlags(command: Command): Command {
   );
   return command.option(
     '--force',
-    "with --cut-over from Redis or etcd, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys, and follow Redis' FLUSHALL; with a plain import: overwrite values that were written after a cut-over",
+    "with --cut-over from Redis or etcd, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys, and follow Redis' FLUSHALL and FLUSHDB; with a plain import: overwrite values that were written after a cut-over",
   );
 }
 

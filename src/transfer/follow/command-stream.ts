@@ -9,7 +9,8 @@ import { type OnSkipped, type Unit, UnitReader } from './units.ts';
 /** Sees the units of a chunk before they are written. It may replace them, or throw. */
 export type Filter = (units: Iterable<Unit>) => Iterable<Unit> | Promise<Iterable<Unit>>;
 
-export const isFlushAll = ({ command }: Change): boolean => command.name === 'flushall';
+export const isFlush = ({ command }: Change): boolean =>
+  command.name === 'flushall' || command.name === 'flushdb';
 
 export class CommandStream {
   readonly #sink: CommandSink | null;
@@ -38,13 +39,13 @@ export class CommandStream {
 
   /**
    * The chunk may end anywhere, and must not change. Throws StreamFault or TransferFailure.
-   * `beforeFlush` runs before a unit with FLUSHALL is written, and may throw to prevent that.
+   * `beforeFlush` runs before a unit with FLUSHALL or FLUSHDB is written, and may throw to prevent that.
    */
   async feed(chunk: Uint8Array, beforeFlush?: (unit: Unit) => Promise<void>): Promise<void> {
     const sink = this.#sink;
     for (const unit of await this.#filter(this.#reader.units(chunk))) {
       if (sink === null) continue;
-      if (beforeFlush !== undefined && unit.changes.some(isFlushAll)) await beforeFlush(unit);
+      if (beforeFlush !== undefined && unit.changes.some(isFlush)) await beforeFlush(unit);
       const mayLackKey = this.#skipsModuleData && hasRenaming(unit);
       const routing = route(sink, mayLackKey ? await withoutModuleKeys(sink, unit) : unit);
       if (routing !== null) await routing;

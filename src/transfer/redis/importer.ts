@@ -15,7 +15,7 @@ import type { Mark, Tip } from '../../core/switch-over/marks.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { isPassing, notesOn, TransferFailure } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
-import { CommandStream, type Filter, isFlushAll } from '../follow/command-stream.ts';
+import { CommandStream, type Filter, isFlush } from '../follow/command-stream.ts';
 import type { Fence } from '../follow/fence.ts';
 import { type Attempt, type Feed, follow, type Occasion } from '../follow/loop.ts';
 import { SKIP_ADVICE } from '../follow/module-data.ts';
@@ -263,13 +263,16 @@ class RedisAttempt implements Attempt {
     }
   }
 
-  /** Stops before a FLUSHALL, when the cluster has every earlier change of that master. */
-  async #guardFlush({ isInCluster }: Master, { mark }: Unit): Promise<void> {
+  /** Stops before a flush of most keys, when the cluster has every earlier change of that master. */
+  async #guardFlush({ isInCluster }: Master, { mark, changes }: Unit): Promise<void> {
     const sink = this.#sink;
     const hasBegun = sink.fence.groups.some((group) => sink.has(group, mark));
     if (!this.#followsFlushes && !hasBegun) {
       await sink.drain();
-      await guardDeletion(sink.fence, { kind: 'flush', source: this.#origin.name });
+      const flushes = changes.filter(isFlush);
+      const isOfAll = flushes.some(({ command }) => command.name === 'flushall');
+      const databases = isOfAll ? null : flushes.map(({ database }) => database);
+      await guardDeletion(sink.fence, { kind: 'flush', source: this.#origin.name, databases });
     }
     if (isInCluster) throw new StartOver('a master was emptied.', true);
   }
@@ -349,8 +352,8 @@ function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<U
     for (const change of unit.changes) {
       if (change.command.name === 'ft.dropindex')
         throw new StartOver('a search index was dropped.', true);
-      // FLUSHALL starts over too, once it has passed its guard.
-      if (hasFlag(change.command, SPANS_KEYS) && !isFlushAll(change))
+      // A flush starts over too, once it has passed its guard.
+      if (hasFlag(change.command, SPANS_KEYS) && !isFlush(change))
         throw new StartOver('a master was emptied.', true);
       if (isMigration(change)) throw new StartOver('a key has moved to another master.', true);
     }

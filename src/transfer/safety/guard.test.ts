@@ -22,6 +22,18 @@ test.each([
   expect(whyNotDelete(held(followed), snapshot) === null).toBe(mayReplace);
 });
 
+test.each([
+  ['FLUSHALL', null, /FLUSHALL.* 600 keys/],
+  ['FLUSHDB of half of the keys', [0], null],
+  ['FLUSHDB of an empty database', [7], null],
+  ['a transaction that flushes most keys', [0, 2, 2], /FLUSHDB.* 301 keys/],
+])('%s', (_, databases, refusal) => {
+  const counts = new Map([300, 299, 1].entries());
+  expect(
+    whyNotDelete({ ...held('a'), counts }, { kind: 'flush', source: 'old', databases }),
+  ).toEqual(refusal && expect.stringMatching(refusal));
+});
+
 test('an import is refused only if it would overwrite a newer value', () => {
   const over = (newerKeys: number) => ({ kind: 'import', source: 'old', newerKeys }) as const;
   expect(whyNotDelete(held('a'), over(2))).toMatch(/new:7001 was cut over from old.* 2 keys/);

@@ -7,7 +7,7 @@ import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { countText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
-import { countsOf, etcdCountOf, totalOf } from './counts.ts';
+import { type Counts, countsOf, etcdCountOf, totalOf } from './counts.ts';
 
 export type Replacement =
   /** A new snapshot of the source takes the data's place. `histories` has one for each master. */
@@ -21,8 +21,12 @@ export type Replacement =
     }
   /** A plain import from the former source overwrites so many keys that were written after the cut-over. */
   | { readonly kind: 'import'; readonly source: string; readonly newerKeys: number }
-  /** The source has run FLUSHALL, which may have been a mistake. */
-  | { readonly kind: 'flush'; readonly source: string }
+  /** The source has run FLUSHDB in `databases`, or FLUSHALL if that is null. It may have been a mistake. */
+  | {
+      readonly kind: 'flush';
+      readonly source: string;
+      readonly databases: readonly number[] | null;
+    }
   /** This importer has written the data from files that it still has. */
   | { readonly kind: 'own-attempt'; readonly importer: string }
   /** A file has what only the target has, apart from `unsavedKeys`. */
@@ -33,6 +37,8 @@ export type Replacement =
 export interface Held {
   readonly name: string;
   readonly keys: number;
+  /** The keys of each database. Without this field, a FLUSHDB counts as deleting all keys. */
+  readonly counts?: Counts;
   /** The keys of etcd's API without a lease, if the step replaces them. */
   readonly etcdKeys?: number;
   readonly statuses: readonly Pick<GroupStatus, 'attempt' | 'marks'>[];
@@ -40,9 +46,10 @@ export interface Held {
 
 /** Throws TransferFailure if the target may have the only copy of its data. */
 export async function guardDeletion(target: Fence, replacement: Replacement): Promise<void> {
-  const [keys, statuses] = await Promise.all([countsOf(target).then(totalOf), target.statuses()]);
+  const [counts, statuses] = await Promise.all([countsOf(target), target.statuses()]);
   const etcdKeys = 'etcdKeys' in replacement ? await etcdCountOf(target) : 0;
-  const refusal = whyNotDelete({ name: target.name, keys, etcdKeys, statuses }, replacement);
+  const held = { name: target.name, keys: totalOf(counts), counts, etcdKeys, statuses };
+  const refusal = whyNotDelete(held, replacement);
   if (refusal !== null) throw new TransferFailure(EXIT.ERROR, refusal);
 }
 
@@ -69,11 +76,16 @@ export function whyNotDelete(held: Held, by: Replacement): string | null {
       const keeping = '--cut-over --force (a standby: --promote --force)';
       return `${cause} Keep those with ${keeping}, or replace them with --follow --force.`;
     }
-    case 'flush':
+    case 'flush': {
+      const kept = [...(held.counts ?? [])].filter(([db]) => by.databases?.includes(db) === false);
+      const flushed = keys - totalOf(new Map(kept));
+      // A program may empty a small database, such as its cache.
+      if (2 * flushed <= keys) return null;
       return (
-        `${by.source} has run FLUSHALL, so ${name} may have the only copy of ${countText(keys, 'key')}. ` +
+        `${by.source} has run ${by.databases === null ? 'FLUSHALL' : 'FLUSHDB'}, so ${name} may have the only copy of ${countText(flushed, 'key')}. ` +
         'Keep those with --cut-over --force, or follow the flush with --follow --force.'
       );
+    }
     case 'import':
       if (by.newerKeys === 0) return null;
       return (

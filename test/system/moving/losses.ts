@@ -105,3 +105,21 @@ export const loseToFlush = (fixture: Fixture): Promise<void> =>
     await move.follow(undefined, '--force');
     assert.equal(await ask(cluster.address(1), 'DBSIZE'), '0');
   });
+
+export const loseToFlushDb = (fixture: Fixture): Promise<void> =>
+  withMaster(fixture.folder, {}, async (redis) => {
+    const cluster = await fixture.cluster(LONE);
+    await ask(redis, 'MSET', 'a', 'v', 'b', 'v', 'cached', 'v');
+    await ask(redis, 'MOVE', 'cached', '1');
+    using move = new Move(redis, cluster);
+    await move.follow();
+    await ask(redis, 'EVAL', "redis.call('SELECT', 1) redis.call('FLUSHDB')", '0');
+    await ask(redis, 'SET', 'last', 'v');
+    await ask(redis, 'FLUSHDB');
+    assert.equal(await move.ended(), EXIT.ERROR);
+    demandEnd(await move.try('--follow'), EXIT.ERROR, /has run FLUSHDB.* only copy of 3 keys/);
+    assert.equal(await ask(cluster.address(1), 'DBSIZE'), '3');
+    assert.doesNotMatch(`${await ask(cluster.address(1), 'INFO', 'keyspace')}`, /db1/);
+    await move.follow(undefined, '--force');
+    assert.equal(await ask(cluster.address(1), 'DBSIZE'), '0');
+  });

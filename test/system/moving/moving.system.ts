@@ -5,7 +5,7 @@ import { latestRedis, oldRedis, referenceRedis, referenceValkey } from '../harne
 import { chooseSeed, sized } from '../harness/size.ts';
 import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
-import { loseToEviction, loseToFlush, loseToSlots } from './losses.ts';
+import { loseToEviction, loseToFlush, loseToFlushDb, loseToSlots } from './losses.ts';
 import { migrations } from './migrations.ts';
 import { modules } from './modules.ts';
 import { failCutOver, loseKeys, loseRedis } from './outages.ts';
@@ -69,6 +69,7 @@ describe('side by side', { concurrency: sized(5, 2, 1) }, () => {
   systemTest('outages: a failed cut-over leaves the source open', failCutOver, FULL);
   systemTest('losses: an open slot and a rebuilt Redis Cluster lose no key', loseToSlots, FULL);
   systemTest('losses: a FLUSHALL at the source stops the importer', loseToFlush);
+  systemTest('losses: a FLUSHDB stops the importer if it deletes most keys', loseToFlushDb);
   systemTest('losses: a tight maxmemory loses no key', loseToEviction, FULL);
   systemTest('topologies: a move may start from a replica or a Sentinel', topologies, FULL);
   systemTest('spellings: the importer takes options in every order', spellings, FULL);

@@ -106,8 +106,8 @@ export class Writer {
       return isForGroups ? draw.change() : draw.any();
     });
     const unwanted = [
-      // It would hide what has gone wrong before.
-      'flushall',
+      // They would hide what has gone wrong before, and may stop the importer.
+      ...['flushall', 'flushdb'],
       // They change nothing, and Redis 6.2 crashes on some counts.
       ...['srandmember', 'hrandfield', 'zrandmember'],
       // Valkey 9.1 crashes on one of the faulty libraries.
@@ -116,7 +116,7 @@ export class Writer {
       ...(server === 'old' ? ['pfmerge', 'swapdb'] : []),
       // It overflows in DECRBY, and ZRANGESTORE crashes it.
       ...(server === 'old' ? [I64_MIN, 'zrangestore'] : []),
-      ...(server === 'cluster' ? ['flushdb', 'script', 'restore-asking'] : []),
+      ...(server === 'cluster' ? ['script', 'restore-asking'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
     const isWanted = (words: Words) =>

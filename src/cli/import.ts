@@ -24,6 +24,7 @@ import {
 } from '../transfer/files/from-file.ts';
 import { openInput, refusing } from '../transfer/files/input-file.ts';
 import { FileFault } from '../transfer/files/records.ts';
+import { demandSpare } from '../transfer/files/saved-writes.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
 import { Fence } from '../transfer/follow/fence.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
@@ -47,7 +48,7 @@ import {
 import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
-import { fromEtcdFile, isEtcdFile, ONLY_FOR_SNAPSHOTS } from './import/etcd-file.ts';
+import { fromEtcdFile, isEtcdFile, refuseSnapshotFlags } from './import/etcd-file.ts';
 import {
   addLiveFlags,
   isClusterUrl,
@@ -100,6 +101,10 @@ export function register(program: Command): void {
     .option('--skip-cut-tail', 'leave out an incomplete command at the end of an append-only file')
     .option('--skip-hash-check', "accept etcd's member/snap/db, which has no SHA-256")
     .option(
+      '--keep-revision',
+      "go on from the revision of etcd's snapshot file, if no client has seen a later one",
+    )
+    .option(
       '--http <addresses>',
       'the HTTP addresses of a source cluster (default: its client ports + 2000)',
       addresses,
@@ -116,7 +121,7 @@ export function register(program: Command): void {
     const from = importerOf(source);
     return runTransfer((progress) => {
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
-      if (flags.skipHashCheck && from !== fromFile) throw usage(ONLY_FOR_SNAPSHOTS);
+      if (from !== fromFile) refuseSnapshotFlags(flags);
       const isTargetNamed = ['to', 'nodes'].some((name) =>
         ['cli', 'env'].includes(command.getOptionValueSource(name) ?? ''),
       );
@@ -211,13 +216,13 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
   const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
   const job = { flags, access, progress };
   const manifest = await manifestAt(path).catch(refusing(path, 'byte'));
-  if (manifest !== null && flags.skipHashCheck) throw usage(ONLY_FOR_SNAPSHOTS);
+  if (manifest !== null) refuseSnapshotFlags(flags);
   if (manifest !== null) return await fromManifest(manifest, job);
   const handle = await openInput(path).catch(refusing(path, 'byte'));
   try {
     if (await isEtcdFile(handle).catch(refusing(path, 'byte')))
       return await fromEtcdFile(path, handle, job);
-    if (flags.skipHashCheck) throw usage(ONLY_FOR_SNAPSHOTS);
+    refuseSnapshotFlags(flags);
     const isAof =
       /\.aof(\.gz)?$/i.test(path) ||
       (await startsWithCommand(handle).catch(refusing(path, 'byte')));
@@ -248,6 +253,8 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
       refusing(path, source.unit)(error);
     }
     if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
+    if (target !== null && source.hasSavedWrites)
+      await demandSpare(target.connection, copy.databases, path);
     const undeclared = await declareIndexes(source.declarations ?? [], target, job);
     if (target !== null) await copy.write(target.writer, target.written);
     const rdb = source instanceof RdbRecords ? source : null;

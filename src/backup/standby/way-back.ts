@@ -27,6 +27,7 @@ import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { type Write, withOutput } from '../../transfer/files/output-file.ts';
+import { SAVED_WRITES_MARK } from '../../transfer/files/saved-writes.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { demandKeysInFile } from '../../transfer/safety/read-back.ts';
@@ -186,6 +187,7 @@ async function save(
     };
     await writeLines(lost.written(), saving);
     for await (const state of ofActive) await writeLines(lost.against(state), saving);
+    if (lost.keys > 0) await write(`${SAVED_WRITES_MARK}\n`);
   };
   await withOutput(path, fill, (file) =>
     demandKeysInFile(file, { format: 'jsonl', keys: lost.keys }, progress),

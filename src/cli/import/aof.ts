@@ -20,6 +20,7 @@ export interface FileFlags {
   readonly dryRun?: true;
   readonly allowOpenCopy?: true;
   readonly skipHashCheck?: true;
+  readonly keepRevision?: true;
   readonly skipCutTail?: true;
   readonly timeout: number;
 }

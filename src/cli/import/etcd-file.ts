@@ -2,6 +2,7 @@
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
+import { etcdRevisionAfterFile } from '../../core/switch-over/revisions.ts';
 import { countText } from '../../terminal/progress.ts';
 import { loadEtcdState } from '../../transfer/etcd/load.ts';
 import { START_BYTES, startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
@@ -10,10 +11,14 @@ import { usage } from '../../transfer/failure.ts';
 import { Content } from '../../transfer/files/content.ts';
 import { copyOf, refusing } from '../../transfer/files/input-file.ts';
 import { closedIn } from '../../transfer/safety/exposure.ts';
-import type { FileJob } from './aof.ts';
+import type { FileFlags, FileJob } from './aof.ts';
 import { guardOf, openTarget } from './etcd.ts';
 
-export const ONLY_FOR_SNAPSHOTS = "--skip-hash-check is only for etcd's snapshot file.";
+/** Call it when the source is not etcd's snapshot file. */
+export function refuseSnapshotFlags({ skipHashCheck, keepRevision }: FileFlags): void {
+  const flag = skipHashCheck ? '--skip-hash-check' : keepRevision && '--keep-revision';
+  if (flag) throw usage(`${flag} is only for etcd's snapshot file.`);
+}
 
 export const isEtcdFile = async (handle: FileHandle): Promise<boolean> =>
   startsAsBolt(await (await Content.of(handle)).start(START_BYTES));
@@ -44,7 +49,10 @@ export async function fromEtcdFile(
       try {
         const source = { name: `the etcd that saved ${path}`, exposure: closedIn('etcd') };
         if (snapshot.needsLogin) await guard.admit(source);
-        await loadEtcdState(fence, snapshot, progress);
+        const next = flags.keepRevision ? revision : etcdRevisionAfterFile(Date.now(), revision);
+        await loadEtcdState(fence, { ...snapshot, revision: next }, progress);
+        if (next > revision)
+          progress.say(`note: the cluster goes on from revision ${next}, so watchers list again`);
       } finally {
         guard.close();
         await fence.close();

@@ -20,6 +20,7 @@ import { until } from '../../runtime/testing/cluster.ts';
 import { fromCluster } from '../import/cluster.ts';
 import type { LiveFlags } from '../import/live.ts';
 import { runCaptured } from '../testing/captured.ts';
+import { kv } from '../testing/file-commands.ts';
 import * as standby from './command.ts';
 import { type GoBackFlags, runGoBack } from './go-back.ts';
 
@@ -50,7 +51,11 @@ function direction(from: LoneNode, to: LoneNode) {
     },
     goBack: (own: Partial<GoBackFlags> = {}) =>
       runGoBack(url, { ...flags, clientsMoved: true, ...own }, progress),
-    saved: () => (readFileSync(save, 'utf8').match(/.+/g) ?? []).map((line) => JSON.parse(line)),
+    /** The lines of the file, without the one that only marks it. */
+    saved: () =>
+      (readFileSync(save, 'utf8').match(/.+/g) ?? [])
+        .map((line) => JSON.parse(line))
+        .filter(({ lost }) => lost !== 'writes'),
     /** Follows, and calls `open` once it has caught up. */
     async follow(open: () => Promise<unknown>): Promise<void> {
       const running = step({ follow: true });
@@ -159,6 +164,21 @@ test.each([
     expect(forth.saved().map(({ lost }) => lost)).toEqual(['user', 'user']);
   },
 );
+
+test('the saved writes are imported only into an empty database', async () => {
+  const { source: east, target: west } = await start(1, 1);
+  const back = direction(west, east);
+  await east.run('SET job:1 east');
+  await back.goBack({ force: true, save: join(west.directory, 'lost.jsonl') });
+  await west.run('SET job:1 west');
+  expect(await kv(west, 'import lost.jsonl')).toMatchObject({
+    exit: 1,
+    said: expect.stringMatching(/database 0 has keys, so nothing was written.*--db/),
+  });
+  expect(await kv(west, 'import lost.jsonl --db 9')).toMatchObject({ exit: 0 });
+  expect(await west.client.call(['EXISTS', 'job:1'], { db: 9 })).toBe(1);
+  expect(await west.run('GET job:1')).toBe('west');
+});
 
 test('the old site keeps its keys until a file has them, and an interrupted run is repeated', async () => {
   const { source: east, target: west, sides } = await start(1, 1);

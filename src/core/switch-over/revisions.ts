@@ -34,3 +34,9 @@ export function etcdRevisionAt(now: number, known: readonly KnownRevision[]): nu
   // Earlier versions used `revisionAt`. Once the digits are lost anyway, it stays above their restores too.
   return floor < FIFTEEN_DIGITS ? floor : Math.max(floor, revisionAt(now));
 }
+
+/** The same after etcd's snapshot file, which has no time. If it is ahead of the clock, it counts as very old. */
+export function etcdRevisionAfterFile(now: number, etcdRevision: number): number {
+  const isAhead = etcdRevision >= etcdRevisionAt(now, []);
+  return etcdRevisionAt(now, [{ etcdRevision, time: isAhead ? EPOCH_MS : now }]);
+}

@@ -56,6 +56,8 @@ export interface RecordSource {
   readonly position: number;
   /** The search indexes and aliases that the latest pass has found, if the format can hold them. */
   readonly declarations?: readonly Declaration[];
+  /** Whether a pass has found that `kv standby go-back` wrote the file. */
+  readonly hasSavedWrites?: boolean;
   records(pass: Pass): AsyncGenerator<ReadRecord>;
 }
 
@@ -64,9 +66,10 @@ export const textRecords = (
   file: TextFile,
   wanted: Format | null,
   progress: Progress,
-): RecordSource & { declarations: Declaration[] } => ({
+): RecordSource & { declarations: Declaration[]; hasSavedWrites: boolean } => ({
   unit: 'line',
   declarations: [],
+  hasSavedWrites: false,
   get position() {
     return file.position;
   },
@@ -74,8 +77,11 @@ export const textRecords = (
     const start: string = (await file.chunks().next()).value;
     const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
     this.declarations = [];
+    const onLost = (): void => {
+      this.hasSavedWrites = true;
+    };
     const records =
-      format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, this.declarations);
+      format === 'csv' ? readCsv(file, note) : readJsonLines(file, note, this.declarations, onLost);
     for await (const record of records) {
       if (wants?.(record.key) ?? true) yield record;
       progress.show(label, file.position, file.size, sizeText);
@@ -94,6 +100,8 @@ export interface FileWish {
 export class FileImport {
   /** The number of keys that the check has found. */
   keys = 0;
+  /** The databases that those keys will be written to. */
+  readonly databases = new Set<number>();
   imported = 0;
   expired = 0;
   readonly #file: RecordSource;
@@ -125,6 +133,7 @@ export class FileImport {
         throw new FileFault(`${cause}. --db needs a file with one database`, line);
       }
       const db = this.#wish.db ?? record.db;
+      this.databases.add(db);
       if (level < SINCE.collections && (db !== 0 || part.type !== 'string')) {
         const what = db === 0 ? `a ${typeName(part.type)}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);

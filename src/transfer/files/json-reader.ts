@@ -28,6 +28,7 @@ import {
   shown,
   timeIn,
 } from './records.ts';
+import { SAVED_WRITES_MARK } from './saved-writes.ts';
 import type { TextFile } from './text-file.ts';
 
 /** An exported line has at most 15 MiB of data, each byte in up to six characters. */
@@ -49,13 +50,14 @@ const LOST =
 
 const DECLARATION = /^\{\s*"search"\s*:\s*\[/;
 
-/** The lines that declare a search index or an alias are added to `declarations`. */
+/** The lines that declare a search index or an alias are added to `declarations`. Each line with `lost` calls `onLost`. */
 export async function* readJsonLines(
   file: TextFile,
   note: Note,
   declarations: Declaration[] = [],
+  onLost = (): void => {},
 ): AsyncGenerator<ReadRecord> {
-  const parser = new LineParser(note, declarations);
+  const parser = new LineParser(note, declarations, onLost);
   let line = 1;
   let rest = '';
   for await (const chunk of file.chunks()) {
@@ -72,11 +74,13 @@ export async function* readJsonLines(
 class LineParser {
   readonly #note: Note;
   readonly #declarations: Declaration[];
+  readonly #onLost: () => void;
   /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
   #stream: StreamLines;
 
-  constructor(note: Note, declarations: Declaration[]) {
+  constructor(note: Note, declarations: Declaration[], onLost: () => void) {
+    this.#onLost = onLost;
     this.#declarations = declarations;
     this.#note = note;
     this.#stream = new StreamLines(note);
@@ -86,7 +90,9 @@ class LineParser {
     // This also drops the byte-order mark of a file that was appended.
     const text = given.trim();
     if (text === '') return [];
-    if (LOST.test(text)) {
+    if (text === SAVED_WRITES_MARK || LOST.test(text)) {
+      this.#onLost();
+      if (text === SAVED_WRITES_MARK) return [];
       this.#note(
         'lost',
         `line ${line} and the others with "lost" are left out; apply them by hand`,

@@ -122,7 +122,7 @@ async function roundTrip(etcd: EtcdRelease, cluster: Cluster): Promise<void> {
     ),
     summary,
   );
-  assert.match(await kv(cluster, 'import', file), summary);
+  assert.match(await kv(cluster, 'import', file, '--keep-revision'), summary);
   assert.deepEqual(await stateAt(portOf(cluster)), state);
   await moveOut(etcd, cluster, 2);
   await write(portOf(cluster), history());

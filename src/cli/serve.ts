@@ -23,6 +23,7 @@ import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { type DataDirectory, openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
+import { REQUIRED_FILE } from '../runtime/members/secret-files.ts';
 import type { Choice, NetChoice } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
@@ -150,7 +151,9 @@ async function runNode(
   const warnings = warningsOf(flags);
   const exposure = exposureOf(flags);
   // With TLS it depends on the users, which the daemon learns later.
-  logStart(opened, exposure === null || opened.tls !== null ? warnings : [exposure, ...warnings]);
+  const needsLogin = firstUsers !== '' || existsSync(join(directory.path, REQUIRED_FILE));
+  const isExposed = exposure !== null && opened.tls === null && !needsLogin;
+  logStart(opened, isExposed ? [exposure, ...warnings] : warnings);
   if (!hasStore(directory)) logNewStore(flags, opened);
   const daemon = new Daemon({
     version: VERSION,

@@ -222,7 +222,6 @@ export class PeerLink {
     if (attempt !== this.#current) return;
     this.answer = answer;
     this.#options.proving?.secret.answered();
-    if (!this.isUp) this.refusal = attempt.refusal ?? this.refusal;
     // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
     if (!this.reachesPeer) return;
     this.#wasAnswered = true;

@@ -258,3 +258,20 @@ test('a new lone node stops serving for a caller that greets, waits for a secret
   caller.destroy();
   await untilSays(one, 'WRONG_CLUSTER: node 2 calls this node');
 });
+
+test('a new node with data goes on serving beside a caller with TLS, and warns', async () => {
+  const [one] = await threePorts();
+  await start(1, one);
+  await untilReady(one);
+  const client = connect({ host: HOST, port: one });
+  const ask = async (line: string) => {
+    client.write(`${line}\r\n`);
+    return `${(await once(client, 'data'))[0]}`;
+  };
+  expect(await ask('SET order paid')).toBe('+OK\r\n');
+  const caller = connectTls({ host: HOST, port: one, servername: PEER_SERVER_NAME });
+  caller.on('error', () => {});
+  await untilSays(one, 'WRONG_CLUSTER: a node with TLS calls this node');
+  expect(await ask('EXISTS order')).toBe(':1\r\n');
+  for (const socket of [caller, client]) socket.destroy();
+});

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { millis, NOBODY, nodeId } from '../../base/units.ts';
+import { ETCD } from '../../core/types.ts';
 import { NODE_DEFAULTS } from '../config.ts';
-import { claimant, noteCaller, noteEmptyStart, suspectedPeers } from './callers.ts';
+import { claimant, foreignCaller, noteCaller, noteEmptyStart, suspectedPeers } from './callers.ts';
 import { Roster } from './roster.ts';
 import { newMemberWatch } from './state.ts';
 import type { MembershipView } from './view.ts';
@@ -9,10 +10,12 @@ import type { MembershipView } from './view.ts';
 const [SELF, LISTED, STRANGER] = [nodeId(1), nodeId(2), nodeId(3)];
 const HOUR = millis(3_600_000);
 
-function startEmpty(cluster: string | null, ids = [SELF, LISTED]): MembershipView {
+/** `database` is a table in which it has stored a key since. */
+function startEmpty(cluster: string | null, ids = [SELF, LISTED], database: number | null = null) {
+  const groups = [{ store: { tables: database === null ? [] : [{ database, keys: 1 }] } }];
   const config = { ...NODE_DEFAULTS, id: SELF, ids, addresses: new Map() };
   const parts = { config, roster: new Roster(config), memberWatch: newMemberWatch() };
-  const node = { ...parts, cluster, now: millis(1) } as unknown as MembershipView;
+  const node = { ...parts, groups, cluster, now: millis(1) } as unknown as MembershipView;
   noteEmptyStart(node);
   return node;
 }
@@ -29,7 +32,8 @@ test('an unlisted caller is suspected until its frames show that it has no clust
 });
 
 test.each([
-  [STRANGER, 'old-peer', STRANGER],
+  [STRANGER, 'old-leader', STRANGER],
+  [STRANGER, 'old-peer', null],
   [NOBODY, 'silent', null],
   [STRANGER, 'silent', null],
   [STRANGER, 'foreign', null],
@@ -42,8 +46,24 @@ test.each([
   expect(claimant(node)).toBe(wanted);
 });
 
-test('only a leader claims an older cluster, and only while it calls', () => {
-  const node = startEmpty('own');
+test.each([
+  [STRANGER, 'old-peer', 1],
+  [STRANGER, 'secured', 1],
+  [NOBODY, 'silent', 1],
+  [STRANGER, 'old-leader', HOUR],
+] as const)('a node with data only warns if node %d calls as %s after %d ms', (id, sign, ms) => {
+  for (const database of [0, ETCD]) {
+    const node = startEmpty('own', [SELF], database);
+    node.now = millis(ms);
+    noteCaller(node, id, sign);
+    expect([claimant(node), foreignCaller(node)]).toEqual([null, id]);
+    node.now = millis(2 * HOUR);
+    expect(foreignCaller(node)).toBeNull();
+  }
+});
+
+test('only a leader claims an older node without data, and only while it calls', () => {
+  const node = startEmpty('own', [SELF]);
   node.now = HOUR;
   noteCaller(node, STRANGER, 'old-peer');
   noteCaller(node, NOBODY, 'silent');

@@ -88,7 +88,13 @@ describe('peers of another cluster', () => {
     expect(foreignText(node)).toMatch(
       /^WRONG_CLUSTER: this store belongs to cluster aa, but node 2, node 3 to bb; /,
     );
-    expect(foreignText({ cluster: 'aa', foreign: new Map() } as unknown as NodeState)).toBeNull();
+    expect(
+      foreignText({
+        cluster: 'aa',
+        foreign: new Map(),
+        memberWatch: newMemberWatch(),
+      } as unknown as NodeState),
+    ).toBeNull();
   });
 });
 

@@ -22,7 +22,7 @@ import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import { checkClock } from './clock-check.ts';
 import { followingReplicas, groupsCheck, groupsVote } from './groups.ts';
-import { calledText, isLearnerForGood, standingText } from './membership.ts';
+import { calledText, foreignCallerText, isLearnerForGood, standingText } from './membership.ts';
 import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 
 /** Committed entries that a ready store may still have to apply. */
@@ -371,10 +371,10 @@ function clock(node: NodeState): Check {
   return { name: 'clock', isGood: true, detail: checkClock(node).detail };
 }
 
-/** Describes the peers that belong to another cluster; null: there are none. */
+/** Describes the peers or the caller that belong to another cluster; null: there are none. */
 export function foreignText(node: NodeState, links: readonly AnsweredLink[] = []): string | null {
   const foreign = foreignPeers(node, links);
-  if (foreign.size === 0) return null;
+  if (foreign.size === 0) return foreignCallerText(node);
   const ids = [...foreign.keys()];
   const clusters = [...new Set(foreign.values())].sort();
   return (

@@ -4,7 +4,7 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import { includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
-import { claimant, suspectedPeers } from '../../node/membership/callers.ts';
+import { claimant, foreignCaller, suspectedPeers } from '../../node/membership/callers.ts';
 import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
@@ -30,6 +30,19 @@ export function calledText(node: NodeState): string | null {
   );
 }
 
+const secondClusterText = ({ config }: NodeState, caller: NodeId, effect: string): string =>
+  `WRONG_CLUSTER: ${callersText([caller])} calls this node as a member of another cluster${effect}. ` +
+  'If it has lost its directory, it has formed a second cluster by mistake: ' +
+  `stop it, move apex-${config.id} aside, and start it with ${HOW_TO_RETURN}. ` +
+  'The moved directory has the writes that it took meanwhile. ' +
+  `To keep this cluster instead, ${HOW_TO_SEPARATE}`;
+
+/** The warning of a node that goes on serving although another cluster calls it. Null: none does. */
+export function foreignCallerText(node: NodeState): string | null {
+  const caller = foreignCaller(node);
+  return caller === null ? null : secondClusterText(node, caller, '');
+}
+
 /** Null: it is a member. */
 export function standingText(node: NodeState): string | null {
   const { roster, config } = node;
@@ -43,13 +56,7 @@ export function standingText(node: NodeState): string | null {
       return `NOT_A_MEMBER: node ${id} waits until it is added, with \`${add}\`. MEMBER is the address of any member`;
     }
     case 'claimed':
-      return (
-        `WRONG_CLUSTER: ${callersText([claimant(node) ?? NOBODY])} calls this node as a member of ` +
-        'another cluster, so it serves nothing. If it has lost its directory, it has formed a second ' +
-        `cluster by mistake: stop it, move apex-${id} aside, and start it with ${HOW_TO_RETURN}. ` +
-        'The moved directory has the writes that it took meanwhile. ' +
-        `To keep this cluster instead, ${HOW_TO_SEPARATE}`
-      );
+      return secondClusterText(node, claimant(node) ?? NOBODY, ', so it serves nothing');
     case 'leaving':
       return `NOT_A_MEMBER: node ${id} is being removed from the cluster, and takes no requests`;
     case 'removed':

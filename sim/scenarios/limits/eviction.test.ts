@@ -299,6 +299,8 @@ test('a policy without a scope spares job queues, and the prefix * does not', ()
   const writes = [
     'RPUSH mail job',
     'ZADD schedule 1 job',
+    'ZADD shop_database_queues:default:delayed 1 job',
+    'SET arq:job:1 job EX 9999',
     'XADD events * job 1',
     'HSET rq:job:1 data job',
     'HSET unacked 1 job',
@@ -332,4 +334,12 @@ test('a backlog that fills a cache without a scope is refused, and none of it is
   while (pushed < 500 && !client.say(`RPUSH mail ${VALUE}`).startsWith('OOM')) pushed++;
   expect(pushed).toBeLessThan(500);
   expect(client.say('LLEN mail')).toBe(`${pushed}`);
+});
+
+test('a cache without a scope takes any number of tags, in sets and in sorted sets', () => {
+  const { client } = start('maxmemory 5000 maxmemory-policy allkeys-lfu');
+  for (const name of names('tag', 0, 150)) {
+    const writes = [`ZADD ${name}:entries -1 ${VALUE}`, `SADD ${name}:keys ${VALUE}`];
+    expect(client.ask(...writes)).toEqual([':1\r\n', ':1\r\n']);
+  }
 });

@@ -5,7 +5,8 @@
  * 1. If the command needs all the words after its name, they are text.
  * 2. If it takes any number of words, a flag is refused where it could as well be one value: among
  *    the words that the command needs, and as a single word after them, with the exceptions below.
- * 3. After `--`, every word is text.
+ * 3. If it takes a fixed number, a flag among those words is refused if flags follow them too.
+ * 4. After `--`, every word is text.
  */
 import type { Option } from 'commander';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
@@ -35,10 +36,11 @@ export function withTextValues(args: string[], options: readonly Option[]): stri
   const words = args.slice(at);
   const needed = Math.abs(shape.arity);
   if (words.length <= needed) return [...args.slice(0, at), '--', ...words];
-  if (shape.arity > 0) return args;
+  if (shape.arity > 0 && NO_FLAG.test(words[needed]!)) return args;
+  const end = shape.arity > 0 ? needed : words.length;
   const mayFollow = (word: string): boolean =>
     ABOUT_VALUES.includes(word) || (!shape.writes && AFTER_READS.test(word));
-  for (let place = 1; place < words.length && words[place] !== '--'; place++) {
+  for (let place = 1; place < end && words[place] !== '--'; place++) {
     const word = words[place]!;
     if (NO_FLAG.test(word)) continue;
     if (place < needed || !(takesValue(word) || mayFollow(word))) return AMBIGUOUS;

@@ -60,6 +60,8 @@ test.each([
   ['kv MSET k v other --db=1', 'old', 2, /could be a flag or a value/],
   ['kv MGET k --nodes=127.0.0.1:1', 'old', 2, /could be a flag or a value/],
   ['kv PING --output=json', 'old', 0, /^$/],
+  ['kv SETEX k 600 --help --db 0', 'old', 2, /could be a flag or a value/],
+  ['kv SETEX k 600 new --db=0', 'new', 0, /^$/],
   ['kv -- MSET other v k --db=1', '--db=1', 0, /^$/],
   ['kv SET k -- -x', '-x', 0, /^$/],
 ])('%s', async (line, value, exit, complaints) => {

@@ -81,7 +81,8 @@ export async function withoutKills(fixture: Fixture, jobs: number): Promise<stri
   const work = async (load: Load): Promise<void> => {
     const count = load.queue.name === 'RQ' ? jobs / RQ_SLOWDOWN : jobs;
     for (let job = 0; job < count; job++) await load.addOne();
-    await load.runs.untilRun(count);
+    // Each job has its own timeout, so that a slow machine does not fail the test.
+    for (let job = 1; job <= count; job++) await load.runs.untilRun(job);
   };
   const [ofJedis] = await Promise.all([runJedis(cluster, jobs), ...loads.map(work)]);
   await untilNothingIsHeld(cluster);

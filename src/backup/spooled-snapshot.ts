@@ -26,8 +26,9 @@ import {
 } from '../core/store/snapshot/format.ts';
 import { itemDatabase, readItem } from '../core/store/snapshot/items.ts';
 import type { StoreState } from '../core/store/state.ts';
+import { hashOfTable } from '../core/store/table/key-hash.ts';
 import { newRecordView, type RecordView } from '../core/store/table/record.ts';
-import { hashOfTable, Table } from '../core/store/table/table.ts';
+import { Table } from '../core/store/table/table.ts';
 import { CATALOG, DATABASES, PAGES } from '../core/types.ts';
 import { TOO_NEW } from '../node/replication/feature-level.ts';
 import { type Item, itemsAmong, type KeyFilter } from './contents.ts';

@@ -1,6 +1,6 @@
 /** Checks channels and patterns against rights. */
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
-import { PATTERN_BYTES_MAX } from '../commands/publish.ts';
+import { PATTERN_BYTES_MAX } from '../commands/pubsub/publish.ts';
 import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
 import { type Rights, splitPattern } from './rights.ts';
 

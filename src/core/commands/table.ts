@@ -33,7 +33,7 @@ import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS, SWAP_COMMANDS } from 
 import { LEASE_COMMANDS } from './leases.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
-import { PUBLISH_COMMANDS } from './publish.ts';
+import { PUBLISH_COMMANDS } from './pubsub/publish.ts';
 import { RANGE_COMMANDS } from './ranges/table.ts';
 import { REDELIVERY_COMMANDS } from './redelivery/table.ts';
 import { COMMAND, type Command, someKey } from './row.ts';

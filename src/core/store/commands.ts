@@ -37,7 +37,7 @@ import {
 import { hasCapability, select } from './databases.ts';
 import { countedBytes } from './etcd/share.ts';
 import { beginEtcdWrite } from './etcd/write.ts';
-import { noteRefusal } from './quota-refusals.ts';
+import { noteRefusal } from './quota/refusals.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';

@@ -6,7 +6,8 @@
  */
 import { SINCE } from '../capabilities.ts';
 import type { StoreState } from './state.ts';
-import { hashOfTable, Table } from './table/table.ts';
+import { hashOfTable } from './table/key-hash.ts';
+import { Table } from './table/table.ts';
 
 /** Whether the store's feature level has a capability of `SINCE`. Before formation it has none. */
 export const hasCapability = ({ settings }: StoreState, since: number): boolean =>

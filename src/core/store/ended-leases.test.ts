@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../sim/world/scripts.ts';
 import { classOfLetter } from '../commands/events.ts';
 import { LEASE_KEYS_MAX } from '../commands/leases.ts';
-import type { Published } from '../commands/publish.ts';
+import type { Published } from '../commands/pubsub/publish.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CHANGE, ChangeLane } from './change-lane.ts';
 import { checkWholeStore } from './check.ts';

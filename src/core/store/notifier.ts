@@ -14,7 +14,7 @@ import {
   MESSAGE_BYTES,
   type MessageTarget,
   type Published,
-} from '../commands/publish.ts';
+} from '../commands/pubsub/publish.ts';
 import { EXPIRY, TX } from '../transaction.ts';
 import { DATABASES } from '../types.ts';
 import type { ChangedKey } from './change-lane.ts';

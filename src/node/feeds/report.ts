@@ -9,7 +9,7 @@ import {
   newCommandView,
   readCommand,
 } from '../../core/command.ts';
-import type { Published } from '../../core/commands/publish.ts';
+import type { Published } from '../../core/commands/pubsub/publish.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import type { ResultLane } from '../../core/results.ts';

@@ -21,7 +21,7 @@
  * This folder imports none of its users. They call barrier.ts and progress.ts and read the history,
  * and it calls the two interfaces below.
  */
-import type { Published } from '../../core/commands/publish.ts';
+import type { Published } from '../../core/commands/pubsub/publish.ts';
 import { History } from '../../core/store/history.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';

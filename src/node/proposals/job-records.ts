@@ -20,7 +20,7 @@ import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/store/databases.ts';
 import type { MarkedJobs, TakenJob } from '../../core/store/jobs/marks.ts';
-import { marginOf } from '../../core/store/margin-size.ts';
+import { marginOf } from '../../core/store/quota/margin-size.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';

@@ -9,7 +9,7 @@
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { memoryOfMessage, type Published } from '../../core/commands/publish.ts';
+import { memoryOfMessage, type Published } from '../../core/commands/pubsub/publish.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
 import { maySee } from './keyspace.ts';

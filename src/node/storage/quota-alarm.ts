@@ -7,7 +7,7 @@
  */
 import { fillOf } from '../../core/store/cache/fill.ts';
 import { FULL_BYTES } from '../../core/store/etcd/space.ts';
-import type { QuotaRefusal } from '../../core/store/quota-refusals.ts';
+import type { QuotaRefusal } from '../../core/store/quota/refusals.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { StorageView } from './view.ts';
 

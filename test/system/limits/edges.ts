@@ -8,7 +8,7 @@ import { COMMAND_WORDS_MAX } from '../../../src/core/commands/arguments.ts';
 import { CELL_PART_BYTES_MAX } from '../../../src/core/commands/collections/collection.ts';
 import { LIBRARIES_MAX } from '../../../src/core/commands/functions/libraries.ts';
 import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/commands/leases.ts';
-import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../src/core/commands/publish.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../src/core/commands/pubsub/publish.ts';
 import { INDEX_PREFIX_BYTES_MAX, INDEXES_MAX } from '../../../src/core/commands/ranges/declared.ts';
 import { RANGE_LIMIT_MAX } from '../../../src/core/commands/ranges/range.ts';
 import { SOURCE_BYTES_MAX } from '../../../src/core/commands/scripts.ts';

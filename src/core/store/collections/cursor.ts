@@ -8,7 +8,7 @@ import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { EMPTY, ORDER, type Span } from '../../commands/collections/collection.ts';
-import type { KeyHash } from '../table/table.ts';
+import type { KeyHash } from '../table/key-hash.ts';
 import {
   CELL_HEAD_BYTES,
   CHILD,

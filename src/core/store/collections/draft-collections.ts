@@ -5,7 +5,7 @@ import { type CollectionType, TYPE } from '../../commands/collections/collection
 import type { Times } from '../../commands/collections/expiring-fields.ts';
 import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import type { StoreState } from '../state.ts';
-import type { KeyHash } from '../table/table.ts';
+import type { KeyHash } from '../table/key-hash.ts';
 import type { Draft } from '../transactions/draft.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
 import type { Workspace } from './cursor.ts';

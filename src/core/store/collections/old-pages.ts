@@ -13,7 +13,7 @@ import { PAGES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
-import { PageHash } from '../table/table.ts';
+import { PageHash } from '../table/key-hash.ts';
 import { IS_TRIMMED_AT, META_ID, PAGE_BYTES, trimmedBytesOf } from './page.ts';
 import type { Pages } from './page-table.ts';
 

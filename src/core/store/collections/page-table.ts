@@ -24,6 +24,7 @@ import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { UNIT_BYTES } from '../table/blocks.ts';
+import { PageHash } from '../table/key-hash.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import {
   CRC_AT,
@@ -36,7 +37,7 @@ import {
 } from '../table/record.ts';
 import { shardOf } from '../table/shard.ts';
 import type { Slab } from '../table/slab.ts';
-import { PageHash, type Table } from '../table/table.ts';
+import type { Table } from '../table/table.ts';
 import {
   addToChild,
   cutCells,

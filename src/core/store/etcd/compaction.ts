@@ -14,7 +14,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
 import { SINCE } from '../../capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
-import { noteRefusal } from '../quota-refusals.ts';
+import { noteRefusal } from '../quota/refusals.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';

@@ -10,7 +10,7 @@ import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import type { CopiedChange, EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
-import { standbyLimitBytes } from '../quota-margins.ts';
+import { standbyLimitBytes } from '../quota/margins.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
 import { LIST } from './names.ts';

@@ -9,7 +9,7 @@
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, type Command, hasFlag, ONE_KEY } from '../../commands/row.ts';
 import { countedBytes } from '../etcd/share.ts';
-import { marginOf } from '../margin-size.ts';
+import { marginOf } from '../quota/margin-size.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
 import { MarkedJobs, takenJob } from './marks.ts';

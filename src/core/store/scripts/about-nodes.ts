@@ -6,11 +6,11 @@
 import { WORK } from '../../budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { COUNTED } from '../../commands/pubsub/subscriber-counts.ts';
 import { error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../commands/row.ts';
 import { redisVersionAt } from '../../commands/settings/redis-version.ts';
 import { slotOf } from '../../commands/slot.ts';
-import { COUNTED } from '../../commands/subscriber-counts.ts';
 import { DATABASES } from '../../types.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { ScriptCall } from './callable.ts';

@@ -10,7 +10,7 @@ import { NO_SCRIPTS } from '../../../../sim/workloads/draws/random-scripts.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { type Stream, Streams } from '../../../../sim/world/streams.ts';
 import { readClasses } from '../../commands/events.ts';
-import type { Published } from '../../commands/publish.ts';
+import type { Published } from '../../commands/pubsub/publish.ts';
 import { entryHeaderCrc } from '../../entry.ts';
 import { OPERATION, type Settings } from '../../types.ts';
 import { HotCounts } from '../cache/hot-counts.ts';

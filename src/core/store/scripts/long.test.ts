@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { WORK } from '../../budget.ts';
 import { CONDITION_KIND, encodeCommandList } from '../../commands/payload.ts';
-import { COUNTED, SubscriberCounts, UNCOUNTED } from '../../commands/subscriber-counts.ts';
+import { COUNTED, SubscriberCounts, UNCOUNTED } from '../../commands/pubsub/subscriber-counts.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { contentDigest } from '../state.ts';

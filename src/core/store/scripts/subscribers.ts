@@ -3,9 +3,9 @@ import { Glob } from '../../../base/glob.ts';
 import { allowsName } from '../../access/channels.ts';
 import { WORK } from '../../budget.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { PATTERN_BYTES_MAX } from '../../commands/publish.ts';
+import { PATTERN_BYTES_MAX } from '../../commands/pubsub/publish.ts';
+import { COUNTED, SubscriberCounts, UNCOUNTED } from '../../commands/pubsub/subscriber-counts.ts';
 import { error, literal, type Reply } from '../../commands/replies.ts';
-import { COUNTED, SubscriberCounts, UNCOUNTED } from '../../commands/subscriber-counts.ts';
 import type { StoreState } from '../state.ts';
 import type { ScriptCall } from './callable.ts';
 

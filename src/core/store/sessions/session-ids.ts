@@ -10,7 +10,7 @@
 import { putU64 } from '../../../base/bytes.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { StoreState } from '../state.ts';
-import { tableHash } from '../table/table.ts';
+import { tableHash } from '../table/key-hash.ts';
 
 const HIGH_BITS = 0x1f_ffff;
 const TWO_32 = 0x1_0000_0000;

@@ -17,6 +17,7 @@ import type { LeaseClock } from '../lease-clock.ts';
 import { Removals } from '../removals.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
+import { hashOfTable } from '../table/key-hash.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
 import {
@@ -27,7 +28,7 @@ import {
   writeRecordHead,
 } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
-import { hashOfTable, Table } from '../table/table.ts';
+import { Table } from '../table/table.ts';
 import { BlockChecks } from './block-checks.ts';
 import {
   BLOCK_HEADER_BYTES,

@@ -6,9 +6,10 @@ import { checkWholeStore } from '../check.ts';
 import { LeaseClock } from '../lease-clock.ts';
 import { bytesOf, Replica, textOf } from '../testing/fixture.ts';
 import { TableIterator } from './iterator.ts';
+import { type KeyHash, tableHash } from './key-hash.ts';
 import { newRecordView, readRecord, recordUnits, writeRecordHead } from './record.ts';
 import { Slab } from './slab.ts';
-import { type KeyHash, Table, tableHash } from './table.ts';
+import { Table } from './table.ts';
 
 /** Uses the key's first bytes as its hash, so a test can choose the slot. */
 class AimedHash implements KeyHash {

@@ -12,8 +12,8 @@
  *    raising the level visits no record.
  */
 import { assert } from '../../../base/assert.ts';
-import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
-import { Wyhash } from '../../../base/hash.ts';
+import { compareBytes } from '../../../base/bytes.ts';
+import type { Wyhash } from '../../../base/hash.ts';
 import { NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
 import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -23,6 +23,7 @@ import { type Element, Sum } from '../digest.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { PageAddresses } from '../page-addresses.ts';
 import { ExpiryHeap } from './expiry.ts';
+import { type KeyHash, PageHash } from './key-hash.ts';
 import { LookAhead } from './look-ahead.ts';
 import {
   hasPassed,
@@ -52,13 +53,6 @@ export function logicalBytesOf(record: RecordView, level: number): number {
   return record.keyBytes + value + KEY_OVERHEAD_BYTES;
 }
 
-/** The table's hash function. Tests replace it to force collisions. */
-export interface KeyHash {
-  readonly high: number;
-  readonly low: number;
-  hash(bytes: Uint8Array, from: number, to: number): void;
-}
-
 export interface HashedKey {
   readonly key: Uint8Array;
   readonly keyAt: number;
@@ -68,34 +62,6 @@ export interface HashedKey {
 }
 
 type StoredKey = HashedKey & { readonly address: number };
-
-/** The hash function for a table seed of 16 hex digits, most significant first. */
-export function tableHash(seed: string): KeyHash {
-  const bytes = fromHex(seed);
-  assert(bytes.length === 8, 'internal', 'table seed is not 64 bits');
-  return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4));
-}
-
-/** Ids come from a counter, so one multiplication spreads them evenly. No two share a hash. */
-export class PageHash implements KeyHash {
-  readonly low = 0;
-  #high = 0;
-
-  static highOf(id: number): number {
-    return Math.imul(id, 0x9e37_79b1) >>> 0;
-  }
-
-  get high(): number {
-    return this.#high >>> 0;
-  }
-
-  hash(bytes: Uint8Array, from: number): void {
-    this.#high = PageHash.highOf(getU32(bytes, from)) | 0;
-  }
-}
-
-export const hashOfTable = (database: number, seed: string): KeyHash =>
-  database === PAGES ? new PageHash() : tableHash(seed);
 
 export class Table {
   readonly slab: Slab;

@@ -75,7 +75,7 @@ export class Draft {
   isAfterPop = false;
   /** What a request with the flag RECORDS_JOB may add in spite of the quota. Otherwise it is 0. */
   recordBytesMax = 0;
-  /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota-margins.ts). */
+  /** The request brings data that another cluster has accepted, so a standby's limit holds (../quota/margins.ts). */
   copiesCluster = false;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;

@@ -1,8 +1,8 @@
 /** The margins by which a request that drains a queue, or that copies a cluster, may exceed the quota. */
 import { isEvictionHeld } from '../cache/evict.ts';
 import { countedBytes } from '../etcd/share.ts';
-import { MARGIN_BYTES_MAX, MARGIN_SHARE } from '../margin-size.ts';
-import { standbyRoomBytes } from '../quota-margins.ts';
+import { MARGIN_BYTES_MAX, MARGIN_SHARE } from '../quota/margin-size.ts';
+import { standbyRoomBytes } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
 import type { Draft } from './draft.ts';
 

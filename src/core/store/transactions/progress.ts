@@ -1,9 +1,9 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
 import type { Audit } from '../../commands/audit/actions.ts';
 import type { Job } from '../../commands/collections/collection.ts';
+import type { SubscriberCounts } from '../../commands/pubsub/subscriber-counts.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
-import type { SubscriberCounts } from '../../commands/subscriber-counts.ts';
 import type { DraftKey } from './draft-key.ts';
 
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;

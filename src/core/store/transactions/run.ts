@@ -24,7 +24,7 @@ import {
 import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { hasCapability } from '../databases.ts';
-import { noteRefusal } from '../quota-refusals.ts';
+import { noteRefusal } from '../quota/refusals.ts';
 import { concernsIndexes } from '../search/draft-search.ts';
 import type { StoreState } from '../state.ts';
 import { noteFlush } from '../trail.ts';

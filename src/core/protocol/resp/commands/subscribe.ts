@@ -5,7 +5,11 @@ import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
-import { CHANNEL_BYTES_MAX, LONG_CHANNEL, PATTERN_BYTES_MAX } from '../../../commands/publish.ts';
+import {
+  CHANNEL_BYTES_MAX,
+  LONG_CHANNEL,
+  PATTERN_BYTES_MAX,
+} from '../../../commands/pubsub/publish.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import {

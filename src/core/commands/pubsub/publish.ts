@@ -1,5 +1,5 @@
 /** PUBLISH changes no key. It goes through the log so that every node gets the message. */
-import { CHANGES, COMMAND, commands, NO_KEY, type Run } from './row.ts';
+import { CHANGES, COMMAND, commands, NO_KEY, type Run } from '../row.ts';
 import { UNCOUNTED } from './subscriber-counts.ts';
 
 /** With these limits, matching one channel against one pattern is a short slice. */

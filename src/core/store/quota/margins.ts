@@ -1,7 +1,7 @@
 /** How far a group may exceed its quota. */
-import { CATALOG, SCRIPTS } from '../types.ts';
+import { CATALOG, SCRIPTS } from '../../types.ts';
+import { logicalBytes, type StoreState } from '../state.ts';
 import { marginOf } from './margin-size.ts';
-import { logicalBytes, type StoreState } from './state.ts';
 
 /** A job's record may add twice its own bytes and this many, however full the group is. */
 export const RECORD_SLACK_BYTES = 16 * 1024;

@@ -4,7 +4,7 @@
  *
  * This is no part of the replicated state, and apply never reads it. node/storage/quota-alarm.ts does.
  */
-import type { StoreState } from './state.ts';
+import type { StoreState } from '../state.ts';
 
 export interface QuotaRefusal {
   /** What the write would have added. 0: no write is remembered. */

@@ -6,8 +6,8 @@
  *   head  u8 1 if it lists every channel and pattern, otherwise 0
  *   row   u8 kind · u32 count · u16 bytes · name                     big-endian
  */
-import { getU32BE, putU32BE } from '../../base/bytes.ts';
-import { latin1, latin1Bytes } from './arguments.ts';
+import { getU32BE, putU32BE } from '../../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../arguments.ts';
 
 /** MATCHES is only in a partial list: the subscribers of all patterns that match this channel. */
 export const COUNTED = { CHANNEL: 0, PATTERN: 1, SHARD: 2, MATCHES: 3 } as const;

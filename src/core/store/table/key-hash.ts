@@ -1,0 +1,40 @@
+/** The hash functions of tables: a keyed one for users' keys, and a plain one for the ids of pages. */
+import { assert } from '../../../base/assert.ts';
+import { fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
+import { Wyhash } from '../../../base/hash.ts';
+import { PAGES } from '../../types.ts';
+
+/** The table's hash function. Tests replace it to force collisions. */
+export interface KeyHash {
+  readonly high: number;
+  readonly low: number;
+  hash(bytes: Uint8Array, from: number, to: number): void;
+}
+
+/** The hash function for a table seed of 16 hex digits, most significant first. */
+export function tableHash(seed: string): KeyHash {
+  const bytes = fromHex(seed);
+  assert(bytes.length === 8, 'internal', 'table seed is not 64 bits');
+  return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4));
+}
+
+/** Ids come from a counter, so one multiplication spreads them evenly. No two share a hash. */
+export class PageHash implements KeyHash {
+  readonly low = 0;
+  #high = 0;
+
+  static highOf(id: number): number {
+    return Math.imul(id, 0x9e37_79b1) >>> 0;
+  }
+
+  get high(): number {
+    return this.#high >>> 0;
+  }
+
+  hash(bytes: Uint8Array, from: number): void {
+    this.#high = PageHash.highOf(getU32(bytes, from)) | 0;
+  }
+}
+
+export const hashOfTable = (database: number, seed: string): KeyHash =>
+  database === PAGES ? new PageHash() : tableHash(seed);

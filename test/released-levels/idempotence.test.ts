@@ -27,7 +27,9 @@ async function boot(count: number): Promise<void> {
 async function expectRetriesRecognized(): Promise<void> {
   const redis = stage.connect();
   for (const key of STREAMS) {
-    const info = (await redis.call('XINFO', 'STREAM', key)).items.map((item) => textOf(item));
+    const reply = await redis.call('XINFO', 'STREAM', key);
+    expect(reply.kind, `${textOf(reply)}`).toBe('*');
+    const info = reply.items.map((item) => textOf(item));
     const field = (name: string) => info[info.indexOf(name) + 1];
     expect([field('pids-tracked'), field('iids-tracked')]).toEqual(['1', '1']);
     const retry = await redis.call('XADD', key, 'IDMP', 'producer', 'm1', '*', 'n', 'once');

@@ -102,8 +102,12 @@ async function start(number: number, own: Start = {}): Promise<void> {
   running.set(id, { daemon, stop: stopIt });
 }
 
+/** The first request after a restart may fail, because `fetch` reuses a connection to the stopped node. */
 const untilSaid = (id: number, text: RegExp): Promise<void> =>
-  until(async () => text.test(await (await fetch(urlOf(id, '/readyz'))).text()));
+  until(async () => {
+    const response = await fetch(urlOf(id, '/readyz')).catch(() => null);
+    return response !== null && text.test(await response.text());
+  });
 
 async function untilReady(ids = IDS): Promise<void> {
   for (const id of ids) await untilSaid(id, /^ready/);
@@ -179,6 +183,13 @@ test.each(NETS)("on the %s net an empty node gets data only for an admin's login
       return isHeard && own.peers.links.every(({ express }) => express.socket !== null);
     }),
   );
+});
+
+test('the secret is required once a caller without a login may not change users', async () => {
+  await boot({});
+  await run('ACL SETUSER admin on >tulip ~* &* +@all');
+  await run('ACL SETUSER default resetkeys ~public:* -@backup -acl');
+  await untilRequired(true);
 });
 
 test('a member that is down during the raise and the securing returns without a login', async () => {

@@ -18,8 +18,8 @@ import type { Failure } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import { AccessError, type Login, passwordOf } from '../../client/access.ts';
 import { addressText } from '../../client/address.ts';
-import { RIGHT } from '../../core/access/categories.ts';
 import { isUserName } from '../../core/access/record.ts';
+import type { User } from '../../core/access/users.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
@@ -100,8 +100,8 @@ export class SecretHost {
     const isForming = node.initialMembers.length > 0 && !this.#hasBeenCurrent;
     if (secret.value === null && (isForming || this.#leadsWithoutSecret()))
       this.#set(randomBytes(SECRET_BYTES), secret.isRequired);
-    const isAdmin = node.connections.logins.users.anonymous?.rights.has(RIGHT.ADMIN) === true;
-    const isSecured = !isAdmin && leastLevel(node) >= SINCE.peerSecret;
+    const { anonymous } = node.connections.logins.users;
+    const isSecured = !isAdmin(anonymous) && leastLevel(node) >= SINCE.peerSecret;
     const isTold = this.#isRequiredByPeer && node.cluster !== null;
     const isRequired = isSecured || (!isCurrent && (isTold || secret.isRequired));
     if (isRequired !== secret.isRequired) this.#set(secret.value, isRequired);
@@ -281,11 +281,14 @@ export class SecretHost {
     const { anonymous } = node.connections.logins.users;
     if (user === null || user === 'AUTH_FAILED' || user === anonymous)
       return 'the cluster has refused its user or password, which may have been changed';
-    if (user.rights.has(RIGHT.ADMIN) && mayRun(user.rights, 'acl|setuser')) return null;
+    if (isAdmin(user)) return null;
     access.refused('forbidden', name, "the peers' secret", from);
     return 'its user is no admin who may change users';
   }
 }
+
+/** A user who may change users can give itself all data, which no other right of an admin allows. */
+const isAdmin = (user: User | null): boolean => user !== null && mayRun(user.rights, 'acl|setuser');
 
 function passwordIn(login: Login): Buffer<ArrayBuffer> | Failure {
   try {

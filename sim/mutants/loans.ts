@@ -133,7 +133,7 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
   }),
   access('LOAN20', 'loans outlast a change of users', {
     file: STEP,
-    find: ' || logins.users.changes !== direct.usersChanges',
+    find: ' || logins.users.revision !== direct.usersRevision',
     replace: '',
   }),
   access('LOAN21', 'a node lends although its users may be stale', {

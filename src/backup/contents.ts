@@ -231,8 +231,7 @@ export function usersOf(state: StoreState, name = USERS_RECORD): string[] {
 }
 
 /** The users as the cluster's nodes enforce them. These lines mean the same at every feature level. */
-export const usersInForce = (state: StoreState): readonly string[] =>
-  linesInForce(usersOf(state), state.settings!.featureLevel);
+export const usersInForce = (state: StoreState): readonly string[] => linesInForce(usersOf(state));
 
 export function revocationsOf(state: StoreState): Revocation[] {
   const record = readCatalog(state, REVOKED_RECORD);

@@ -27,7 +27,8 @@ import { type Accounts, accountsText, readAccounts, remainsText } from './user/l
 import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './user/secrets.ts';
 
 const TIMEOUT_MS = 10_000;
-const CLOSED_BY_ETCD = `note: etcd's auth is enabled, so from feature level ${SINCE.securedEntrances} on nobody is default, and the role root has its place\n`;
+const CLOSED_BY_ETCD =
+  "note: etcd's auth is enabled, so nobody is default, and the role root has its place\n";
 
 interface Flags extends ClusterFlags, GrantFlags, PasswordFlags {
   readonly local?: string | true;

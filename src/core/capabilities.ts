@@ -187,7 +187,7 @@ const FIRST_LEVELS = {
   requiredWrites: 8,
   /** The peers of a secured cluster prove a secret. */
   peerSecret: 8,
-  /** etcd's `auth enable` secures every protocol, and no command removes the last admin. */
+  /** The last admin also survives changes of users that race with each other. */
   securedEntrances: 8,
   /** Scripts count subscribers, and can walk more collections. In cluster mode, PUBSUB counts one node's subscribers. */
   fullerScripts: 8,

@@ -4,7 +4,6 @@ import { LAST_ADMIN, ONLY_CERTIFICATES } from '../../../src/core/access/last-adm
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { AUTH_ERROR } from '../../../src/core/commands/etcd-auth/errors.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
-import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -12,6 +11,7 @@ import { ScriptedRedisClient } from '../redis-client.ts';
 const { USER_EMPTY, PERMISSION_DENIED, INVALID_AUTH_TOKEN, AUTH_FAILED } = ETCD_ERROR;
 const [READ, READ_WRITE] = [0, 2];
 const OK = '+OK\r\n';
+const LEVELS = [SINCE.securedEntrances - 1, SINCE.securedEntrances];
 
 function start(settings = {}) {
   const knobs = { electionTimeoutMs: 500, heartbeatMs: 100, requestTimeoutMs: 5000 };
@@ -116,49 +116,59 @@ test("etcd's root gets no Redis key, and takes over no other user", () => {
     expect(redis.ask(line)[0]).toMatch(/^-NOPERM/);
 });
 
-test("auth disable does not open a cluster that has a password, but an admin can open etcd's keys", () => {
-  const { scenario, follower, at, root, admin, close } = provision();
-  close();
-  expect(root.start('AuthDisable', {}).end()).toBe(AUTH_ERROR.HAS_PASSWORD.text);
-  expect(admin.ask('ACL SETUSER default %etcd-auth=open')).toEqual([OK]);
-  scenario.converge();
-  const guest = at(follower);
-  guest.put('/a', '1');
-  expect(new ScriptedRedisClient(scenario, follower).ask('GET a')[0]).toMatch(/^-NOAUTH/);
-  const watch = guest.watch(under('/'));
-  guest.ask('AuthEnable', {});
-  expect(watch.end()).toContain('the user has changed');
-});
+test.each(LEVELS)(
+  "at level %i auth disable leaves a password in force, but an admin can open etcd's keys",
+  (featureLevel) => {
+    const { scenario, follower, at, root, admin, close } = provision({ featureLevel });
+    close();
+    expect(root.start('AuthDisable', {}).end()).toBe(AUTH_ERROR.HAS_PASSWORD.text);
+    expect(admin.ask('ACL SETUSER default %etcd-auth=open')).toEqual([OK]);
+    scenario.converge();
+    const guest = at(follower);
+    guest.put('/a', '1');
+    expect(new ScriptedRedisClient(scenario, follower).ask('GET a')[0]).toMatch(/^-NOAUTH/);
+    const watch = guest.watch(under('/'));
+    guest.ask('AuthEnable', {});
+    expect(watch.end()).toContain('the user has changed');
+  },
+);
 
-test('auth enable closes every protocol and makes root the admin, until auth disable', () => {
-  const { scenario, follower, root } = provision();
-  const redis = new ScriptedRedisClient(scenario, follower);
-  for (const line of ['GET a', 'INFO', 'ACL SETUSER guest on nopass +@all'])
-    expect(redis.ask(line)[0]).toMatch(/^-NOAUTH/);
-  for (const line of ['AUTH any', 'AUTH default any'])
-    expect(redis.ask(line)[0]).toMatch(/^-WRONGPASS/);
-  expect(redis.ask('AUTH app secret-app', 'GET a')[1]).toMatch(/^-NOPERM/);
-  expect(redis.ask('AUTH root secret-root', 'SET a 1')).toEqual([OK, OK]);
-  expect(redis.ask('ACL DELUSER root')[0]).toContain(LAST_ADMIN);
-  const emptied = root.start('UserChangePassword', { name: 'root', password: '' });
-  expect(emptied.end()).toBe(AUTH_ERROR.LAST_ADMIN.text);
-  root.ask('AuthDisable', {});
-  expect(redis.ask('GET a')[0]).toMatch(/^-NOPERM/);
-  expect(new ScriptedRedisClient(scenario, follower).ask('GET a')).toEqual(['$1\r\n1\r\n']);
-});
+test.each(LEVELS)(
+  'at level %i auth enable closes every protocol and makes root the admin, until auth disable',
+  (featureLevel) => {
+    const { scenario, follower, root } = provision({ featureLevel });
+    const redis = new ScriptedRedisClient(scenario, follower);
+    for (const line of ['GET a', 'INFO', 'ACL SETUSER guest on nopass +@all'])
+      expect(redis.ask(line)[0]).toMatch(/^-NOAUTH/);
+    for (const line of ['AUTH any', 'AUTH default any'])
+      expect(redis.ask(line)[0]).toMatch(/^-WRONGPASS/);
+    expect(redis.ask('AUTH app secret-app', 'GET a')[1]).toMatch(/^-NOPERM/);
+    expect(redis.ask('AUTH root secret-root', 'SET a 1')).toEqual([OK, OK]);
+    expect(redis.ask('ACL DELUSER root')[0]).toContain(LAST_ADMIN);
+    const emptied = root.start('UserChangePassword', { name: 'root', password: '' });
+    expect(emptied.end()).toBe(AUTH_ERROR.LAST_ADMIN.text);
+    root.ask('AuthDisable', {});
+    expect(redis.ask('GET a')[0]).toMatch(/^-NOPERM/);
+    expect(new ScriptedRedisClient(scenario, follower).ask('GET a')).toEqual(['$1\r\n1\r\n']);
+  },
+);
 
-test('an earlier auth enable closes every protocol when the feature level is raised', () => {
-  const { scenario, third, admin } = provision({ featureLevel: SINCE.securedEntrances - 1 });
-  const stranger = new ScriptedRedisClient(scenario, third);
-  expect(admin.ask('GET a')[0]).toMatch(/^-NOPERM/);
-  expect(stranger.ask('SET a 1')).toEqual([OK]);
-  scenario.proposeAtLeader([
-    encodeSetting({ name: 'featureLevel', value: SINCE.securedEntrances }),
-  ]);
-  scenario.pass(500);
-  expect(stranger.ask('GET a')[0]).toMatch(/^-NOAUTH/);
-  expect(admin.ask('GET a')).toEqual(['$1\r\n1\r\n']);
-});
+test.each(LEVELS)(
+  'level %i keeps the last admin, but counts one that a pipeline adds',
+  (featureLevel) => {
+    const { scenario, follower } = start({ featureLevel });
+    const redis = new ScriptedRedisClient(scenario, follower);
+    expect(
+      redis.ask('ACL SETUSER app reset on nopass ~* -@all +@read', 'ACL SETUSER default off'),
+    ).toEqual([OK, `-ERR ${LAST_ADMIN}\r\n`]);
+    const lines = ['admin reset off nopass ~* &* +@all', 'admin on', 'default off'].map(
+      (it) => `ACL SETUSER ${it}`,
+    );
+    expect(redis.ask(...lines)).toEqual([OK, OK, OK]);
+    scenario.converge();
+    expect(redis.ask('AUTH admin any', 'ACL DELUSER admin')[1]).toContain(LAST_ADMIN);
+  },
+);
 
 test('auth enable needs a root who can log in', () => {
   const { at, leader } = start();

@@ -116,7 +116,7 @@ export function restoredUsersOf(state: StoreState): string[] {
   const own = usersOf(state);
   const all = [...own, ...promotedLines({ own, awaiting: awaitingUsersOf(state) })];
   const lines = [...new Map(all.map((line) => [nameIn(line), line])).values()];
-  return [...linesInForce(lines, state.settings!.featureLevel)];
+  return [...linesInForce(lines)];
 }
 
 /** Whether this line lets anonymous clients in. */

@@ -1,5 +1,4 @@
 /** Tells the guard of open copies (transfer/safety/open-copy.ts) what a source cluster shows without a login. */
-import { linesInForce } from '../../core/access/in-force.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -53,8 +52,7 @@ export async function protectStandby(
 
 /** Tells the operator of a site that has gone back if its importer would refuse it. */
 export async function adviseLogin(active: Fence, guard: CopyGuard, progress: Progress) {
-  const users = linesInForce(await usersIn(active), await active.level());
-  const source = { name: active.name, exposure: exposureOf(users) };
+  const source = { name: active.name, exposure: exposureOf(await usersIn(active)) };
   if (!(await guard.isMoreOpenThan(source)) || (await guard.hasLogin())) return;
   const cause = `${active.name} needs a login, so its standby must need one too`;
   const steps = 'first run `kv user add admin --admin`, and give the importer that login';

@@ -1,6 +1,6 @@
 /**
- * What etcd's `auth enable` means for the other protocols, from the capability `securedEntrances` on
- * (ADR 0066). Apply runs this code.
+ * What etcd's `auth enable` means for the other protocols (ADR 0066). Nodes enforce it at every feature
+ * level. Apply runs this code from the capability `securedEntrances` on.
  *
  * 1. A `default` without a password counts as turned off, so every client must log in.
  * 2. If that `default` is an admin, the users with etcd's role `root` are admins in its place. They
@@ -9,7 +9,6 @@
  * The record stays as it is. So the rules also hold for a record from an earlier level or from a backup,
  * and `auth disable` undoes both.
  */
-import { SINCE } from '../capabilities.ts';
 import { COMMAND } from '../commands/row.ts';
 import { ROOT, roleRule } from './etcd-rules.ts';
 import { DEFAULT_USER, nameIn, readLine, writeLine } from './record.ts';
@@ -35,9 +34,9 @@ function withRules(line: string, added: readonly string[]): string {
   return writeLine({ ...user, rules: rulesOf(accountOf([...user.rules, ...added])!) });
 }
 
-/** The record's lines as the nodes enforce them at this feature level. */
-export function linesInForce(lines: readonly string[], level: number): readonly string[] {
-  const closed = level >= SINCE.securedEntrances ? lines.find(isClosedByEtcd) : undefined;
+/** The record's lines as the nodes enforce them. */
+export function linesInForce(lines: readonly string[]): readonly string[] {
+  const closed = lines.find(isClosedByEtcd);
   if (closed === undefined) return lines;
   const wasAdmin = isAdmin(accountIn(closed));
   return lines.map((line) => {

@@ -1,12 +1,12 @@
 /**
- * No change of users removes the last admin, from the capability `securedEntrances` on. Apply checks
- * this, so two requests that each leave one admin cannot both succeed.
+ * No change of users removes the last admin. From the capability `securedEntrances` on, apply checks
+ * this, so two requests that each leave one admin cannot both succeed. Below it, only the node that
+ * receives the change does.
  *
  * An admin without a password can log in only with a certificate. Apply cannot know whether one exists,
  * so it counts such an admin, unless the change itself takes the password. The node that receives the
  * change does not count it for a client without TLS (protocol/logins.ts).
  */
-import { SINCE } from '../capabilities.ts';
 import { accountIn, isAdmin, linesInForce } from './in-force.ts';
 import { nameIn } from './record.ts';
 import type { Account } from './rules.ts';
@@ -22,26 +22,23 @@ export type LinesChange = Readonly<Record<'before' | 'after', readonly string[]>
 
 const takesPassword = ({ isOpen, passwords }: Account): boolean => isOpen || passwords.length > 0;
 
-const hasAdmin = (lines: readonly string[], level: number, counts = takesPassword): boolean =>
-  linesInForce(lines, level).some((line) => {
+const hasAdmin = (lines: readonly string[], counts = takesPassword): boolean =>
+  linesInForce(lines).some((line) => {
     const account = accountIn(line);
     return counts(account) && isAdmin(account);
   });
 
 const anyone = (): boolean => true;
 
-export function removesLastAdmin({ before, after }: LinesChange, level: number): boolean {
-  if (level < SINCE.securedEntrances || hasAdmin(after, level)) return false;
+export function removesLastAdmin({ before, after }: LinesChange): boolean {
+  if (hasAdmin(after)) return false;
   const hadPassword = new Set(before.filter((line) => takesPassword(accountIn(line))).map(nameIn));
-  const hasCertificateAdmin = linesInForce(after, level).some(
+  const hasCertificateAdmin = linesInForce(after).some(
     (line) => !hadPassword.has(nameIn(line)) && isAdmin(accountIn(line)),
   );
-  return !hasCertificateAdmin && hasAdmin(before, level, anyone);
+  return !hasCertificateAdmin && hasAdmin(before, anyone);
 }
 
 /** Whether apply would accept the change, although admins would then need a certificate. */
-export const leavesOnlyCertificates = (change: LinesChange, level: number): boolean =>
-  level >= SINCE.securedEntrances &&
-  !hasAdmin(change.after, level) &&
-  hasAdmin(change.before, level) &&
-  !removesLastAdmin(change, level);
+export const leavesOnlyCertificates = (change: LinesChange): boolean =>
+  !hasAdmin(change.after) && hasAdmin(change.before) && !removesLastAdmin(change);

@@ -77,8 +77,6 @@ export class Users {
   revision = 0;
   /** Who all of etcd's clients are while their logins are turned off. Null: logins count. */
   etcdGuest: User | null = null;
-  /** How often the users have changed, which they also do when the feature level is raised. */
-  changes = 0;
   /** The users that this node's flags stand for. Empty: it was given no password. */
   firstUsers = '';
   /** The commands that the cluster still needs to be closed. This node already acts as if they had run. */
@@ -94,13 +92,13 @@ export class Users {
   }
 
   /** Returns the names that were added, changed or removed. An unchanged user keeps its object. */
-  load(record: string, level = 0): string[] {
+  load(record: string): string[] {
     const before = this.#byName;
     const known = this.#byLine;
     const recorded = linesOf(record);
     this.closing = closingCommands(recorded, this.firstUsers);
     this.lines = this.closing.reduce(linesAfter, recorded);
-    const lines = linesInForce(this.lines, level);
+    const lines = linesInForce(this.lines);
     this.#byLine = new Map(lines.map((line) => [line, known.get(line) ?? userOf(line)]));
     this.#byName = new Map([...this.#byLine.values()].map((user) => [user.name, user]));
     const holders = this.all.filter(({ etcdRoles }) => etcdRoles.length > 0);
@@ -108,9 +106,7 @@ export class Users {
     for (const user of resolved) this.#byName.set(user.name, user);
     this.etcdGuest = this.#findEtcdGuest();
     const names = new Set([...before.keys(), ...this.#byName.keys()]);
-    const changed = [...names].filter((name) => before.get(name) !== this.#byName.get(name));
-    if (changed.length > 0) this.changes++;
-    return changed;
+    return [...names].filter((name) => before.get(name) !== this.#byName.get(name));
   }
 
   #withRoles(user: User, old: User | undefined): User {
@@ -138,13 +134,9 @@ export class Users {
     return role?.isEtcdManaged === true ? role : null;
   }
 
-  /**
-   * Who a caller of etcd's API acts as, if it has proved to be `user`. Null: it must log in. After
-   * `auth enable` a `default` without a password is nobody, because everybody can log in as it.
-   */
+  /** Who a caller of etcd's API acts as, if it has proved to be `user`. Null: it must log in. */
   forEtcd(user: User | null): User | null {
-    if (this.etcdGuest !== null) return this.etcdGuest;
-    return user?.etcdAuth === 'on' && user === this.anonymous ? null : user;
+    return this.etcdGuest ?? user;
   }
 
   /** In the order of their names. */

@@ -4,7 +4,7 @@
  */
 
 import { commandRules } from '../access/command-rules.ts';
-import { LAST_ADMIN, removesLastAdmin } from '../access/last-admin.ts';
+import { LAST_ADMIN, type LinesChange, removesLastAdmin } from '../access/last-admin.ts';
 import { promotedLines } from '../access/promotion.ts';
 import {
   DEFAULT_USER,
@@ -48,6 +48,10 @@ export function readLines(keys: KeySpace): string[] {
   return linesOf(latin1(bytes));
 }
 
+/** Whether apply refuses the change because it would leave no admin. */
+export const locksOut = ({ level }: KeySpace, change: LinesChange): boolean =>
+  level >= SINCE.securedEntrances && removesLastAdmin(change);
+
 /** It repeats no word that may be a password. */
 export function ruleError(rule: string, position: number, cause: string): string {
   const shown = /^[+\-~%&]/.test(rule) ? `'${rule.slice(0, 128)}'` : position;
@@ -81,7 +85,7 @@ const setuser: Run = (args, keys, out) => {
   if (record.length > USERS_BYTES_MAX) {
     return out.error(`ERR All users together have at most ${USERS_BYTES_MAX} bytes of rules`);
   }
-  if (removesLastAdmin({ before, after: linesOf(record) }, keys.level)) {
+  if (locksOut(keys, { before, after: linesOf(record) })) {
     return out.error(`ERR ${LAST_ADMIN}`);
   }
   keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(record));
@@ -121,7 +125,7 @@ export const removingUsers =
     if (names.has(DEFAULT_USER)) return out.error("ERR The 'default' user cannot be removed");
     const lines = readLines(keys);
     const kept = lines.filter((line) => !names.has(nameIn(line)));
-    if (keepsAdmin && removesLastAdmin({ before: lines, after: kept }, keys.level)) {
+    if (keepsAdmin && locksOut(keys, { before: lines, after: kept })) {
       return out.error(`ERR ${LAST_ADMIN}`);
     }
     if (kept.length < lines.length) {

@@ -85,8 +85,8 @@ export class Logins {
   }
 
   /** Takes the catalog's record of users. */
-  load(record: string, revision: number, level = 0): void {
-    const changed = this.users.load(record, level);
+  load(record: string, revision: number): void {
+    const changed = this.users.load(record);
     this.users.revision = revision;
     if (changed.length === 0) return;
     if (revision > 0) this.#port.usersChanged(changed);

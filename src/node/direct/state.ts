@@ -47,7 +47,7 @@ export class DirectReads {
    * is null while there are no loans.
    */
   source: LeaderState | ForwardStream | null = null;
-  usersChanges = 0;
+  usersRevision = 0;
   isGateOpen = false;
   /** The permit that was published last. Its `end` is 0 once it is withdrawn. */
   readonly permit: Permit = {

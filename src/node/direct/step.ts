@@ -81,9 +81,9 @@ function followSource(node: DirectView): Group | null {
   const refusal = refusalOf(node, group);
   const isOn = refusal === null && loans.borrowers > 0;
   const source = isOn ? (group!.raft.leading ?? group!.routing.stream) : null;
-  if (source !== direct.source || logins.users.changes !== direct.usersChanges) revoke(node);
+  if (source !== direct.source || logins.users.revision !== direct.usersRevision) revoke(node);
   direct.source = source;
-  direct.usersChanges = logins.users.changes;
+  direct.usersRevision = logins.users.revision;
   loans.setRefusal(refusal);
   return isOn ? group : null;
 }

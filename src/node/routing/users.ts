@@ -17,7 +17,6 @@
  */
 
 import { type Millis, NEVER, NOBODY } from '../../base/units.ts';
-import { isClosedByEtcd } from '../../core/access/in-force.ts';
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
 import type { Users } from '../../core/access/users.ts';
@@ -191,13 +190,7 @@ function loadUsers(node: RoutingView, group: Group): void {
   const { logins } = node.connections;
   const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
   if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
-  const isFirstRecord = logins.users.revision === 0;
-  logins.load(latin1(record.value), record.revision, watch.level);
-  // The rest of the log may raise the feature level, at which `auth enable` closes every protocol.
-  if (isFirstRecord && !logins.users.isKnown && !watch.isCaughtUp) {
-    const mayClose = watch.level < SINCE.securedEntrances;
-    watch.hasPendingChange ||= mayClose && logins.users.lines.some(isClosedByEtcd);
-  }
+  logins.load(latin1(record.value), record.revision);
 }
 
 /** Whether the node has gone without a leader for long, or has been suspended. */

@@ -58,7 +58,7 @@ export class Logins {
   /** By the token's digest, oldest first. */
   readonly #logins = new Map<string, Login>();
   #sweeper: NodeJS.Timeout | null = null;
-  #sweptChanges = -1;
+  #sweptRevision = -1;
 
   constructor(users: Users, members: Members) {
     this.#users = users;
@@ -110,8 +110,8 @@ export class Logins {
   /** Forgets logins that have ended, so that enabling a user again does not bring them back. */
   #sweep(): void {
     const users = this.#users;
-    const isChanged = users.isKnown && users.changes !== this.#sweptChanges;
-    if (users.isKnown) this.#sweptChanges = users.changes;
+    const isChanged = users.isKnown && users.revision !== this.#sweptRevision;
+    if (users.isKnown) this.#sweptRevision = users.revision;
     for (const [id, login] of this.#logins) {
       const isRevoked = isChanged && userOf(users, login) === null;
       if (isRevoked || login.endsAt <= Date.now()) this.#logins.delete(id);

@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { EXIT } from '../../base/exit.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import { accountIn, isAdmin, linesInForce } from '../../core/access/in-force.ts';
+import { accountIn, isAdmin, isClosedByEtcd } from '../../core/access/in-force.ts';
 import { DEFAULT_USER, nameIn, readLine } from '../../core/access/record.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { readFollowReport, SOURCE_NAME_BYTES_MAX } from '../../core/commands/follow/standby.ts';
@@ -126,13 +126,11 @@ export class CopyGuard {
   async isMoreOpenThan({ exposure, needsCertificate }: Guarded): Promise<boolean> {
     if (this.isSettled || !(needsCertificate || isMoreOpen(OPEN, exposure))) return false;
     const lines = await this.users();
-    // A tool without the right `admin` can only look from outside.
+    // Only a visit tells if the tool is no admin, or if the nodes may be too old to enforce `auth enable`.
     const isSeen = async () => ['all', 'some'].includes(await sightOfCluster(this.target));
     const ofOutside = async () => ((await isSeen()) ? OPEN : CLOSED);
-    const own =
-      lines === null
-        ? await ofOutside()
-        : exposureOf(linesInForce(lines, await this.#connection.level()));
+    const needsVisit = lines === null || lines.some(isClosedByEtcd);
+    const own = needsVisit ? await ofOutside() : exposureOf(lines);
     this.isSettled = !isMoreOpen(own, CLOSED);
     if (this.isSettled || isMoreOpen(own, exposure)) return !this.isSettled;
     return needsCertificate === true && (await sightOfCluster(this.target)) !== 'certificate';

@@ -8,7 +8,6 @@
  */
 import { RIGHT } from '../../access/categories.ts';
 import { isRoleName, ROLE_PREFIX, ROOT, roleRule } from '../../access/etcd-rules.ts';
-import { removesLastAdmin } from '../../access/last-admin.ts';
 import { isUserName, linesOf, USERS_BYTES_MAX, USERS_RECORD } from '../../access/record.ts';
 import {
   type Account,
@@ -24,7 +23,7 @@ import type { EtcdError } from '../../etcd/errors.ts';
 import { latin1, latin1Bytes } from '../arguments.ts';
 import { audited, auditUsers } from '../audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../row.ts';
-import { readLines } from '../users.ts';
+import { locksOut, readLines } from '../users.ts';
 import { Accounts, isUnreserved } from './accounts.ts';
 import { AUTH_ERROR } from './errors.ts';
 
@@ -54,7 +53,7 @@ const changing =
     if (record.length > Math.max(bytesBefore, RECORD_BYTES_MAX + extraBytes)) {
       return out.error(`ERR ${AUTH_ERROR.NO_ROOM.text}`);
     }
-    if (removesLastAdmin({ before, after: linesOf(record) }, keys.level)) {
+    if (locksOut(keys, { before, after: linesOf(record) })) {
       return out.error(`ERR ${AUTH_ERROR.LAST_ADMIN.text}`);
     }
     keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(record));

@@ -11,7 +11,8 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { encodeUtf8 } from '../../../base/text.ts';
 import { ROLE_PREFIX, ROOT } from '../../../core/access/etcd-rules.ts';
-import { DEFAULT_USER, isUserName } from '../../../core/access/record.ts';
+import { accountIn } from '../../../core/access/in-force.ts';
+import { DEFAULT_USER, isUserName, nameIn } from '../../../core/access/record.ts';
 import { EVERYTHING } from '../../../core/access/rights.ts';
 import type { User, Users } from '../../../core/access/users.ts';
 import { SINCE } from '../../../core/capabilities.ts';
@@ -168,10 +169,35 @@ function revokePermission(request: Message<'RoleRevokePermissionRequest'>): Chan
   return { words: ['REVOKEKEYS', bytesOf(request.role), pattern], password: null };
 }
 
-function enable({ connections }: EtcdNode, { call }: Caller): Change | EtcdError {
-  const words = ['ACL', 'SETUSER', DEFAULT_USER, '%etcd-auth=on'];
+/** Why this node refuses a change that has the effect of this rule of ACL SETUSER. Null: it does not. */
+function obstacleTo({ connections }: EtcdNode, { call }: Caller, name: string, rule: string) {
+  const words = ['ACL', 'SETUSER', name, rule];
   const obstacle = connections.logins.accessControl.obstacleTo(call.login, words);
-  return obstacle === null ? plain('ENABLE') : ours(GRPC.FAILED_PRECONDITION, obstacle);
+  return obstacle === null ? null : ours(GRPC.FAILED_PRECONDITION, obstacle);
+}
+
+function enable(node: EtcdNode, caller: Caller): Change | EtcdError {
+  // Without such a root, apply answers with etcd's own error.
+  const hasRoot = node.connections.logins.users.find(ROOT)?.etcdRoles.includes(ROOT) === true;
+  return (hasRoot && obstacleTo(node, caller, DEFAULT_USER, '%etcd-auth=on')) || plain('ENABLE');
+}
+
+function changePassword(
+  request: Message<'UserChangePasswordRequest'>,
+  node: EtcdNode,
+  caller: Caller,
+): Change | EtcdError {
+  const change = withPassword('PASSWD', request);
+  if ('code' in change || change.password !== null) return change;
+  return obstacleTo(node, caller, request.name, 'resetpass') ?? change;
+}
+
+/** Below the capability `securedEntrances`, apply would open the keys of a cluster with a password. */
+function disable({ connections }: EtcdNode): Change | EtcdError {
+  const { isEnabled, isOpen, etcdAuth } = accountIn(
+    connections.logins.users.lines.find((line) => nameIn(line) === DEFAULT_USER)!,
+  );
+  return (isEnabled && isOpen) || etcdAuth === 'open' ? plain('DISABLE') : AUTH_ERROR.HAS_PASSWORD;
 }
 
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
@@ -244,14 +270,14 @@ function errorIn(outcome: Outcome): EtcdError | null {
 
 export const AUTH_STARTS = {
   AuthEnable: changing('AuthEnableRequest', (_, node, caller) => enable(node, caller)),
-  AuthDisable: changing('AuthDisableRequest', () => plain('DISABLE')),
+  AuthDisable: changing('AuthDisableRequest', (_, node) => disable(node)),
   UserAdd: changing('UserAddRequest', (it) =>
     withPassword('ADDUSER', it.options?.noPassword === true ? { ...it, password: '' } : it),
   ),
   UserGet: listing('UserGetRequest', getUser, (user, { name }) => user.name === name),
   UserList: listing('UserListRequest', listUsers),
   UserDelete: changing('UserDeleteRequest', ({ name }) => plain('DELUSER', name)),
-  UserChangePassword: changing('UserChangePasswordRequest', (it) => withPassword('PASSWD', it)),
+  UserChangePassword: changing('UserChangePasswordRequest', changePassword),
   UserGrantRole: changing('UserGrantRoleRequest', (it) => plain('GRANTROLE', it.user, it.role)),
   UserRevokeRole: changing('UserRevokeRoleRequest', (it) => plain('REVOKEROLE', it.name, it.role)),
   RoleAdd: changing('RoleAddRequest', ({ name }) =>

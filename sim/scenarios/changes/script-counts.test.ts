@@ -1,6 +1,10 @@
 /** A script gets the true numbers of subscribers on every replica, or an error. */
 import { expect, test } from 'vitest';
 import { SINCE } from '../../../src/core/capabilities.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
+import { encodeCommandList } from '../../../src/core/commands/payload.ts';
+import { OPERATION } from '../../../src/core/types.ts';
+import { withSubscriberCounts } from '../../../src/node/pubsub/script-counts.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startThree } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -44,4 +48,22 @@ test('the counts do not disturb the conditions of WATCH', () => {
 
 test('below level 8 a script sees no subscriber', () => {
   expect(start(SINCE.redelivery).atFollower.ask(inScript('PUBLISH news a'))).toEqual([':0\r\n']);
+});
+
+test('a script that names its channel does not bring all other channels into the log', () => {
+  const { scenario } = start();
+  const rooms = Array.from({ length: 1000 }, (_, room) => `room-${room}`);
+  const leader = scenario.awaitLeader();
+  new ScriptedRedisClient(scenario, leader).ask(['SUBSCRIBE', ...rooms]);
+  const node = scenario.state(leader);
+  const publish = (channel: string): number => {
+    const words = ['EVAL', `return redis.call('publish', ${channel}, 'a')`, '1', 'news'];
+    const operation = OPERATION.COMMANDS;
+    const source = encodeCommand({ operation, value: encodeCommandList([{ words }]) });
+    const { requester } = [...node.connections.all()][0]!;
+    const request = { requester, slot: 0, operation, source, at: 0, bytes: source.length };
+    return withSubscriberCounts(node, node.routes[0]!, request)!.bytes;
+  };
+  expect(publish("KEYS[1] .. ''")).toBeGreaterThan(10_000);
+  expect(publish('KEYS[1]')).toBeLessThan(300);
 });

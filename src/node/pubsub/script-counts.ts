@@ -4,6 +4,7 @@
  *
  * If all channels and patterns do not fit, the request gets the channels that its scripts probably name:
  * their arguments, their strings, and a string joined with an argument. Any other is then an error.
+ * A script that can name no others gets only those, so that its entry in the log stays small.
  */
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
@@ -46,10 +47,10 @@ export function withSubscriberCounts(
   const store = (route.replica ?? findGroup(node, CATALOG_GROUP))?.store;
   if (!store?.settings || !hasCapability(store, SINCE.fullerScripts)) return request;
   const all = allTopics(node);
-  const names = all.length === 0 ? null : namesOf(node, store, request);
-  if (names === null) return request;
-  const key = (countAll(all) ?? countNamed(all, names)).encode();
+  const named = all.length === 0 ? null : namesOf(node, store, request);
+  if (named === null) return request;
   const { source, at, bytes } = request;
+  const key = countsFor(all, named, bytes).encode();
   const head = newCommandView();
   readCommand(source, at, at + bytes, head);
   const payload = source.subarray(head.valueAt, head.valueAt + head.valueBytes);
@@ -62,27 +63,32 @@ export function withSubscriberCounts(
   return { ...request, source: copy, at: 0, bytes: copy.length };
 }
 
+interface Named {
+  readonly names: ReadonlySet<string>;
+  /** The scripts can count no other channel. */
+  readonly areAll: boolean;
+}
+
 /** The channels that the request's scripts probably name. Null: none of them sees a count. */
-function namesOf(node: PubsubView, store: StoreState, request: RoutedRequest): Set<string> | null {
+function namesOf(node: PubsubView, store: StoreState, request: RoutedRequest): Named | null {
   let names: Set<string> | null = null;
+  let [scripts, areAll] = [0, false];
   const words = (command: Command, args: Arguments): void => {
     if (!hasFlag(command, COMMAND.SCRIPT) || args.count < 3) return;
-    const { seesCounts, callsByName, literals, prefixes } = node.pubsub.interests.of(
-      store,
-      command,
-      args,
-    );
-    if (!seesCounts && !(callsByName && namesCommand(args))) return;
+    const interest = node.pubsub.interests.of(store, command, args);
+    // Another script's PUBLISH would fail without its count, even if it ignores the reply.
+    areAll = ++scripts === 1 && interest.namesChannels;
+    if (!interest.seesCounts && !(interest.callsByName && namesCommand(args))) return;
     names ??= new Set();
-    for (const literal of literals) if (names.size < NAMES_MAX) names.add(literal);
-    for (const prefix of ['', ...prefixes]) {
+    for (const literal of interest.literals) if (names.size < NAMES_MAX) names.add(literal);
+    for (const prefix of ['', ...interest.prefixes]) {
       for (let word = 3; word < Math.min(args.count, NAMES_MAX) && names.size < NAMES_MAX; word++) {
         if (args.bytes[word]! <= CHANNEL_BYTES_MAX) names.add(prefix + args.text(word));
       }
     }
   };
   node.summary.visitRequest(request, { plain() {}, step() {}, words });
-  return names;
+  return names === null ? null : { names, areAll };
 }
 
 function namesCommand(args: Arguments): boolean {
@@ -91,17 +97,28 @@ function namesCommand(args: Arguments): boolean {
   return false;
 }
 
+function countsFor(all: readonly Topics[], named: Named, requestBytes: number): SubscriberCounts {
+  const { names, areAll } = named;
+  // The rows for a request's words are about twice as large as the request.
+  const few = areAll
+    ? (countAll(all, Math.min(2 * requestBytes, KEY_BYTES_MAX)) ?? countNamed(all, names))
+    : null;
+  if (few !== null && (few.isComplete || few.byKind[COUNTED.CHANNEL]!.size === names.size))
+    return few;
+  return countAll(all, KEY_BYTES_MAX) ?? few ?? countNamed(all, names);
+}
+
 /** Null: they do not fit. */
-function countAll(all: readonly Topics[]): SubscriberCounts | null {
+function countAll(all: readonly Topics[], bytesMax: number): SubscriberCounts | null {
   const counts = new SubscriberCounts(true);
   let bytes = 1;
   for (const topics of all) {
-    if (topics.byKind.some(({ size }) => size * ROW_HEAD_BYTES > KEY_BYTES_MAX)) return null;
+    if (topics.byKind.some(({ size }) => size * ROW_HEAD_BYTES > bytesMax)) return null;
     for (const { kind, name, count } of topics.all()) {
       // COUNTED starts with the kinds of TOPIC.
       const sums = counts.byKind[kind]!;
       if (!sums.has(name)) bytes += ROW_HEAD_BYTES + name.length;
-      if (bytes > KEY_BYTES_MAX) return null;
+      if (bytes > bytesMax) return null;
       sums.set(name, (sums.get(name) ?? 0) + count);
     }
   }

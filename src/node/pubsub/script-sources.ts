@@ -8,6 +8,8 @@ export interface Interest {
   readonly seesCounts: boolean;
   /** It uses the reply of a command whose name is no literal, so an argument may name PUBSUB. */
   readonly callsByName: boolean;
+  /** It has no PUBSUB, and the channel of each PUBLISH is one of its keys, its arguments or `literals`. */
+  readonly namesChannels: boolean;
   /** Its strings, which may be channels, and those of them that it joins with something that follows. */
   readonly literals: readonly string[];
   readonly prefixes: readonly string[];
@@ -16,12 +18,19 @@ export interface Interest {
 export const UNKNOWN_SOURCE: Interest = {
   seesCounts: true,
   callsByName: true,
+  namesChannels: false,
   literals: [],
   prefixes: [],
 };
 
 const COMMAND_NAMES = /(["']|\[\[)(?:s?publish|pubsub)(?:["']|\]\])/gi;
 const CALLS_BY_NAME = /call\s{0,16}\(\s{0,64}[^\s"']/g;
+/** Finds another name for `redis.call` that does not end with `call`, so that CALLS_BY_NAME misses it. */
+const RENAMES_CALL =
+  /=\s{0,16}(?:redis|server)\.p?call\b(?!\s{0,16}\()(?<!call\s{0,16}=[^=]{0,32})/;
+const PLAIN_PUBLISH =
+  /^["']s?publish["']\s*,\s*(?:(?:KEYS|ARGV)\[\w+\]|(["'])([^"'\\\n]{1,128})\1)\s*,/i;
+const CHANGES_ARGUMENT = /(?:KEYS|ARGV)\[\w{1,64}\]\s{0,16}=[^=]/;
 const LITERALS = /(["'])([^"'\\\n]{1,128})\1(\s{0,16}\.\.)?/g;
 const LITERALS_MAX = 64;
 /** So much of the text before a call decides whether the call is a statement. */
@@ -34,16 +43,36 @@ export function interestOf(source: string): Interest {
     const before = source.slice(Math.max(0, index - CONTEXT_BYTES), index).trimEnd();
     return !before.endsWith('(') || !isStatement(before.slice(0, -1).trimEnd());
   };
-  const seesCounts = [...source.matchAll(COMMAND_NAMES)].some(isUsed);
-  const callsByName = [...source.matchAll(CALLS_BY_NAME)].some(
-    ({ index }) => !isStatement(`${source.slice(Math.max(0, index - CONTEXT_BYTES), index)}call`),
+  const [commands, byName] = [
+    [...source.matchAll(COMMAND_NAMES)],
+    [...source.matchAll(CALLS_BY_NAME)],
+  ];
+  const seesCounts = commands.some(isUsed);
+  const callsByName =
+    RENAMES_CALL.test(source) ||
+    byName.some(
+      ({ index }) => !isStatement(`${source.slice(Math.max(0, index - CONTEXT_BYTES), index)}call`),
+    );
+  const plain = commands.map(({ index }) =>
+    PLAIN_PUBLISH.exec(source.slice(index, index + CONTEXT_BYTES)),
   );
+  const isPlain = seesCounts && !callsByName && byName.length === 0 && !plain.includes(null);
+  if (isPlain && plain.length <= LITERALS_MAX && !CHANGES_ARGUMENT.test(source)) {
+    const literals = plain.flatMap((match) => match![2] ?? []);
+    return { seesCounts, callsByName, namesChannels: true, literals, prefixes: [] };
+  }
   const found = seesCounts || callsByName ? [...source.matchAll(LITERALS)] : [];
   const strings = (isPrefix: boolean): string[] => {
     const wanted = found.filter((match) => (match[3] !== undefined) === isPrefix);
     return [...new Set(wanted.map((match) => match[2]!))].slice(0, LITERALS_MAX);
   };
-  return { seesCounts, callsByName, literals: strings(false), prefixes: strings(true) };
+  return {
+    seesCounts,
+    callsByName,
+    namesChannels: false,
+    literals: strings(false),
+    prefixes: strings(true),
+  };
 }
 
 /** `text` ends with the name of the called function. */

@@ -125,6 +125,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       // Only a serving node watches its slow readers. Any other has just short replies to send.
       if (node.phase === 'serving') node.connections.halfClosed(event.connection);
       else node.connections.close(event.connection);
+      node.redelivery.resetting.noteFin(node.connections.find(event.connection));
       break;
     case 'closed':
       noteClosed(node, event.connection);

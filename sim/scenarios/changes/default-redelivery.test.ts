@@ -1,5 +1,6 @@
 /** Redelivery without a setting: which pops are held, and what a client's way to close says about its last reply. */
 import { expect, test } from 'vitest';
+import type { Millis } from '../../../src/base/units.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { FAMILY, TAKE_DUE } from '../../check/reference/scripts/family.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
@@ -121,8 +122,8 @@ test('a flush removes the held pops of its database only', () => {
 });
 
 /** The simulator's clients read what they acknowledge. To a node, one that resets afterwards has not read. */
-function startClosing() {
-  const started = startHolding();
+function startClosing(prefixes: string[] = []) {
+  const started = startHolding({}, prefixes);
   const { scenario, one, connect, ask, say, settle } = started;
   ask('RPUSH q a b c d e');
   const take = (...before: string[]) => {
@@ -200,29 +201,100 @@ test('the reset of Jedis returns only what has not reached its machine', () => {
   expect(firstAfterReset(cutOff)).toBe('c');
 });
 
-test('the reset of an unnamed client returns only a pop that has waited, until its host is known to reset', () => {
-  const afterWaits = (count: number, prepare = (_: ReturnType<typeof startClosing>) => {}) => {
-    const started = startClosing();
-    const { scenario, one, connect, ask, firstAfterReset } = started;
-    prepare(started);
-    return Array.from({ length: count }, () => {
-      const client = connect(one);
-      ask('DEL q');
-      client.send(['BLPOP q 0']);
-      scenario.pass(100);
-      ask('RPUSH q job');
-      client.read(1);
-      return firstAfterReset(client);
-    });
-  };
-  expect(afterWaits(4)).toEqual(['job', 'job', 'null', 'null']);
-  const popped = afterWaits(1, (it) => expect(it.firstAfterReset(it.take())).toBe('b'));
-  const pinged = afterWaits(1, ({ one, connect, say, firstAfterReset }) => {
+function startUnnamed(prefixes: string[] = []) {
+  const started = startClosing(prefixes);
+  const { scenario, one, connect, ask, say, firstAfterReset } = started;
+  let jobs = 0;
+  /** A new job goes to a client that waits for it, and that client resets. */
+  const returnsAfterWait = (job = `job-${++jobs}`): boolean => {
     const client = connect(one);
-    say(client, 'PING');
+    ask('DEL q');
+    client.send(['BLPOP q 0']);
+    scenario.pass(100);
+    ask(`RPUSH q ${job}`);
+    client.read(1);
+    return firstAfterReset(client) === job;
+  };
+  /** All these connections are open together, and each is reset right after a reply. */
+  const resetTogether = (count: number): void => {
+    for (const client of Array.from({ length: count }, () => connect(one))) {
+      say(client, 'PING');
+      firstAfterReset(client);
+    }
+  };
+  return { ...started, returnsAfterWait, resetTogether };
+}
+
+test('a host is known to reset after three signs, and one killed process gives only one', () => {
+  const { take, firstAfterReset, returnsAfterWait, resetTogether } = startUnnamed();
+  expect(firstAfterReset(take())).toBe('b');
+  resetTogether(5);
+  expect([1, 2, 3, 4].map(() => returnsAfterWait())).toEqual([true, true, true, true]);
+  resetTogether(1);
+  expect(returnsAfterWait()).toBe(false);
+});
+
+test.each(['an orderly close', 'an hour'])('%s ends what is known of a host', (what) => {
+  const { scenario, one, connect, say, returnsAfterWait, resetTogether } = startUnnamed();
+  for (let sign = 0; sign < 3; sign++) resetTogether(1);
+  expect(returnsAfterWait()).toBe(false);
+  const client = connect(one);
+  say(client, 'PING');
+  const { connections, redelivery, now } = scenario.state(one);
+  if (what === 'an hour') {
+    // A simulated hour would take too long.
+    const connection = [...connections.all()].at(-1)!;
+    const reply = { hasWaited: true, hasPrefix: false, checksum: 0 };
+    const isTrustedAfter = (ms: number) =>
+      redelivery.resetting.excuses(connection, reply, (now + ms) as Millis);
+    expect([isTrustedAfter(3_500_000), isTrustedAfter(3_600_001)]).toEqual([true, false]);
+    return;
+  }
+  client.connection.halfClose();
+  scenario.until(() => client.isClosed);
+  expect(returnsAfterWait()).toBe(true);
+});
+
+test('an unnamed Jedis repeats only the first job that it has waited for', () => {
+  const { take, firstAfterReset, returnsAfterWait } = startUnnamed();
+  expect(returnsAfterWait()).toBe(true);
+  expect(firstAfterReset(take())).toBe('null');
+  expect(returnsAfterWait()).toBe(false);
+});
+
+test.each([
+  ['BLPOP q 0', 'q'],
+  ['LPOP q', 'q'],
+  ['blpop q 0', ''],
+  ['lpop resque:queue:q', ''],
+])('the reset after %s with the prefix "%s" returns its job, but only twice', (pop, prefix) => {
+  const { one, connect, ask, say, firstAfterReset } = startUnnamed(prefix === '' ? [] : [prefix]);
+  ask('RPUSH resque:queue:q a b c');
+  const jobs = [1, 2, 3, 4, 5].map(() => {
+    const client = connect(one);
+    const job = say(client, pop).at(-1);
     firstAfterReset(client);
+    return job;
   });
-  expect([popped, pinged]).toEqual([['null'], ['null']]);
+  expect(jobs.join('')).toBe('aaabc');
+});
+
+test("a flush removes the copy of a pop's node too", () => {
+  const { scenario, take, ask, firstAfterReset } = startClosing();
+  const afterFlush = (...flush: string[]): string => {
+    const client = take(PYTHON);
+    scenario.pass(REDELIVER_MS);
+    ask(...flush);
+    scenario.converge();
+    return firstAfterReset(client);
+  };
+  expect(afterFlush('SELECT 1', 'SET k v', 'FLUSHDB')).toBe('a');
+  expect(afterFlush('FLUSHDB')).toBe('null');
+  // This pop empties the database.
+  ask('RPUSH q last');
+  expect(afterFlush('FLUSHALL')).toBe('null');
+  ask('RPUSH q later');
+  expect(afterFlush('PING')).toBe('later');
 });
 
 test('the setting timeout does not close a client whose pop is unproven', () => {

@@ -205,6 +205,8 @@ export interface StoreState {
   /** Elements of held pops that this replica has put back, and that it has dropped. */
   returnedElements: number;
   droppedElements: number;
+  /** By database: this replica has applied a flush after all pops below this revision. No result depends on it. */
+  readonly flushRevisions: Float64Array;
   readonly quotaRefusals: QuotaRefusals;
   readonly takenJobs: TakenJobs;
   /** Advances whenever the catalog may have changed. */
@@ -376,6 +378,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     evictedKeys: 0,
     returnedElements: 0,
     droppedElements: 0,
+    flushRevisions: new Float64Array(DATABASES),
     takenJobs: new TakenJobs(),
     quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, etcd: { neededBytes: 0, logTime: 0 } },
     catalogChanges: 0,

@@ -89,6 +89,8 @@ export interface Connection {
   lastCommand: number;
   /** It has sent a blocking pop (worker-hosts.ts). */
   isWorker: boolean;
+  /** It has spelt a held pop in lower case, which Jedis never does (resetting-clients.ts). */
+  popsInLowerCase: boolean;
   /** It may have taken an element that it has not pushed to a list yet (requests/after-pop.ts). */
   mayHoldElement: boolean;
   /** Null until it has sent a read that the reader could answer. */
@@ -136,6 +138,7 @@ export function newConnection(requester: Requester, now: Millis, address: string
     database: 0,
     lastCommand: 0,
     isWorker: false,
+    popsInLowerCase: false,
     mayHoldElement: false,
     borrower: null,
     receipts: null,

@@ -194,7 +194,8 @@ export class Receipts implements PopReceipts {
       }
     }
     const isUrgent = oldest !== undefined && this.#isUrgent;
-    const isShort = oldest !== undefined && redelivery.resetting.excuses(this.#connection, oldest);
+    const isShort =
+      oldest !== undefined && redelivery.resetting.excuses(this.#connection, oldest, now);
     const writtenBy = isUrgent ? now : now - this.#msOf(isShort ? SHORT_GRACE_SHARE : GRACE_SHARE);
     if (oldest !== undefined && oldest.since <= writtenBy && this.#question === null) {
       this.#question = { sentBytes: this.#sentBytes, writtenBy };
@@ -256,7 +257,7 @@ export class Receipts implements PopReceipts {
     // These replies have certainly not arrived.
     if (connection.unsent > 0 || this.#stalledSince !== null) return;
     const reply = kept ?? this.#written.at(-1)!;
-    if (!node.redelivery.resetting.showsUnread(connection, reply))
+    if (!node.redelivery.resetting.showsUnread(connection, reply, node.now))
       this.#prove(this.#written.length);
     else if (kept !== null && node.now < this.#keptUntil) {
       this.#kept = null;

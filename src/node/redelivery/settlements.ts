@@ -11,7 +11,12 @@ import { putU32, putU64 } from '../../base/bytes.ts';
 import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
-import { cutIntoParts, TICKET_BYTES } from '../../core/commands/redelivery/held-pop.ts';
+import {
+  cutIntoParts,
+  DATABASE_AT,
+  revisionOfHeldPop,
+  TICKET_BYTES,
+} from '../../core/commands/redelivery/held-pop.ts';
 import { TICKETS_MAX } from '../../core/commands/redelivery/table.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
@@ -156,13 +161,20 @@ export class Settlements implements Requester {
     execute(node, route, { requester: this, slot: ++this.#slot, operation, ...bytes });
   }
 
-  /** The first pop of `#restores` whose copy has not made room for others, if there is one. */
+  /** The first pop of `#restores` whose copy has not made room for others, and was not flushed. */
   #nextRestore(): Pop[] {
     for (const pop of this.#restores) {
-      if (this.#node.redelivery.copies.find(pop) !== null) return [pop];
-      this.#restores.delete(pop);
+      const copy = this.#node.redelivery.copies.find(pop);
+      if (copy !== null && !this.#wasFlushed(copy)) return [pop];
+      this.#endRestore(pop);
     }
     return [];
+  }
+
+  /** A node that lacks the group's replica does not see its flushes. */
+  #wasFlushed(copy: Uint8Array): boolean {
+    const flushedAt = this.#route.replica?.store.flushRevisions[copy[DATABASE_AT]!] ?? 0;
+    return flushedAt > revisionOfHeldPop(copy);
   }
 
   #endRestore(pop: Pop): void {

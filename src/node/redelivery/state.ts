@@ -46,6 +46,8 @@ export class Pop {
   endsAt = 0;
   /** It is a blocking pop that has found no element at first. */
   hasWaited = false;
+  /** Its client is unnamed, and it names a key that has a prefix of `redeliver-prefixes`. */
+  hasPrefix = false;
   /** A checksum of the start of its reply. */
   checksum = 0;
   /**

@@ -9,11 +9,14 @@
 import { putU32, putU64 } from '../../base/bytes.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { TICKET_KEY_BYTES } from '../../core/command.ts';
+import type { Arguments } from '../../core/commands/arguments.ts';
+import type { PopCommand } from '../../core/commands/redelivery/held-keys.ts';
 import { TICKET_BYTES } from '../../core/commands/redelivery/held-pop.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { mayStartRedelivery } from '../../core/store/catalog.ts';
 import type { Connection } from '../clients/connection.ts';
+import { isUnnamed } from '../clients/resetting-clients.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
@@ -21,6 +24,8 @@ import type { Route } from '../route.ts';
 import { receiptsOf } from './receipts.ts';
 import { Pop } from './state.ts';
 import type { RedeliveryView } from './view.ts';
+
+const LOWER_A = 0x61;
 
 /**
  * Call it at the boot, with the catalog's recovered entries. The node takes pops before it has applied
@@ -57,6 +62,17 @@ export function beginPop(
   return pop;
 }
 
+/** Notes what the words of an unnamed client's pop say about a later reset (clients/resetting-clients.ts). */
+export function noteWords(
+  { connections }: RedeliveryView,
+  connection: Connection,
+  pop: Pop,
+  { command, args }: { readonly command: PopCommand; readonly args: Arguments },
+): void {
+  connection.popsInLowerCase = args.source[args.at[0]!]! >= LOWER_A;
+  pop.hasPrefix = connections.out.call.heldKeys.coversAny(command, args);
+}
+
 /** The pop's ticket and the number that it confirms, in a key of this size. */
 export function keyOf({ config, nonce }: RedeliveryView, pop: Pop, keyBytes: number): Uint8Array {
   const key = new Uint8Array(keyBytes);
@@ -76,6 +92,13 @@ export function withTicket(
 ): RoutedRequest {
   const pop = beginPop(node, route, connection, request.slot);
   if (pop === null) return request;
+  if (isUnnamed(connection)) {
+    node.summary.visitRequest(request, {
+      plain() {},
+      step() {},
+      words: (command, args) => noteWords(node, connection, pop, { command, args }),
+    });
+  }
   receiptsOf(node, connection).add(pop);
   return withTicketKey(request, keyOf(node, pop, TICKET_KEY_BYTES));
 }

@@ -9,9 +9,10 @@ import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { hasCapability } from '../../core/store/databases.ts';
 import { CATALOG_GROUP, STATUS } from '../../core/types.ts';
+import { isUnnamed } from '../clients/resetting-clients.ts';
 import { findGroup } from '../common.ts';
 import { endAttempt } from '../redelivery/attempts.ts';
-import { beginPop } from '../redelivery/tickets.ts';
+import { beginPop, noteWords } from '../redelivery/tickets.ts';
 import { lostQuorumOf } from '../requests/park.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
@@ -110,7 +111,10 @@ export function attempt(node: WaitersView, waiter: Waiter, queue: Queue): void {
   const mayHold =
     kind === 'pop' && node.connections.out.call.heldKeys.holds(wait.command, wait.args);
   const pop = mayHold ? beginPop(node, queue.route, connection, slot) : null;
-  if (pop !== null) pop.hasWaited = waiter.isBlocked;
+  if (pop !== null) {
+    pop.hasWaited = waiter.isBlocked;
+    if (isUnnamed(connection)) noteWords(node, connection, pop, wait);
+  }
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     pop,
     answered: (outcome) => {

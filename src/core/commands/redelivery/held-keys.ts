@@ -21,6 +21,8 @@ const QUEUE_INFIX = asciiBytes(':queue:');
 const [SCHEDULE, RETRY] = [asciiBytes('schedule'), asciiBytes('retry')];
 const [SCHEDULE_END, RETRY_END] = [SCHEDULE.at(-1), RETRY.at(-1)];
 
+export type PopCommand = Pick<Command, 'name' | 'flags' | 'keys' | 'popEnd'>;
+
 export const isRedeliveryOff = (setting: readonly string[], level: number): boolean =>
   level >= SINCE.defaultRedelivery && setting.length === 1 && setting[0] === 'off';
 
@@ -53,7 +55,7 @@ export class HeldKeys {
   }
 
   /** Whether a pop, or a script that may write, gets a ticket if it is sent alone. */
-  holds(command: Pick<Command, 'name' | 'flags' | 'keys' | 'popEnd'>, args: Arguments): boolean {
+  holds(command: PopCommand, args: Arguments): boolean {
     const { source, at, bytes, count } = args;
     if (command.popEnd === null) {
       const hasOneKey = count > 3 && bytes[2] === 1 && source[at[2]!] === ONE;
@@ -61,11 +63,19 @@ export class HeldKeys {
       const last = source[at[3]! + bytes[3]! - 1];
       if (last === SCHEDULE_END && isNamed(args, SCHEDULE)) return true;
       if (last === RETRY_END && isNamed(args, RETRY)) return true;
-      return this.#prefixes.length > 0 && this.#coversWord(args, 3);
+      return this.coversAny(command, args);
     }
     if (this.hasDefaults && (command.flags & COMMAND.BLOCKS) !== 0) return true;
     if (this.hasDefaults && count === 2 && command.name === 'lpop' && isJobQueue(args)) return true;
-    return this.#prefixes.length > 0 && someKey(command, args, this.#coversWord);
+    return this.coversAny(command, args);
+  }
+
+  /** Whether a key of a pop, or the only key of a script, starts with one of the setting's prefixes. */
+  coversAny(command: PopCommand, args: Arguments): boolean {
+    if (this.#prefixes.length === 0) return false;
+    return command.popEnd === null
+      ? this.#coversWord(args, 3)
+      : someKey(command, args, this.#coversWord);
   }
 
   readonly #coversWord = ({ source, at, bytes }: Arguments, word: number): boolean =>

@@ -191,6 +191,9 @@ export class DraftHeldPops implements HeldPops {
     const state = this.#state;
     // An importer flushes a standby after it has copied the pops of its source.
     if (state.settings!.featureLevel < SINCE.defaultRedelivery || state.fence.refusesWrites) return;
+    const { revision } = this.#context.draft;
+    if (database === null) state.flushRevisions.fill(revision);
+    else state.flushRevisions[database] = revision;
     const tickets: Span[] = [];
     forEachHeld(state, (ticket, _, its) => {
       if ((database ?? its) === its) tickets.push(spanOf(Uint8Array.from(ticket)));

@@ -13,12 +13,12 @@ const cheapHash = (digest: Buffer, salt: string) =>
   `${HASH_START}${salt}$${digest.toString('hex')}`;
 const hashOf = (password: string) => cheapHash(digestOf(secret(password)), 'salt');
 
-/** Its scrypt only counts, and its delays only add up. Without `rings`, they never end. */
-function start({ rings = true } = {}) {
+/** Its scrypt only counts, and its delays only add up. */
+function start() {
   const counts = { derived: 0, delayedMs: 0 };
   const after = (ms: number, ring: () => void) => {
     counts.delayedMs += ms;
-    if (rings) ring();
+    ring();
     return () => {};
   };
   const passwords = new Passwords({
@@ -38,11 +38,11 @@ function start({ rings = true } = {}) {
 }
 
 test('1,000 logins with the right password need one scrypt, and no delay', async () => {
-  const { counts, logIn } = start({ rings: false });
+  const { counts, logIn } = start();
   const answers = await Promise.all(Array.from({ length: 1000 }, () => logIn('app-new')));
   expect(new Set(answers.flat())).toEqual(new Set([hashOf('app-new')]));
   expect(await logIn('app-new')).toEqual([hashOf('app-new')]);
-  expect(counts.derived).toBe(1);
+  expect(counts).toEqual({ derived: 1, delayedMs: 0 });
 });
 
 test('a flood of guesses holds back neither another address, another user nor a program', async () => {
@@ -64,8 +64,6 @@ test('a flood of guesses holds back neither another address, another user nor a 
 
 test('after a failure, that address waits for every answer about that user', async () => {
   const { counts, logIn } = start();
-  await Promise.all([logIn('app-old'), logIn('other-old', HERE, 'other')]);
-  counts.delayedMs = 0;
   expect(await logIn('wrong')).toEqual([]);
   expect(counts.delayedMs).toBe(FAILURE_DELAY_MS);
   expect(await logIn('app-old')).toHaveLength(1);
@@ -73,43 +71,6 @@ test('after a failure, that address waits for every answer about that user', asy
   await logIn('app-old', '10.0.0.9:1');
   await logIn('other-old', HERE, 'other');
   expect(counts.delayedMs).toBe(2 * FAILURE_DELAY_MS);
-});
-
-/** Returns when each of several parallel guesses is refused, on a clock that the test moves. */
-async function refusalTimes(hashes: string[], knownPassword: string | null = null) {
-  let now = 0;
-  const timers = new Map<() => void, number>();
-  const after = (ms: number, ring: () => void) => {
-    timers.set(ring, now + ms);
-    return () => {};
-  };
-  const passwords = new Passwords({
-    clock: { now: () => now, after },
-    localSecret: null,
-    derive: (digest, salt) =>
-      new Promise((resolve) => after(300, () => resolve(cheapHash(digest, salt)))),
-  });
-  const timesOf = async (texts: string[]): Promise<number[]> => {
-    const began = now;
-    const job = (text: string) => ({ isLogin: true, user: 'app', hashes, secrets: [secret(text)] });
-    const times = texts.map((text) => passwords.check(job(text), HERE).then(() => now - began));
-    for (await turn(); timers.size > 0; await turn()) {
-      const [ring, at] = [...timers].sort(([, left], [, right]) => left - right)[0]!;
-      timers.delete(ring);
-      now = at;
-      ring();
-    }
-    return await Promise.all(times);
-  };
-  if (knownPassword !== null) await timesOf([knownPassword]);
-  return await timesOf([...'abcdefgh']);
-}
-
-test('parallel guesses take equally long for a missing, an idle and an active user', async () => {
-  const ofMissing = await refusalTimes([]);
-  expect(Math.min(...ofMissing)).toBe(FAILURE_DELAY_MS);
-  expect(await refusalTimes([hashOf('right')])).toEqual(ofMissing);
-  expect(await refusalTimes([hashOf('right')], 'right')).toEqual(ofMissing);
 });
 
 test('one address cannot fill the queue', async () => {

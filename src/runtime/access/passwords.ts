@@ -5,8 +5,6 @@
  *    password and every wrong one are told apart without scrypt.
  * 2. A failed login is answered late. So are all logins of that user from that address for a
  *    while, or a guesser would not wait for the answer. None is refused, so nobody is locked out.
- * 3. Guesses for an existing user may queue for scrypt, and those for other names do not. So every
- *    failure also waits in a second queue, whose tasks only take longer than scrypt does.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
@@ -35,7 +33,6 @@ export class Passwords {
   readonly #options: PasswordOptions;
   readonly #key = randomBytes(32);
   readonly #queue = new FairQueue<string>();
-  readonly #pacing = new FairQueue<true>();
   /** Rule 1, by hash. */
   readonly #tags = new Map<string, Buffer>();
   /** Rule 2: until when, by host and user. */
@@ -52,7 +49,6 @@ export class Passwords {
 
   close(): void {
     this.#queue.clear();
-    this.#pacing.clear();
   }
 
   check(job: Check, address: string): Promise<PasswordAnswer> {
@@ -64,33 +60,17 @@ export class Passwords {
     const { clock } = this.#options;
     const began = clock.now();
     const caller = `${host} ${job.user}`;
-    const { user, hashes } = job;
-    const secret = job.secrets[0]!;
-    const tag = this.#tagOf(digestOf(secret));
-    let match: string | null =
-      user === LOCAL_ADMIN ? this.#matchLocal(secret, host) : this.#findKnown(hashes, tag);
-    if (match === '') {
-      // A password that has turned out to be right takes no time in the second queue.
-      const run = () => this.#sleep(match ? 0 : FAILURE_DELAY_MS);
-      const paced = this.#pacing.add({ host, user, id: `${user} ${tag.toString('hex')}`, run });
-      if (user !== LOCAL_ADMIN) match = await this.#match(job, secret, host);
-      if (match === '') remember(this.#suspects, caller, clock.now() + SUSPECT_MS);
-      if (!match) return (await paced) === null || match === null ? null : [];
+    const match =
+      job.user === LOCAL_ADMIN
+        ? this.#matchLocal(job.secrets[0]!, host)
+        : await this.#match(job, job.secrets[0]!, host);
+    if (match === null) return null;
+    if (match === '') remember(this.#suspects, caller, clock.now() + SUSPECT_MS);
+    if (clock.now() < (this.#suspects.get(caller) ?? 0)) {
+      const leftMs = Math.max(0, began + FAILURE_DELAY_MS - clock.now());
+      await new Promise<void>((resolve) => clock.after(leftMs, resolve));
     }
-    if (clock.now() < (this.#suspects.get(caller) ?? 0))
-      await this.#sleep(Math.max(0, began + FAILURE_DELAY_MS - clock.now()));
-    return [match];
-  }
-
-  #sleep(ms: number): Promise<true> {
-    return new Promise((resolve) => this.#options.clock.after(ms, () => resolve(true)));
-  }
-
-  /** The hash that is known to match (rule 1). Empty: none is. */
-  #findKnown(hashes: readonly string[], tag: Buffer): string {
-    const isKnown = (hash: string): boolean =>
-      this.#tags.has(hash) && timingSafeEqual(this.#tags.get(hash)!, tag);
-    return hashes.find(isKnown) ?? '';
+    return match === '' ? [] : [match];
   }
 
   #matchLocal(secret: Secret, host: string): string {
@@ -104,10 +84,12 @@ export class Passwords {
   async #match({ user, hashes }: Check, secret: Secret, host: string): Promise<string | null> {
     const digest = digestOf(secret);
     const tag = this.#tagOf(digest);
+    const findKnown = (): string | undefined =>
+      hashes.find((hash) => this.#tags.has(hash) && timingSafeEqual(this.#tags.get(hash)!, tag));
     const salts = new Set(hashes.map(saltOf));
     for (const salt of salts) {
       const isOpen = (): boolean =>
-        this.#findKnown(hashes, tag) === '' &&
+        findKnown() === undefined &&
         hashes.some((hash) => saltOf(hash) === salt && !this.#tags.has(hash));
       if (!isOpen()) continue;
       const run = async (): Promise<string> => {
@@ -119,7 +101,7 @@ export class Passwords {
       const id = `${hashes} ${salt} ${tag.toString('hex')}`;
       if ((await this.#queue.add({ host, user, id, run })) === null) return null;
     }
-    return this.#findKnown(hashes, tag);
+    return findKnown() ?? '';
   }
 
   /** A user's passwords share their salt, so a login needs one scrypt for both. */

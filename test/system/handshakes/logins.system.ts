@@ -26,8 +26,6 @@ import { ask, atSteadyLeader, onEachNet, secondsSince } from './crowd.ts';
 const CROWD = '127.0.0.1';
 const ELSEWHERE = '127.0.0.2';
 const FRAME_TYPE_AT = 4;
-/** A node refuses two guesses a second. Hashing for as long as these take would exceed the limit of CPU. */
-const AWAITED_GUESSES = 60;
 const CLOCK_TICK_MS = 10;
 
 class Target {
@@ -109,14 +107,7 @@ async function guesses(target: Target, count: number, hashMs: number): Promise<s
   demandAll([await farLogin], 'in');
   demandAll([await logIn(nearSocket, near, 1)], 'in');
   const seconds = secondsSince(since);
-  const answers: string[] = [];
-  await new Promise<void>((resolve) => {
-    const note = (answer: unknown): void => {
-      if (answers.push(`${answer}`) === Math.min(count, AWAITED_GUESSES)) resolve();
-    };
-    for (const each of wrong) each.then(note, note);
-  });
-  demandAll(answers, 'refused');
+  demandAll(await Promise.all(wrong), 'refused');
   const hashes = Math.round((target.cpuMs - cpuMs) / hashMs);
   demand(hashes < 20 + count / 10, `${count} guesses took the CPU time of ${hashes} hashes`);
   return `among ${count} guesses both users are in after ${seconds} s and ${hashes} hashes of CPU`;

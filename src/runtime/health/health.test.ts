@@ -166,6 +166,8 @@ describe('without a leader', () => {
     const message = explainNoLeader(nodeOf({ cluster: null, heard }), down());
     expect(message).toMatch(/^FORMATION_REFUSED: not empty: node 2\./);
     expect(message).toContain('elected by a quorum of the stores with the data');
+    const found = { ...diagnosis, problems: ['PEER_SECRET_NEEDED: it has no login'] };
+    expect(explainNoLeader(nodeOf({ cluster: null, heard }), down(), found)).toMatch(/no login$/);
   });
 
   test('an empty node reports that the cluster does not have its id', () => {

@@ -189,10 +189,10 @@ export function explainNoLeader(
     if (!full.some(({ status }) => status.ids.includes(config.id))) {
       return `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}. ${HOW_TO_JOIN}`;
     }
-    return (
+    const refused =
       `FORMATION_REFUSED: not empty: ${holders}. This node is empty: it forms no cluster and ` +
-      'waits until a leader, elected by a quorum of the stores with the data, adds it'
-    );
+      'waits until a leader, elected by a quorum of the stores with the data, adds it';
+    return cause === null ? refused : `${refused}. Also, ${cause}`;
   }
   const unheard = config.ids.filter((id) => id !== config.id && !formation.heard.has(id));
   if (cause !== null) return `FORMATION_INCOMPLETE: ${cause}`;

@@ -35,7 +35,7 @@ import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf, PasswordFindings } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import { chooseImplementations } from './serve/implementations.ts';
-import { JOIN_REMEDY, joinProblem } from './serve/join-check.ts';
+import { JOIN_REMEDY, joinProblem, leadsToCluster } from './serve/join-check.ts';
 import { joinLoginProblem, joinLoginsOf } from './serve/join-logins.ts';
 import {
   askedOf,
@@ -99,9 +99,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   if ('code' in directory) return logFailure(log, directory);
   try {
     // A node with data uses its cluster's settings and ignores the flags.
-    const problem = hasStore(directory)
-      ? null
-      : (passwords.problem ?? joinLoginProblem(flags) ?? formationProblem(flags.settings));
+    const problem = hasStore(directory) ? null : await emptyNodeProblem(flags, passwords, tls);
     if (problem !== null) return logFailure(log, problem);
     for (const text of [...passwords.warnings, ...(directory.warning ? [directory.warning] : [])])
       log.warn({ component: 'node', event: 'node.warning' }, text);
@@ -113,6 +111,16 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   } finally {
     directory.release();
   }
+}
+
+async function emptyNodeProblem(
+  flags: ServeFlags,
+  passwords: PasswordFindings,
+  tls: NodeTls | null,
+) {
+  const problem = joinLoginProblem(flags, passwords) ?? formationProblem(flags.settings);
+  if (problem !== null || passwords.problem === null) return problem;
+  return (await leadsToCluster(flags, tls)) ? null : passwords.problem;
 }
 
 function hasStore({ path }: DataDirectory): boolean {

@@ -22,7 +22,7 @@ const unnamed = (flag: string): Failure => ({
 
 /** What is wrong with password files that can be read. */
 export class PasswordFindings {
-  /** It stops a new node. A node with data only warns, because it has started with that file before. */
+  /** It stops a node of a new cluster. Other nodes only warn, because their cluster may have that password. */
   problem: Failure | null = null;
   readonly warnings: string[] = [];
 

@@ -17,6 +17,7 @@ import { loadRoster } from '../../runtime/members/saved-roster.ts';
 import { inquiriesOf } from '../../runtime/peers/inquiry.ts';
 import type { NodeTls } from '../../runtime/tls/node-tls.ts';
 import type { ServeFlags } from './flags.ts';
+import { endpointsOf } from './node-config.ts';
 
 export const JOIN_REMEDY =
   'To join that cluster without this data, move the directory away and start the node again. ' +
@@ -41,6 +42,13 @@ export async function joinProblem(
     `${directory} holds a cluster of its own (${cluster}), ` +
       `but --join ${addressText(flags.join[at]!)} leads to another cluster (${clusters[at]})`,
   );
+}
+
+/** Whether a node that `--peers` or `--join` names belongs to a cluster. Call it before the ports are open. */
+export async function leadsToCluster(flags: ServeFlags, tls: NodeTls | null): Promise<boolean> {
+  const others = endpointsOf(flags).filter(({ id }) => id !== flags.id);
+  const answers = await Promise.all([...others, ...flags.join].map(inquiriesOf(flags.id, tls)));
+  return answers.some((answer) => (answer?.cluster ?? null) !== null);
 }
 
 /** The node itself reports an identity that cannot be read. */

@@ -2,7 +2,7 @@
 import { type Failure, failure } from '../../base/errors.ts';
 import { AccessError, type Login, readPassword } from '../../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../../core/access/record.ts';
-import { FIRST_ADMIN, type PasswordFlags } from './admin.ts';
+import { FIRST_ADMIN, type PasswordFindings, type PasswordFlags } from './admin.ts';
 
 export interface JoinLoginFlags {
   readonly joinUser?: string;
@@ -24,14 +24,18 @@ export function joinLoginsOf(
 }
 
 /** It stops only an empty node, so the file may be deleted once the node has joined. */
-export function joinLoginProblem({ joinUser, joinPasswordFile }: JoinLoginFlags): Failure | null {
+export function joinLoginProblem(
+  { joinUser, joinPasswordFile }: JoinLoginFlags,
+  findings: PasswordFindings,
+): Failure | null {
   if (joinUser && !isUserName(joinUser))
     return failure('BAD_FLAG', '--join-user: no user can have this name');
   if (!joinPasswordFile)
     return joinUser ? failure('BAD_FLAG', '--join-user needs --join-password-file') : null;
   try {
-    const { fault } = readPassword({ user: FIRST_ADMIN, passwordFile: joinPasswordFile });
-    return fault === null ? null : failure('BAD_FLAG', `--join-password-file: ${fault}`);
+    const password = readPassword({ user: FIRST_ADMIN, passwordFile: joinPasswordFile });
+    findings.add('--join-password-file', password);
+    return null;
   } catch (error) {
     if (!(error instanceof AccessError)) throw error;
     return failure(error.code, `--join-password-file: ${error.detail}`);

@@ -66,7 +66,7 @@ async function secure(node: LoneNode): Promise<string[]> {
 const settingsOf = ({ members }: LoneNode) =>
   members[0]!.daemon.node.state.groups[0]!.store.settings!;
 
-test("kv audit's undo stops at new jobs with the flag that it names, and both ways on work", async () => {
+test("kv audit's undo stops at new jobs, and both ways on work", async () => {
   const { node, address } = await start();
   const archive = join(node.directory, AWKWARD);
   await node.run('RPUSH jobs old', 'SET user Ann');
@@ -74,18 +74,17 @@ test("kv audit's undo stops at new jobs with the flag that it names, and both wa
   await node.run('FLUSHALL', 'RPUSH jobs new');
   await stop();
   const trail = await kv('audit', '--kind', 'flush', '--to', address, '--output', 'table');
-  const [, stopFlag] = /unless you add (--[\w-]+)/.exec(trail)!;
   const undo = adviceIn(trail, 'restore').replace('ARCHIVE', () => shellWord(archive));
 
-  const { status, text } = await paste(`${undo} ${stopFlag}`);
+  const { status, text } = await paste(undo);
   expect([status, await node.run('KEYS *')]).toEqual([4, ['jobs']]);
   const [, aside, database] = /^To keep .* restore with (--db 0 --to-db (\d+))/m.exec(text)!;
   await pasteWell(`${undo} ${aside}`);
   expect(await node.client.call(['LRANGE', 'jobs', 0, -1], { db: Number(database) })).toEqual([
     'old',
   ]);
-  // Scripts that were written for released versions have no flag, and expect the other keys back.
-  expect((await paste(undo)).text).toContain('RESTORE_CONFLICT');
+  const [, goOn] = /may be lost, add `(--[\w-]+)`/.exec(text)!;
+  expect((await paste(`${undo} ${goOn}`)).text).toContain('RESTORE_CONFLICT');
   expect([await node.run('GET user'), await node.run('LRANGE jobs 0 -1')]).toEqual([
     'Ann',
     ['new'],

@@ -15,16 +15,30 @@ const ALLOWED = [
   'callable.ts',
   // POST and Host: are no commands. They show that a browser has sent HTTP.
   'dispatch.ts',
+  // Sidekiq's scheduler takes a job with ZREM, so only that write makes a script a pop.
+  'held-pops.ts',
+  // FLUSHALL empties every database, so an importer counts all their keys before it follows one.
+  'importer.ts',
   // An import of a Redis Cluster starts over after FT.DROPINDEX, and says so in other words than after a flush.
   'importer.ts',
   // It is a faster way to run MGET, and no other command.
   'mget.ts',
   // An EXEC with the wrong number of words has no row, but ends its transaction.
   'multi.ts',
+  // Subscriptions and tracking begin only when EXEC is answered, which is too late for the queued commands.
+  'multi.ts',
+  'multi.ts',
+  'multi.ts',
   // Only FT.CREATE has the prefixes that decide an index's group.
   'routing.ts',
+  // The first word of EVAL is a source, that of EVALSHA a hash, and that of FCALL a name.
+  'script-interests.ts',
+  // After a SELECT that is invalid, the rest of a piped script would run in another database.
+  'script.ts',
   // Only QUIT closes a connection because the client has asked for it.
   'stream.ts',
+  // ZREM has the taken job in its words, and a pop has it in its reply.
+  'taken-jobs.ts',
   // CLIENT CACHING lasts through every subcommand of CLIENT.
   'tracking.ts',
   // Only FT.CREATE has a schema, which an importer checks before it sends anything.

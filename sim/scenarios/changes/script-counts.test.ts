@@ -1,8 +1,13 @@
 /** A script gets the true numbers of subscribers on every replica, or an error. */
 import { expect, test } from 'vitest';
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { encodeCommand } from '../../../src/core/command.ts';
-import { encodeCommandList } from '../../../src/core/commands/payload.ts';
+import { encodeCommand, newCommandView, readCommand } from '../../../src/core/command.ts';
+import {
+  CONDITION_BYTES,
+  encodeCommandList,
+  LIST_HEAD_BYTES,
+} from '../../../src/core/commands/payload.ts';
+import { COUNTED, decodeCounts } from '../../../src/core/commands/pubsub/subscriber-counts.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import { withSubscriberCounts } from '../../../src/node/pubsub/script-counts.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
@@ -50,20 +55,48 @@ test('below level 8 a script sees no subscriber', () => {
   expect(start(SINCE.redelivery).atFollower.ask(inScript('PUBLISH news a'))).toEqual([':0\r\n']);
 });
 
-test('a script that names its channel does not bring all other channels into the log', () => {
+/** The counts that a script's request gets. The reference store has no Lua, so the script does not run. */
+function startCounting(rooms: number) {
   const { scenario } = start();
-  const rooms = Array.from({ length: 1000 }, (_, room) => `room-${room}`);
   const leader = scenario.awaitLeader();
-  new ScriptedRedisClient(scenario, leader).ask(['SUBSCRIBE', ...rooms]);
+  const names = Array.from({ length: rooms }, (_, room) => `room:${room}`);
+  new ScriptedRedisClient(scenario, leader).ask(['SUBSCRIBE', ...names]);
   const node = scenario.state(leader);
-  const publish = (channel: string): number => {
-    const words = ['EVAL', `return redis.call('publish', ${channel}, 'a')`, '1', 'news'];
+  return (...script: string[]) => {
     const operation = OPERATION.COMMANDS;
-    const source = encodeCommand({ operation, value: encodeCommandList([{ words }]) });
+    const value = encodeCommandList([{ words: ['EVAL', ...script] }]);
+    const source = encodeCommand({ operation, value });
     const { requester } = [...node.connections.all()][0]!;
     const request = { requester, slot: 0, operation, source, at: 0, bytes: source.length };
-    return withSubscriberCounts(node, node.routes[0]!, request)!.bytes;
+    const counted = withSubscriberCounts(node, node.routes[0]!, request)!.source;
+    if (counted === source) return null;
+    const head = newCommandView();
+    readCommand(counted, 0, counted.length, head);
+    const at = head.valueAt + LIST_HEAD_BYTES + CONDITION_BYTES;
+    return decodeCounts(
+      counted.subarray(at, at + head.valueBytes - value.length - CONDITION_BYTES),
+    );
   };
-  expect(publish("KEYS[1] .. ''")).toBeGreaterThan(10_000);
-  expect(publish('KEYS[1]')).toBeLessThan(300);
+}
+
+test.each([1000, 6000])('a script that shows its channel gets only that one of %d', (rooms) => {
+  const countsOf = startCounting(rooms);
+  const source = "return redis.call('publish', KEYS[1] .. ':' .. ARGV[2], ARGV[1])";
+  const counts = countsOf(source, '1', 'room', 'hello', '7')!;
+  expect([...counts.byKind[COUNTED.CHANNEL]!]).toEqual([['room:7', 1]]);
+  expect(countsOf(source.replace('return', ''), '1', 'room', 'hello', '7')).toBeNull();
 });
+
+test.each([
+  [1, 2],
+  [1000, null],
+])(
+  'a script that computes the name PUBSUB gets the count or an error, with %d rooms',
+  (rooms, count) => {
+    const counts = startCounting(rooms)(
+      "return redis.call('PUB' .. 'SUB', 'NUMSUB', 'news')",
+      '0',
+    )!;
+    expect(counts.countOf(COUNTED.CHANNEL, 'news')).toBe(count);
+  },
+);

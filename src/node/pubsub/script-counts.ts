@@ -4,7 +4,9 @@
  *
  * If all channels and patterns do not fit, the request gets the channels that its scripts probably name:
  * their arguments, their strings, and a string joined with an argument. Any other is then an error.
- * A script that can name no others gets only those, so that its entry in the log stays small.
+ *
+ * If a lone script's source shows all its channels, it gets only those, so that its entry in the log stays small.
+ * One that might compute the name PUBSUB gets all counts if they are few, and otherwise none, which is an error too.
  */
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
@@ -26,11 +28,13 @@ import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { Route } from '../route.ts';
+import type { ChannelPart, Interest } from './script-sources.ts';
 import { allTopics, countMatches } from './server.ts';
 import type { Topics } from './topics.ts';
 import type { PubsubView } from './view.ts';
 
 const NAMES_MAX = 4096;
+const FEW_BYTES = 512;
 const SCRIPT_NAMES = new Set('eval eval_ro evalsha evalsha_ro fcall fcall_ro exec'.split(' '));
 const COMMAND_NAMES = ['PUBLISH', 'SPUBLISH', 'PUBSUB'];
 
@@ -47,10 +51,10 @@ export function withSubscriberCounts(
   const store = (route.replica ?? findGroup(node, CATALOG_GROUP))?.store;
   if (!store?.settings || !hasCapability(store, SINCE.fullerScripts)) return request;
   const all = allTopics(node);
-  const named = all.length === 0 ? null : namesOf(node, store, request);
-  if (named === null) return request;
+  const counts = all.length === 0 ? null : countsFor(node, store, request, all);
+  if (counts === null) return request;
   const { source, at, bytes } = request;
-  const key = countsFor(all, named, bytes).encode();
+  const key = counts.encode();
   const head = newCommandView();
   readCommand(source, at, at + bytes, head);
   const payload = source.subarray(head.valueAt, head.valueAt + head.valueBytes);
@@ -63,49 +67,75 @@ export function withSubscriberCounts(
   return { ...request, source: copy, at: 0, bytes: copy.length };
 }
 
-interface Named {
-  readonly names: ReadonlySet<string>;
-  /** The scripts can count no other channel. */
-  readonly areAll: boolean;
-}
-
-/** The channels that the request's scripts probably name. Null: none of them sees a count. */
-function namesOf(node: PubsubView, store: StoreState, request: RoutedRequest): Named | null {
+/** Null: none of the request's scripts sees a count. */
+function countsFor(
+  node: PubsubView,
+  store: StoreState,
+  request: RoutedRequest,
+  all: readonly Topics[],
+): SubscriberCounts | null {
   let names: Set<string> | null = null;
-  let [scripts, areAll] = [0, false];
+  // Another script's PUBLISH would fail without its count, so `few` is only for a lone script.
+  let few: SubscriberCounts | null = null;
+  let scripts = 0;
   const words = (command: Command, args: Arguments): void => {
     if (!hasFlag(command, COMMAND.SCRIPT) || args.count < 3) return;
     const interest = node.pubsub.interests.of(store, command, args);
-    // Another script's PUBLISH would fail without its count, even if it ignores the reply.
-    areAll = ++scripts === 1 && interest.namesChannels;
-    if (!interest.seesCounts && !(interest.callsByName && namesCommand(args))) return;
-    names ??= new Set();
-    for (const literal of interest.literals) if (names.size < NAMES_MAX) names.add(literal);
-    for (const prefix of ['', ...interest.prefixes]) {
-      for (let word = 3; word < Math.min(args.count, NAMES_MAX) && names.size < NAMES_MAX; word++) {
-        if (args.bytes[word]! <= CHANNEL_BYTES_MAX) names.add(prefix + args.text(word));
-      }
+    const isFirst = ++scripts === 1;
+    few = null;
+    if (interest.seesCounts || (interest.callsByName && namesCommand(args))) {
+      const channels = interest.channels === null ? null : joined(interest.channels, args);
+      names ??= new Set();
+      for (const name of channels ?? guessed(interest, args))
+        if (names.size < NAMES_MAX) names.add(name);
+      if (isFirst && channels !== null) few = countNamed(all, names);
+      if (few !== null && few.byKind[COUNTED.CHANNEL]!.size < names.size) few = null;
+    } else if (isFirst && interest.callsByName && !interest.namesCommand) {
+      few = countAll(all, FEW_BYTES) ?? new SubscriberCounts(false);
     }
   };
   node.summary.visitRequest(request, { plain() {}, step() {}, words });
-  return names === null ? null : { names, areAll };
+  return few ?? (names === null ? null : (countAll(all, KEY_BYTES_MAX) ?? countNamed(all, names)));
+}
+
+/** The channels that these parts make with a script's words. Null: they are too many. */
+function joined(channels: readonly (readonly ChannelPart[])[], args: Arguments): string[] | null {
+  if (args.count > NAMES_MAX) return null;
+  const words = Array.from({ length: args.count - 3 }, (_, at) => 3 + at);
+  const keys = words.splice(0, Number(args.text(2)));
+  const textsOf = (part: ChannelPart): string[] => {
+    if (typeof part === 'string') return [part];
+    const table = part.isKey ? keys : words;
+    const chosen = part.index === null ? table : table.slice(part.index - 1, part.index);
+    return chosen.filter((at) => args.bytes[at]! <= CHANNEL_BYTES_MAX).map((at) => args.text(at));
+  };
+  const all: string[] = [];
+  for (const parts of channels) {
+    let names = [''];
+    for (const texts of parts.map(textsOf)) {
+      if (all.length + names.length * texts.length > NAMES_MAX) return null;
+      names = names.flatMap((start) => texts.map((text) => start + text));
+    }
+    all.push(...names.filter(({ length }) => length <= CHANNEL_BYTES_MAX));
+  }
+  return all;
+}
+
+/** The channels that a script probably names. */
+function guessed({ literals, prefixes }: Interest, args: Arguments): string[] {
+  const names = [...literals];
+  for (const prefix of ['', ...prefixes]) {
+    for (let word = 3; word < Math.min(args.count, NAMES_MAX) && names.length < NAMES_MAX; word++) {
+      if (args.bytes[word]! <= CHANNEL_BYTES_MAX) names.push(prefix + args.text(word));
+    }
+  }
+  return names;
 }
 
 function namesCommand(args: Arguments): boolean {
   for (let word = 3; word < args.count; word++)
     if (args.oneOf(word, COMMAND_NAMES) !== null) return true;
   return false;
-}
-
-function countsFor(all: readonly Topics[], named: Named, requestBytes: number): SubscriberCounts {
-  const { names, areAll } = named;
-  // The rows for a request's words are about twice as large as the request.
-  const few = areAll
-    ? (countAll(all, Math.min(2 * requestBytes, KEY_BYTES_MAX)) ?? countNamed(all, names))
-    : null;
-  if (few !== null && (few.isComplete || few.byKind[COUNTED.CHANNEL]!.size === names.size))
-    return few;
-  return countAll(all, KEY_BYTES_MAX) ?? few ?? countNamed(all, names);
 }
 
 /** Null: they do not fit. */

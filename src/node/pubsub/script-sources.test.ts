@@ -29,25 +29,28 @@ test('a script that returns the reply of any command may be given the name PUBSU
 
 test.each([
   ["local run = redis.call return run(ARGV[1], 'a', 'b')", true],
+  ["return redis.call('PUB' .. 'SUB', 'NUMPAT')", true],
   ["local rcall = redis.call return rcall('get', KEYS[1])", false],
   ["local value = redis.call ('get', KEYS[1])", false],
-])('another name for redis.call may hide a command: %s', (source, callsByName) => {
+])('a script may hide the name of a command: %s', (source, callsByName) => {
   expect(interestOf(source).callsByName).toBe(callsByName);
 });
 
 test.each([
   ["return redis.call('PUBLISH', KEYS[1], 'id ' .. ARGV[1])", true],
   ['return redis.call("publish", "news", ARGV[1])', true],
-  ["return redis.call('publish', KEYS[1] .. ':news', 1)", false],
-  ["redis.call('publish', 'a' .. 1, 1) return redis.call('publish', 'b', 1)", false],
-  ["redis.call(ARGV[1], 'a' .. 1, 1) return redis.call('publish', 'b', 1)", false],
+  ["return redis.call('publish', KEYS[1] .. ':' .. ARGV[i], 1)", true],
+  ["return redis.call('publish', keys[1], 1)", false],
+  ["table.remove(ARGV, 1) return redis.call('publish', ARGV[1], 1)", false],
+  ["redis.call('publish', room, 1) return redis.call('publish', 'b', 1)", false],
+  ["redis.call(ARGV[1], room, 1) return redis.call('publish', 'b', 1)", false],
   ["ARGV[1] = ARGV[1]:lower() return redis.call('publish', ARGV[1], 1)", false],
   ["return redis.call('publish', KEYS[1], redis.call('pubsub', 'numpat'))", false],
 ])('a script needs all counts unless it names its channels: %s', (source, namesChannels) => {
-  expect(interestOf(source).namesChannels).toBe(namesChannels);
+  expect(interestOf(source).channels !== null).toBe(namesChannels);
 });
 
 test('an empty string does not hide the channel that follows it', () => {
   const source = "redis.call('set', 'a', '') return redis.call('publish', 'news', 1)";
-  expect(interestOf(source).literals).toEqual(['news']);
+  expect(interestOf(source).channels).toEqual([['news']]);
 });

@@ -181,30 +181,33 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
     state.expiredKeys++;
     dropStoredTrees(state);
   }
+  const bytes = slab.bytesAt(table.address);
+  const at = slab.offsetAt(table.address);
   if (isReporting(state)) {
-    const key = slab.bytesAt(table.address);
-    const at = slab.offsetAt(table.address);
-    REMOVED.key = key;
-    REMOVED.keyAt = recordKeyAt(key, at);
-    REMOVED.keyBytes = recordKeyBytes(key, at);
+    REMOVED.key = bytes;
+    REMOVED.keyAt = recordKeyAt(bytes, at);
+    REMOVED.keyBytes = recordKeyBytes(bytes, at);
     reportRemoval(state, kind, REMOVED);
     REMOVED.key = NO_KEY.key;
   }
   savePreimage(state);
   if (state.indexes.isUsed) state.indexes.note(table, false);
-  if (state.removals.bucketsMax > 0 && table.database < DATABASES)
-    noteRemoval(state, table.address);
+  if (state.removals.bucketsMax > 0 && table.database < DATABASES) noteRemoval(state, bytes, at);
   table.remove();
 }
 
 /** Tells `removals` of a record of the selected table, whose hash the table has computed last. */
-function noteRemoval({ table, slab, scratch, removals }: StoreState, address: number): void {
-  readRecord(slab.bytesAt(address), slab.offsetAt(address), scratch.record);
+function noteRemoval(
+  { table, scratch, removals }: StoreState,
+  bytes: Uint8Array,
+  at: number,
+): void {
+  readRecord(bytes, at, scratch.record);
   removals.note(removalId(table.database, table.hashHigh | 0), scratch.record.revision);
 }
 
 function noteFlushedKeys(state: StoreState): void {
-  const { table, removals, budget } = state;
+  const { table, slab, removals, budget } = state;
   if (table.keys > NOTED_FLUSH_KEYS_MAX) {
     removals.raiseFloor(table.database, state.revision - 1);
     return;
@@ -213,7 +216,7 @@ function noteFlushedKeys(state: StoreState): void {
   const walk = new TableIterator(table);
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     table.hashRecord(walk.address);
-    noteRemoval(state, walk.address);
+    noteRemoval(state, slab.bytesAt(walk.address), slab.offsetAt(walk.address));
   }
 }
 

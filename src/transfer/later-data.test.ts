@@ -61,6 +61,7 @@ test.each([
   [7, 7],
 ])('for a user without INFO, level %d counts as %d', async (featureLevel, found) => {
   const { target, sides } = await start(1, await LoneNode.boot({ featureLevel }));
+  await target.run('ACL SETUSER admin on nopass +@all');
   await target.run('ACL SETUSER default -info');
   expect(await featureLevelOf(sides.connection)).toBe(found);
   await target.run('ACL SETUSER default resetkeys ~app:* -@all +@read +@write -info');

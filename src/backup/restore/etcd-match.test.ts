@@ -154,7 +154,7 @@ test("a user needs only the rights on the prefix of etcd's keys", async () => {
   await ask(node, 'auth/role/grant', { name: 'config', perm });
   await ask(node, 'auth/user/grant', { user: 'app', role: 'config' });
   await ask(node, 'auth/enable', {});
-  expect((await restore('--prefix /c/')).said).toContain('FORBIDDEN');
+  expect((await restore('--prefix /c/')).said).toContain('AUTH_REQUIRED');
   vi.stubEnv('APEX_PASSWORD', 'secret');
   expect((await restore('--prefix /other --user app')).said).toContain('FORBIDDEN');
   expect((await restore('--prefix /c/ --user app')).said).toContain('restored 2 keys');

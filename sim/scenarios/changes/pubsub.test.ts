@@ -122,7 +122,7 @@ test('a script publishes with its commit, and sees no receivers', () => {
   const run = (command: string, source: string) => connect(one).ask([command, source, '0'])[0];
   expect(run('EVAL', "redis.call('publish', 'c', 'runaway') while true do end")).toMatch(/^-/);
   expect(run('EVAL_RO', "return redis.call('publish', 'c', 'read')")).toMatch(/^-ERR Write/);
-  expect(run('EVAL', "return redis.call('publish', 'c', 'script')")).toBe(':0\r\n');
+  expect(run('EVAL', "return redis.call('publish', 'c', 'script')")).toBe(':1\r\n');
   expect(subscriber.texts(1)).toEqual([message('c', 'script')]);
 });
 

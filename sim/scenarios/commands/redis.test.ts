@@ -134,6 +134,6 @@ test('below feature level 3, plain commands work and the others name the remedy'
   const { client } = start(1, { settings: { featureLevel: 2 } });
   expect(client.ask('SET k 1', 'INCR k', 'APPEND k 0', 'GET k', 'DEL k', 'SET k v EX 9')).toEqual([
     ...[OK, ':2\r\n', ':2\r\n', bulk('20'), ':1\r\n'],
-    error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 7'),
+    error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 8'),
   ]);
 });

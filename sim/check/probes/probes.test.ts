@@ -26,6 +26,7 @@ const PAGES = [
   '../../faults/operator.ts',
   '../../workloads/redis/queue-clients.ts',
   '../../workloads/redis/watch-clients.ts',
+  '../../workloads/redis/lock-watchers.ts',
   '../../workloads/etcd/connection.ts',
   '../../workloads/redis/pubsub-clients.ts',
   '../../workloads/redis/spanning-clients.ts',

@@ -75,14 +75,22 @@ function quotedJob(
     for (let word = 1; word < args.count && job === null && bytesLeft > 0; word++) {
       const text = edgesOf(args.view(word));
       bytesLeft -= WORD_BYTES + text.length;
-      // A producer may push the same text as an earlier job had, but not the same id.
-      const start = command.group === 'list' ? '' : text.slice(0, TOKEN_SEARCH_BYTES);
+      const start = mayBeNewJob(command, word) ? '' : text.slice(0, TOKEN_SEARCH_BYTES);
       for (const jobs of generations) job ??= jobs.findById(text) ?? jobs.findByTokens(start);
     }
   };
   node.summary.visitRequest(request, { plain() {}, step() {}, words });
   return job;
 }
+
+/**
+ * A producer may send the same text as an earlier job had, so in these words only an id marks a record.
+ * The key of a stream is not among them, because RQ names the stream of a job's results after that job.
+ */
+const mayBeNewJob = (command: Command, word: number): boolean =>
+  hasFlag(command, COMMAND.SCRIPT) ||
+  command.group === 'list' ||
+  (command.group === 'stream' && word > 1);
 
 const edgesOf = (word: Uint8Array): string =>
   word.length <= 2 * ID_SEARCH_BYTES

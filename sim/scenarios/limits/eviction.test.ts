@@ -343,3 +343,11 @@ test('a cache without a scope takes any number of tags, in sets and in sorted se
     expect(client.ask(...writes)).toEqual([':1\r\n', ':1\r\n']);
   }
 });
+
+test('the census recognises a queue of BullMQ in any database', () => {
+  const { scenario, leader, client } = start('maxmemory 20000 maxmemory-policy allkeys-lru', {}, 1);
+  client.ask('SELECT 5', 'HSET shop:mail:meta version 5', 'SET shop:mail:id 1');
+  expect(client.say('HSET shop:mail:1 data job')).toBe('1');
+  const { census } = scenario.state(leader).groups[0]!.store.eviction!;
+  scenario.until(() => census.hasFoundNone);
+});

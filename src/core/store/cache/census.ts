@@ -29,9 +29,9 @@ class Tally {
     const { scope, leased } = state.eviction!;
     const { featureLevel } = state.settings!;
     this.revision = state.revision;
-    this.walk = new Walk((record, database) => {
+    this.walk = new Walk((record, database, table) => {
       const mayGo = scope.allows(database, record) && !leased.has(record.revision);
-      if (mayGo && !scope.spares(state.tables[database]!, record)) this.evictableKeys++;
+      if (mayGo && !scope.spares(table, record)) this.evictableKeys++;
       else {
         this.pinnedKeys++;
         this.pinned[database]! += logicalBytesOf(record, featureLevel);

@@ -12,7 +12,7 @@ const SHARD_HASHES = HASHES / SHARDS;
 const STRIDE_KEYS = 1024;
 
 /** Visits one record, and returns the work that this took, counted in keys. */
-type Visit = (record: RecordView, database: number) => number;
+type Visit = (record: RecordView, database: number, table: Table) => number;
 
 export class Walk {
   #hash = 0;
@@ -45,7 +45,8 @@ export class Walk {
     return work;
   }
 
-  #visitUpTo({ shards, slab, database }: Table, to: number): number {
+  #visitUpTo(table: Table, to: number): number {
+    const { shards, slab, database } = table;
     const from = this.#hash;
     const shard = shards[shardOf(from)]!;
     if (shard.count === 0) return 0;
@@ -55,7 +56,7 @@ export class Walk {
       const address = slots[at + 1]!;
       if (address === 0 || slots[at]! < from) continue;
       readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
-      work += this.#visit(this.#record, database);
+      work += this.#visit(this.#record, database, table);
     }
     return work;
   }

@@ -11,7 +11,7 @@
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import type { Answer } from '../reference/answer.ts';
-import { REPLIES_AT } from '../reference/command-list.ts';
+import { REPLIES_AT, withoutCounts } from '../reference/command-list.ts';
 import type { TextCommand } from '../reference/commands.ts';
 import type { ReferenceStore } from '../reference/store.ts';
 
@@ -66,7 +66,7 @@ export class TransactionResults {
   applied({ operation, database, value }: TextCommand, answer: Answer): void {
     const isCall = operation === OPERATION.COMMANDS;
     if (!isCall && operation !== OPERATION.TRANSACTION) return;
-    const write = this.#writes.get(value);
+    const write = this.#writes.get(isCall ? withoutCounts(value) : value);
     if (write === undefined) return;
     if (write.database !== (isCall ? null : database)) {
       violate('linearizable', `transaction ${write.name} ran in database ${database}`);

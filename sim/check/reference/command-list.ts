@@ -71,6 +71,20 @@ class Reader {
   }
 }
 
+/** The payload as its client sent it, without the counts of subscribers that a node may have added. */
+export function withoutCounts(payload: string): string {
+  const reader = new Reader(payload);
+  const [conditions] = [reader.number(4), reader.number(4), reader.text()];
+  for (let seen = 0; seen < conditions && reader.at < payload.length; seen++) {
+    const from = reader.at;
+    const [, kind] = [reader.number(1), reader.number(1), reader.number(10), reader.text()];
+    if (kind !== SUBSCRIBERS) continue;
+    const left = [24, 16, 8, 0].map((bits) => ((conditions - 1) >>> bits) & 255);
+    return String.fromCharCode(...left) + payload.slice(4, from) + payload.slice(reader.at);
+  }
+  return payload;
+}
+
 /** Null: the payload is malformed at the feature level. */
 export function commandListOf(payload: string, level: number): TextCommandList | null {
   const reader = new Reader(payload);

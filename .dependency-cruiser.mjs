@@ -8,7 +8,8 @@
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 /** The protocol and the store both use the table of commands (ADR 0018), rights and members. */
-const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|rdb/|access/|roster/|placement/|etcd/)';
+const CORE_SHARED =
+  '^src/core/([^/]+\\.ts$|budget/|engine/|features/|apply/|commands/|rdb/|access/|roster/|placement/|etcd/)';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
 /** What puts the runtime together: the command line, the library and the test server. */

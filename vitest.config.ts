@@ -15,9 +15,10 @@ const MACHINES = [
 /** The slowest of them, which `npm test` leaves to `npm run ci`. */
 const LONG = [
   'src/core/protocol/fuzz.test.ts',
-  'src/core/store/collections/{quota,reference,sequence}.test.ts',
-  'src/core/store/{shortcuts/shortcuts,transactions/reference}.test.ts',
-  'src/core/store/{addresses,restored-keys,scripts/long,table/large-records}.test.ts',
+  'src/core/engine/collections/{quota,reference,sequence}.test.ts',
+  'src/core/{apply/shortcuts/shortcuts,engine/transactions/reference}.test.ts',
+  'src/core/apply/{addresses,restored-keys}.test.ts',
+  'src/core/{features/scripts/long,engine/table/large-records}.test.ts',
   'src/core/swim/{sweep,world}.test.ts',
   'src/core/wal/recovery/crash.test.ts',
   'src/node/clients/{grpc-limits,http-fuzz}.test.ts',

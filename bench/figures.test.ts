@@ -19,15 +19,15 @@ test('self times are summed by function, without the idle loop, the greatest fir
   const times = selfTimes({
     nodes: [
       { id: 1, callFrame: frame('(idle)', '', -1) },
-      { id: 2, callFrame: frame('locate', 'file:///there/src/core/store/table/table.ts', 59) },
+      { id: 2, callFrame: frame('locate', 'file:///there/src/core/engine/table/table.ts', 59) },
       { id: 3, callFrame: frame('write', '', -1) },
-      { id: 4, callFrame: frame('locate', 'file:///there/src/core/store/table/table.ts', 59) },
+      { id: 4, callFrame: frame('locate', 'file:///there/src/core/engine/table/table.ts', 59) },
     ],
     samples: [1, 2, 3, 4, 1],
     timeDeltas: [900, 20, 10, 10, 900],
   });
   expect(times).toEqual([
-    { name: 'locate', where: 'src/core/store/table/table.ts:60', share: 0.75 },
+    { name: 'locate', where: 'src/core/engine/table/table.ts:60', share: 0.75 },
     { name: 'write', where: '', share: 0.25 },
   ]);
 });

@@ -1,12 +1,12 @@
 /** FT.AGGREGATE on one store. sim/scenarios/commands/cursors.test.ts has its cursors. */
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
+import { commandsEntry, Replica } from '../src/core/apply/testing/fixture.ts';
+import { call, reply, runInSlices, type Words } from '../src/core/apply/testing/fixture-words.ts';
 import { latin1Bytes } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../src/core/commands/result-reader.ts';
 import { RespReader, type RespReply, textOf } from '../src/core/protocol/resp/client.ts';
-import { commandsEntry, Replica } from '../src/core/store/testing/fixture.ts';
-import { call, reply, runInSlices, type Words } from '../src/core/store/testing/fixture-words.ts';
 import { OPERATION } from '../src/core/types.ts';
 
 const SCHEMA = 'SCHEMA kind TAG tags TAG city TAG SORTABLE name TEXT price NUMERIC';

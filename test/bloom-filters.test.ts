@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { crc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
+import { checkWholeStore } from '../src/core/apply/check.ts';
+import { Replica } from '../src/core/apply/testing/fixture.ts';
+import { reply } from '../src/core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../src/core/commands/arguments.ts';
-import { Layers } from '../src/core/commands/bloom/layers.ts';
+import { logicalBytes } from '../src/core/engine/state.ts';
+import { Layers } from '../src/core/features/bloom/layers.ts';
 import { RespReader } from '../src/core/protocol/resp/client.ts';
-import { checkWholeStore } from '../src/core/store/check.ts';
-import { logicalBytes } from '../src/core/store/state.ts';
-import { Replica } from '../src/core/store/testing/fixture.ts';
-import { reply } from '../src/core/store/testing/fixture-words.ts';
 
 const newStore = (): Replica => Replica.formed({ quotaBytes: 2 ** 30 });
 const items = (length: number, name = 'item') => Array.from({ length }, (_, n) => `${name}:${n}`);

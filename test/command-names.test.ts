@@ -1,4 +1,4 @@
-/** Outside src/core/commands, code asks a command's row what to do, and not its name. */
+/** Outside the folders that define commands, code asks a command's row what to do, and not its name. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,12 +11,8 @@ const ALLOWED = [
   'after-pop.ts',
   'after-pop.ts',
   'arrival.ts',
-  // Scripts get another error for Redis' commands about a connection, also for those that have no row.
-  'callable.ts',
   // POST and Host: are no commands. They show that a browser has sent HTTP.
   'dispatch.ts',
-  // Sidekiq's scheduler takes a job with ZREM, so only that write makes a script a pop.
-  'held-pops.ts',
   // FLUSHALL empties every database, so an importer counts all their keys before it follows one.
   'importer.ts',
   // An import of a Redis Cluster starts over after FT.DROPINDEX, and says so in other words than after a flush.
@@ -37,8 +33,6 @@ const ALLOWED = [
   'script.ts',
   // Only QUIT closes a connection because the client has asked for it.
   'stream.ts',
-  // ZREM has the taken job in its words, and a pop has it in its reply.
-  'taken-jobs.ts',
   // CLIENT CACHING lasts through every subcommand of CLIENT.
   'tracking.ts',
   // Only FT.CREATE has a schema, which an importer checks before it sends anything.
@@ -64,11 +58,12 @@ const FORMS = [
 const isCheck = (line: string): boolean => FORMS.some((form) => form.test(line));
 
 /** Other files have names of settings, files or users. */
-const SEES_COMMANDS = /commands\/(row|table|arguments|payload[a-z-]*)\.ts'|\/(local|summary)\.ts'/;
+const SEES_COMMANDS =
+  /(commands\/(row|arguments|payload[a-z-]*)|apply\/table)\.ts'|\/(local|summary)\.ts'/;
 
 test('each check of a command name has a reason', () => {
   const found = productFiles('src')
-    .filter((file) => !file.startsWith('src/core/commands/') && !file.includes('/testing/'))
+    .filter((file) => !/^src\/core\/(commands|features)\/|\/testing\//.test(file))
     .filter((file) => file !== OBSERVER)
     .flatMap((file) => {
       const text = readFileSync(file, 'utf8');

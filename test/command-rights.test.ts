@@ -5,8 +5,8 @@ import { mayMonitor } from '../src/core/access/check.ts';
 import { accountOf, rightsOf } from '../src/core/access/rules.ts';
 import { FEATURE_LEVEL_MAX } from '../src/core/capabilities.ts';
 import { Arguments, latin1Bytes } from '../src/core/commands/arguments.ts';
+import { findCallable } from '../src/core/features/scripts/callable.ts';
 import { COMMANDS, isCommandName, mayRun } from '../src/core/protocol/resp/table.ts';
-import { findCallable } from '../src/core/store/scripts/callable.ts';
 
 const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);
 const allowed = (rules: string) => {

@@ -2,11 +2,11 @@
 import { describe, expect, test } from 'vitest';
 import { BLOOM_CALLS } from '../sim/workloads/draws/calls/bloom.ts';
 import { SAMPLES } from '../sim/workloads/draws/calls/samples.ts';
+import { STORE_COMMANDS } from '../src/core/apply/table.ts';
+import { Replica } from '../src/core/apply/testing/fixture.ts';
 import { latin1 } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { ALL_KEYS, COMMAND, type Command, hasFlag, hasKeys } from '../src/core/commands/row.ts';
-import { STORE_COMMANDS } from '../src/core/commands/table.ts';
-import { Replica } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
 
 const namesOf = (fits: (row: Command) => boolean): string[] =>

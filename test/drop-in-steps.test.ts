@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { millis } from '../src/base/units.ts';
+import { Session } from '../src/core/apply/testing/fixture-queries.ts';
 import { newCommandView, readCommand } from '../src/core/command.ts';
 import { latin1, latin1Bytes } from '../src/core/commands/arguments.ts';
 import { ProtocolOut } from '../src/core/protocol/requests.ts';
 import { RespAnswers } from '../src/core/protocol/resp/answer.ts';
 import type { ProtocolEvent } from '../src/core/protocol/state.ts';
 import { protocol } from '../src/core/protocol/step.ts';
-import { Session } from '../src/core/store/testing/fixture-queries.ts';
 
 /** A Redis connection and a store, whose index has more documents than one request deletes. */
 class Connection {

@@ -5,17 +5,17 @@ import { startScenario } from '../sim/scenarios/directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../sim/scenarios/redis-client.ts';
 import type { Scenario } from '../sim/scenarios/scenario.ts';
 import { STORE_SCRIPTS } from '../sim/world/scripts.ts';
+import { Replica } from '../src/core/apply/testing/fixture.ts';
 import { encodeCommand } from '../src/core/command.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { REQUEST } from '../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS, encodeChanges } from '../src/core/settings.ts';
-import { Replica } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
 import { copySettings } from '../src/node/placement/settings.ts';
 
 vi.mock('../src/node/placement/settings.ts', { spy: true });
 await vi.hoisted(async () => {
-  const { LCS_COMMANDS } = await import('../src/core/commands/strings/lcs.ts');
+  const { LCS_COMMANDS } = await import('../src/core/features/strings/lcs.ts');
   for (const row of LCS_COMMANDS) Object.assign(row, { level: 5 });
 });
 

@@ -1,9 +1,9 @@
 /** From level 5 on, a consumer that is far behind gets what fits, and then the rest. */
 import { expect, test } from 'vitest';
+import { Replica } from '../src/core/apply/testing/fixture.ts';
+import { call, reply, runInSlices, type Words } from '../src/core/apply/testing/fixture-words.ts';
 import { RESULT_HEAD_BYTES } from '../src/core/commands/result-reader.ts';
 import { RespReader, type RespReply, textOf } from '../src/core/protocol/resp/client.ts';
-import { Replica } from '../src/core/store/testing/fixture.ts';
-import { call, reply, runInSlices, type Words } from '../src/core/store/testing/fixture-words.ts';
 import { type Settings, STATUS } from '../src/core/types.ts';
 
 const MIB = 2 ** 20;

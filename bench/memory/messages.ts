@@ -1,5 +1,5 @@
 /** The messages between a benchmark and the node process that it starts. */
-import type { StoreFootprint } from '../../src/core/store/table/footprint.ts';
+import type { StoreFootprint } from '../../src/core/engine/table/footprint.ts';
 
 export interface NodeOptions {
   readonly walDirectory: string;

@@ -7,11 +7,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { nodeId } from '../../src/base/units.ts';
+import { contentDigest } from '../../src/core/engine/state.ts';
+import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
 import { bytesBetween, lastIndex } from '../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import { contentDigest } from '../../src/core/store/state.ts';
-import { storeFootprint } from '../../src/core/store/table/footprint.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { SYSTEM_CLOCK } from '../../src/runtime/clock.ts';

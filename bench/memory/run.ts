@@ -12,8 +12,8 @@
  */
 import { join } from 'node:path';
 import { newPrng, nextBelow } from '../../src/base/prng.ts';
+import { overheadPerKey } from '../../src/core/engine/table/footprint.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import { overheadPerKey } from '../../src/core/store/table/footprint.ts';
 import { KEY_OVERHEAD_BYTES } from '../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import { scratchFolder } from '../driver/contestant.ts';

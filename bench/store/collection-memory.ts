@@ -6,17 +6,18 @@
  * the elements are removed. Memory is the slab with its free slots, and the tables. It exits with 1
  * if a store takes more than 1.25 times its count, plus a partly used page for each size of record.
  */
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import { logicalBytes } from '../../src/core/store/state.ts';
-import { storeFootprint } from '../../src/core/store/table/footprint.ts';
-import { SHARDS } from '../../src/core/store/table/shard.ts';
-import type { Replica } from '../../src/core/store/testing/fixture.ts';
+
+import type { Replica } from '../../src/core/apply/testing/fixture.ts';
 import {
   COLLECTION_KINDS,
   type Collections,
   fillCollections,
   removeQuarter,
-} from '../../src/core/store/testing/fixture-collections.ts';
+} from '../../src/core/apply/testing/fixture-collections.ts';
+import { logicalBytes } from '../../src/core/engine/state.ts';
+import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
+import { SHARDS } from '../../src/core/engine/table/shard.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { defineBenchmark, say } from '../driver/benchmark.ts';
 import * as flag from '../driver/flags.ts';
 import { tableOf } from '../driver/table.ts';

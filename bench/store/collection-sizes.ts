@@ -8,10 +8,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { newPrng, nextBelow } from '../../src/base/prng.ts';
+import { commandsEntry, type Replica, readBatch } from '../../src/core/apply/testing/fixture.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
-import { timesAt } from '../../src/core/store/state.ts';
-import { storeFootprint } from '../../src/core/store/table/footprint.ts';
-import { commandsEntry, type Replica, readBatch } from '../../src/core/store/testing/fixture.ts';
+import { timesAt } from '../../src/core/engine/state.ts';
+import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
 import { OPERATION, STATUS } from '../../src/core/types.ts';
 import { defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, contest, reportOf } from '../driver/contest.ts';

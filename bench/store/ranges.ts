@@ -6,7 +6,6 @@
  * of CPU time. It exits with 1 if reading 10 keys costs over twice as much in the large one.
  */
 import { newPrng, nextBelow } from '../../src/base/prng.ts';
-import { type StoreEvent, timesAt } from '../../src/core/store/state.ts';
 import {
   type Command,
   commandsEntry,
@@ -14,8 +13,9 @@ import {
   put,
   type Replica,
   readBatch,
-} from '../../src/core/store/testing/fixture.ts';
-import { call } from '../../src/core/store/testing/fixture-words.ts';
+} from '../../src/core/apply/testing/fixture.ts';
+import { call } from '../../src/core/apply/testing/fixture-words.ts';
+import { type StoreEvent, timesAt } from '../../src/core/engine/state.ts';
 import { isRead, OPERATION } from '../../src/core/types.ts';
 import { defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, contest, reportOf } from '../driver/contest.ts';

@@ -1,7 +1,7 @@
 /** What the benchmarks of a store without a node share. */
 import { accelerateCrc32c } from '../../src/base/crc32c.ts';
+import { Replica } from '../../src/core/apply/testing/fixture.ts';
 import { QUOTA_BYTES_MAX } from '../../src/core/settings.ts';
-import { Replica } from '../../src/core/store/testing/fixture.ts';
 import { loadAddon } from '../../src/runtime/native/load.ts';
 import type { Schedule } from '../driver/rounds.ts';
 

@@ -27,7 +27,7 @@ constexpr std::size_t kBatchKeys = 64;
 constexpr std::size_t kNearSlotBytes = 64;
 constexpr std::size_t kNearRecordBytes = 192;
 
-// src/core/store/table/record.ts has the layout.
+// src/core/engine/table/record.ts has the layout.
 constexpr std::uint32_t kUnitBytes = 16;
 constexpr std::uint32_t kHeadBytes = 16;
 constexpr std::uint32_t kDeadlineBytes = 12;
@@ -89,7 +89,7 @@ struct Walk {
   std::uint32_t slot() const { return static_cast<std::uint32_t>((at - first) / 2); }
 };
 
-// Starts at the hash's home slot. Uses floating point to match src/core/store/table/shard.ts, where the
+// Starts at the hash's home slot. Uses floating point to match src/core/engine/table/shard.ts, where the
 // product is rounded beyond 2^21 slots.
 Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   const std::size_t shard = high >> 26;

@@ -1,4 +1,4 @@
-// Native key lookup in the JavaScript table (src/core/store/table/table.ts). Finds the slots of many keys
+// Native key lookup in the JavaScript table (src/core/engine/table/table.ts). Finds the slots of many keys
 // at once, and checksums their values. Keys, values and table must not change during a call. No
 // argument is kept afterwards.
 #pragma once

@@ -1,5 +1,5 @@
 // Reads a small hash or set, whose cells lie back to back in the value of its record.
-// src/core/store/collections/typed-value.ts and page.ts have the layout. It is little-endian.
+// src/core/engine/collections/typed-value.ts and page.ts have the layout. It is little-endian.
 //
 //   value   u8 type · u8 trees and deadlines · u48 quota · u16 cells · u16 their bytes · the cells
 //   cell    u16 size · u16 key bytes · key · value

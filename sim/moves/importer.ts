@@ -4,7 +4,7 @@
  * Production code decides whether the source still has the history of that position.
  */
 import { assert } from '../../src/base/assert.ts';
-import { NOT_APPLIED } from '../../src/core/commands/follow/phases.ts';
+import { NOT_APPLIED } from '../../src/core/features/follow/phases.ts';
 import type { Verdict } from '../../src/core/lineage.ts';
 import { verdictOnMark } from '../../src/core/switch-over/history.ts';
 import { type Mark, positionOf, spanOf } from '../../src/core/switch-over/marks.ts';

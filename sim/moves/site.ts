@@ -16,26 +16,26 @@ import {
   type StoreId,
   term,
 } from '../../src/base/units.ts';
+import { store } from '../../src/core/apply/step.ts';
 import { SINCE } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { latin1Bytes } from '../../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../src/core/commands/result-reader.ts';
-import { ENTRY_KIND, type EntryKind, encodeEntry } from '../../src/core/entry.ts';
-import { evidenceAt } from '../../src/core/lineage.ts';
-import { RespReader, type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
-import type { ResultLane } from '../../src/core/results.ts';
-import { keyRing, type Ring } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeFormation } from '../../src/core/settings.ts';
-import { followRecordOf } from '../../src/core/store/fence.ts';
 import {
   clearStoreOut,
   newStoreOut,
   type StoreEvent,
   type StoreState,
   timesAt,
-} from '../../src/core/store/state.ts';
-import { store } from '../../src/core/store/step.ts';
+} from '../../src/core/engine/state.ts';
+import { ENTRY_KIND, type EntryKind, encodeEntry } from '../../src/core/entry.ts';
+import { followRecordOf } from '../../src/core/features/follow/fence.ts';
+import { evidenceAt } from '../../src/core/lineage.ts';
+import { RespReader, type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
+import type { ResultLane } from '../../src/core/results.ts';
+import { keyRing, type Ring } from '../../src/core/router/ring.ts';
+import { DEFAULT_SETTINGS, encodeFormation } from '../../src/core/settings.ts';
 import { entryOf, type HistoryAnswer } from '../../src/core/switch-over/history.ts';
 import type { GroupFacts, Mark } from '../../src/core/switch-over/marks.ts';
 import { fieldsIn, type GroupStatus, statusIn } from '../../src/core/switch-over/status.ts';

@@ -1,7 +1,7 @@
 /** Drives one run of the production switch-over machine, as src/transfer/switch-over/drive.ts does. */
 import { unreachable } from '../../src/base/assert.ts';
 import { millis, NEVER } from '../../src/base/units.ts';
-import { CLAIMED, NOT_APPLIED } from '../../src/core/commands/follow/phases.ts';
+import { CLAIMED, NOT_APPLIED } from '../../src/core/features/follow/phases.ts';
 import {
   marksToCheck,
   type Revisions,

@@ -22,7 +22,7 @@ export const ACCESS_MUTANTS = mutantsOf('cluster', [
     violates: [],
     also: ['access'],
     note: 'a node keeps its users when it loads a snapshot',
-    edits: [{ file: 'src/core/store/changes.ts', find: 'state.catalogChanges++;', replace: '' }],
+    edits: [{ file: 'src/core/engine/changes.ts', find: 'state.catalogChanges++;', replace: '' }],
   },
   {
     id: 'ETCD17',
@@ -32,7 +32,7 @@ export const ACCESS_MUTANTS = mutantsOf('cluster', [
     note: "etcd's root can set the password of a user who has Redis keys",
     edits: [
       {
-        file: 'src/core/commands/etcd-auth/table.ts',
+        file: 'src/core/features/etcd/auth/table.ts',
         find: ' && !hasCommands && keys.length + channels.length === 0',
         replace: '',
       },
@@ -54,7 +54,7 @@ export const ACCESS_MUTANTS = mutantsOf('cluster', [
     note: 'a flush leaves no record in the audit trail',
     edits: [
       {
-        file: 'src/core/store/transactions/run.ts',
+        file: 'src/core/engine/transactions/run.ts',
         find: 'noteFlush(context, isOfAll ? null : draft.database);',
         replace: '',
       },

@@ -10,7 +10,7 @@ export const BUDGET_MUTANTS = mutantsOf('cluster', [
     note: 'a turn has no budget',
     edits: [
       {
-        file: 'src/core/budget.ts',
+        file: 'src/core/budget/budget.ts',
         find: 'return this.spent >= this.limit;',
         replace: 'return false;',
       },

@@ -49,7 +49,7 @@ const inCluster: readonly MutantRow[] = [
     note: 'the client oracle: every key reads as absent',
     edits: [
       {
-        file: 'src/core/store/reads.ts',
+        file: 'src/core/apply/reads.ts',
         find: '  if (readIfLive(state, isLocated)) {\n',
         replace: '  if (readIfLive(state, isLocated) && state.appliedIndex < 0) {\n',
       },
@@ -62,7 +62,7 @@ const inCluster: readonly MutantRow[] = [
     note: 'linearizability: counters return unwritten values; the oracle ignores counters',
     edits: [
       {
-        file: 'src/core/store/reads.ts',
+        file: 'src/core/apply/reads.ts',
         find: '  if (readIfLive(state, isLocated)) {\n',
         replace: `  if (readIfLive(state, isLocated) && record.bytes[record.keyAt] === 'n'.charCodeAt(0)) {
     lane.push(STATUS.VALUE, 1, record.bytes, record.keyAt, record.keyBytes);

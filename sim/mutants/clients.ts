@@ -92,7 +92,7 @@ export const CLIENT_MUTANTS = mutantsOf('cluster', [
     note: 'a scan skips the key between two pages',
     edits: [
       {
-        file: 'src/core/store/transactions/listing.ts',
+        file: 'src/core/engine/transactions/listing.ts',
         find: '  if (rows.isTooLarge) return;\n',
         replace: '  while (!walk.isAtEnd && !walk.step());\n',
       },
@@ -118,7 +118,7 @@ export const CLIENT_MUTANTS = mutantsOf('cluster', [
     note: 'a retry within a session is executed again',
     edits: [
       {
-        file: 'src/core/store/apply.ts',
+        file: 'src/core/apply/apply.ts',
         find: '  } else if (session.results.has(sequence)) {\n',
         replace: '  } else if (sequence < 0) {\n',
       },
@@ -131,7 +131,7 @@ export const CLIENT_MUTANTS = mutantsOf('cluster', [
     note: 'a key with a renewed deadline still expires at the old one',
     edits: [
       {
-        file: 'src/core/store/transactions/key-writes.ts',
+        file: 'src/core/engine/transactions/key-writes.ts',
         find: 'draft.setDeadline(key, deadline);',
         replace: 'draft.setDeadline(key, Math.min(deadline, key.deadline));',
       },
@@ -270,7 +270,7 @@ const SWEEP_MS =`,
     note: 'the retry of a swap that failed on a large value is reported as applied',
     edits: [
       {
-        file: 'src/core/store/apply.ts',
+        file: 'src/core/apply/apply.ts',
         find: `  status === STATUS.CONDITION_FAILED
     ? STATUS.CONDITION_FAILED_VALUE_DROPPED
     : STATUS.APPLIED_RESULT_DROPPED;`,

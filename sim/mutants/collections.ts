@@ -11,7 +11,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'a request that is refused keeps its changes to the pages that it found',
     edits: [
       {
-        file: 'src/core/store/collections/page-table.ts',
+        file: 'src/core/engine/collections/page-table.ts',
         find: 'this.#undo.undo();',
         replace: 'this.#undo.clear();',
       },
@@ -24,7 +24,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'a page changes while a snapshot runs, and the snapshot gets no pre-image',
     edits: [
       {
-        file: 'src/core/store/collections/page-table.ts',
+        file: 'src/core/engine/collections/page-table.ts',
         find: 'if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(',
         replace: 'if (false) saveLocated(',
       },
@@ -37,7 +37,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'a leaf that splits gives its parent the separator of its own first cell',
     edits: [
       {
-        file: 'src/core/store/collections/reshape.ts',
+        file: 'src/core/engine/collections/reshape.ts',
         find: 'putSeparator(tree, cut, isLeaf);',
         replace: 'putSeparator(tree, 0, isLeaf);',
       },
@@ -50,7 +50,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'commands see a field that has expired, until an entry removes it',
     edits: [
       {
-        file: 'src/core/commands/collections/expiring-fields.ts',
+        file: 'src/core/features/collections/expiring-fields.ts',
         find: 'return this.expiredCount > 0 && this.deadlineOf(field) < this.times.logTime;',
         replace: 'return false;',
       },
@@ -63,7 +63,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'an entry removes expired fields, but leaves the hash its old revision',
     edits: [
       {
-        file: 'src/core/store/expire-fields.ts',
+        file: 'src/core/engine/expire-fields.ts',
         find: 'draft.revision = state.revision;',
         replace: 'draft.revision = state.scratch.record.revision;',
       },

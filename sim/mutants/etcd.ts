@@ -45,12 +45,12 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     note: 'a copy of an etcd accepts a watch from its last revision, whose events it lacks',
     edits: [
       {
-        file: 'src/core/store/etcd/copy.ts',
+        file: 'src/core/features/etcd/copy.ts',
         find: 'reached + 1;\n  space.sweptRevision = reached + 1;',
         replace: 'reached;\n  space.sweptRevision = reached;',
       },
       {
-        file: 'src/core/store/etcd/copy.ts',
+        file: 'src/core/features/etcd/copy.ts',
         find: 'sweptRevision <= space.revision',
         replace: 'sweptRevision < space.revision',
       },
@@ -63,7 +63,11 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     also: ['state-machine-safety'],
     note: 'a copy of an etcd drops a lease that still has keys',
     edits: [
-      { file: 'src/core/store/etcd/copy.ts', find: ' && !hasKeys(space, change.id)', replace: '' },
+      {
+        file: 'src/core/features/etcd/copy.ts',
+        find: ' && !hasKeys(space, change.id)',
+        replace: '',
+      },
     ],
   },
   {
@@ -74,7 +78,7 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     note: 'a compaction sweeps its own revision, so a watch from there misses deletes',
     edits: [
       {
-        file: 'src/core/store/etcd/compaction.ts',
+        file: 'src/core/features/etcd/compaction.ts',
         find: 'sweptRevision < compacted',
         replace: 'sweptRevision <= compacted',
       },
@@ -98,7 +102,7 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     tier: 'directed',
     violates: ['SMS'],
     note: "other keys take etcd's reserve",
-    edits: [{ file: 'src/core/store/etcd/share.ts', find: ' + reservedBytes;', replace: ';' }],
+    edits: [{ file: 'src/core/features/etcd/share.ts', find: ' + reservedBytes;', replace: ';' }],
   },
   {
     id: 'ETCD30',
@@ -106,7 +110,11 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     violates: ['SMS'],
     note: 'a write takes effect although its response is too large',
     edits: [
-      { file: 'src/core/store/etcd/txn.ts', find: 'if (isMeasured && ', replace: 'if (false && ' },
+      {
+        file: 'src/core/features/etcd/txn.ts',
+        find: 'if (isMeasured && ',
+        replace: 'if (false && ',
+      },
     ],
   },
   {
@@ -115,7 +123,11 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     violates: ['SMS'],
     note: 'a restored key loses its lease, and never expires',
     edits: [
-      { file: 'src/core/store/etcd/restore.ts', find: 'restored, lease.id)', replace: 'restored)' },
+      {
+        file: 'src/core/features/etcd/restore.ts',
+        find: 'restored, lease.id)',
+        replace: 'restored)',
+      },
     ],
   },
   {

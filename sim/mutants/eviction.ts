@@ -9,7 +9,7 @@ export const EVICTION_MUTANTS = mutantsOf('cluster', [
     note: 'keys outside the prefixes of the scope are evicted',
     edits: [
       {
-        file: 'src/core/store/cache/scope.ts',
+        file: 'src/core/features/eviction/scope.ts',
         find: 'return this.#prefixes.length === 0;',
         replace: 'return true;',
       },
@@ -22,7 +22,7 @@ export const EVICTION_MUTANTS = mutantsOf('cluster', [
     note: 'the leader does not learn of keys that are attached to a lease',
     edits: [
       {
-        file: 'src/core/commands/leases.ts',
+        file: 'src/core/features/leases/leases.ts',
         find: 'keys.noteAttached();',
         replace: '',
       },

@@ -4,7 +4,7 @@ import { type Edit, type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
 const edit = (name: string, find: string, replace: string): Edit => ({
   file:
-    name === 'phases' ? 'src/core/commands/follow/phases.ts' : `src/core/switch-over/${name}.ts`,
+    name === 'phases' ? 'src/core/features/follow/phases.ts' : `src/core/switch-over/${name}.ts`,
   find,
   replace,
 });

@@ -9,7 +9,7 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a complete index does not get new keys',
     edits: [
       {
-        file: 'src/core/store/changes.ts',
+        file: 'src/core/engine/changes.ts',
         find: 'if (isNew && indexes.isUsed)',
         replace: 'if (isNew && indexes.isBuilding)',
       },
@@ -22,7 +22,7 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a search index keeps the terms that a document has lost',
     edits: [
       {
-        file: 'src/core/store/search/update.ts',
+        file: 'src/core/features/search/index/update.ts',
         find: 'if (!terms.has(term)) tree.delete',
         replace: 'if (terms.size === 0) tree.delete',
       },
@@ -35,7 +35,7 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a search index does not follow the expiry of fields',
     edits: [
       {
-        file: 'src/core/store/expire-fields.ts',
+        file: 'src/core/engine/expire-fields.ts',
         find: 'if (state.search.isUsed &&',
         replace: 'if (state.search.isBusy &&',
       },
@@ -48,7 +48,7 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a command on a lease accepts any token',
     edits: [
       {
-        file: 'src/core/commands/leases.ts',
+        file: 'src/core/features/leases/leases.ts',
         find: 'lease?.exists === true && tokenOf(lease) === token',
         replace: 'lease?.exists === true',
       },
@@ -61,7 +61,7 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'time without a leader counts against a lease',
     edits: [
       {
-        file: 'src/core/store/lease-clock.ts',
+        file: 'src/core/engine/lease-clock.ts',
         find: 'return isNewTerm || this.isStopped ? 0 : LEASE_STEP_MS_MAX;',
         replace: 'return isNewTerm || this.isStopped ? Infinity : LEASE_STEP_MS_MAX;',
       },

@@ -60,7 +60,7 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     note: 'the store forgets a key that came and went',
     edits: [
       {
-        file: 'src/core/store/changes.ts',
+        file: 'src/core/engine/changes.ts',
         find: 'removals.note(removalId(table.database, table.hashHigh | 0), scratch.record.revision);',
         replace: '',
       },
@@ -73,7 +73,7 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     note: 'a store that loads a snapshot forgets the keys that came and went before it',
     edits: [
       {
-        file: 'src/core/store/snapshot/step.ts',
+        file: 'src/core/engine/snapshot/step.ts',
         find: '  state.removals = reader.removals;\n',
         replace: '',
       },

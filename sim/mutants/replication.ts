@@ -362,7 +362,7 @@ import type { Refusal } from '../../core/raft/out.ts';`,
     note: 'a replica skips a command that fails while it takes a snapshot',
     edits: [
       {
-        file: 'src/core/store/apply.ts',
+        file: 'src/core/apply/apply.ts',
         find: '      applyCommand(state, entry, command, out.writes);\n',
         replace: `      try {
         if (state.snapshot?.pendingBytes > 0) throw new Error('no memory for another old form');

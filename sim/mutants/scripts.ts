@@ -36,7 +36,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: 'a script that runs out of fuel keeps its writes',
     edits: [
       {
-        file: 'src/core/store/scripts/runner.ts',
+        file: 'src/core/features/scripts/runner.ts',
         find: 'this.stop = RUN.OUT_OF_FUEL;',
         replace: "call.out.error('ERR too slow');",
       },
@@ -49,7 +49,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: "apply ignores the rights of a script's caller",
     edits: [
       {
-        file: 'src/core/store/scripts/runner.ts',
+        file: 'src/core/features/scripts/runner.ts',
         find: 'host.rights = this.#context.list.rights;',
         replace: '',
       },
@@ -62,7 +62,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: 'a long script loses the rest of the command in which it has paused',
     edits: [
       {
-        file: 'src/core/store/scripts/host.ts',
+        file: 'src/core/features/scripts/host.ts',
         find: 'isInCommand ? this.#proceed() : RUN.DONE',
         replace:
           "isInCommand ? (this.#out.raw('+OK\\r\\n'), (this.#job = this.#reply = null), 0) : 0",
@@ -76,7 +76,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: "the record of a script's effects lacks the write with which the script begins",
     edits: [
       {
-        file: 'src/core/store/scripts/host.ts',
+        file: 'src/core/features/scripts/host.ts',
         find: 'effects !== null && hasFlag(command, COMMAND.WRITES);',
         replace: 'effects !== null && hasFlag(command, COMMAND.WRITES) && this.#sentBytes > size;',
       },
@@ -89,7 +89,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: 'a library that is replaced or deleted leaves its functions registered',
     edits: [
       {
-        file: 'src/core/commands/functions/libraries.ts',
+        file: 'src/core/features/scripts/functions/libraries.ts',
         find: 'this.#write(functionKey(known.name), null);',
         replace: '',
       },
@@ -102,7 +102,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: 'FCALL ignores the flags of a function, so one with no-writes can write',
     edits: [
       {
-        file: 'src/core/store/scripts/runner.ts',
+        file: 'src/core/features/scripts/runner.ts',
         find: 'this.#start(call.flags, call.isReadOnly, out);',
         replace: 'this.#start(call.flags & ~SCRIPT_FLAG.NO_WRITES, call.isReadOnly, out);',
       },
@@ -115,7 +115,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     note: 'a replica goes on running the code of a library that was replaced',
     edits: [
       {
-        file: 'src/core/store/scripts/runner.ts',
+        file: 'src/core/features/scripts/runner.ts',
         find: 'this.#run.script = call.script;',
         replace:
           'this.#run.script = (this.first ??= {})[call.name] ??= structuredClone(call.script);',

@@ -146,7 +146,7 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
     note: 'a vacated store drops its regions, and the load maps new ones',
     edits: [
       {
-        file: 'src/core/store/table/reclaim.ts',
+        file: 'src/core/engine/table/reclaim.ts',
         find: '  if (state.vacated !== null) return;\n',
         replace: '',
       },
@@ -229,12 +229,12 @@ export const SNAPSHOT_MUTANTS = mutantsOf('cluster', [
     note: 'a loaded state continues from the revision of its newest record',
     edits: [
       {
-        file: 'src/core/store/snapshot/step.ts',
+        file: 'src/core/engine/snapshot/step.ts',
         find: '  state.revision = head.revision;\n',
         replace: '  state.revision = reader.newestRevision ?? 0;\n',
       },
       {
-        file: 'src/core/store/snapshot/reader.ts',
+        file: 'src/core/engine/snapshot/reader.ts',
         find: '    target.revision = revision;\n',
         replace: `    target.revision = revision;
     this.newestRevision = Math.max(this.newestRevision ?? 0, revision);

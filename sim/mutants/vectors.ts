@@ -9,7 +9,7 @@ export const VECTOR_MUTANTS = mutantsOf('cluster', [
     note: 'a row keeps its stamp when it is written, so a postponed search uses an old distance',
     edits: [
       {
-        file: 'src/core/store/search/vectors/column.ts',
+        file: 'src/core/features/search/index/vectors/column.ts',
         find: 'this.stamps[row] = this.#stamp;',
         replace: 'this.stamps[row] ||= this.#stamp;',
       },

@@ -10,7 +10,7 @@ export const WATCH_MUTANTS = mutantsOf('cluster', [
     note: 'an expiry does not enter the history',
     edits: [
       {
-        file: 'src/core/store/reports.ts',
+        file: 'src/core/engine/reports.ts',
         find: 'state.history?.remove(kind,',
         replace: 'if (kind !== CHANGE.EXPIRE) state.history?.remove(kind,',
       },
@@ -25,7 +25,7 @@ export const WATCH_MUTANTS = mutantsOf('cluster', [
     edits: [
       { file: 'src/node/feeds/entries.ts', find: 'history.clear();', replace: ';' },
       {
-        file: 'src/core/store/history.ts',
+        file: 'src/core/engine/history.ts',
         find: 'const latest = this.latest[group]!;',
         replace: `const latest = this.latest[group]!;
     if (latest !== UNKNOWN) return void (this.latest[group] = revision);`,

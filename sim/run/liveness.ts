@@ -2,12 +2,12 @@
 
 import type { NodeId } from '../../src/base/units.ts';
 import { SINCE } from '../../src/core/capabilities.ts';
+import { hasPagesToTidy } from '../../src/core/engine/collections/garbage.ts';
+import { earliestDeadline } from '../../src/core/engine/state.ts';
+import { hasSearchWork } from '../../src/core/features/search/index/background.ts';
 import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
-import { hasPagesToTidy } from '../../src/core/store/collections/garbage.ts';
-import { hasSearchWork } from '../../src/core/store/search/background.ts';
-import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
 import { type Group, isLeading } from '../../src/node/group.ts';
 import { stampOf } from '../../src/node/replication/log-clock.ts';

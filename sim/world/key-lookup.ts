@@ -13,9 +13,9 @@ import {
   type LookupTable,
   NO_SLOT,
 } from '../../src/base/key-lookup.ts';
-import { UNIT_BYTES } from '../../src/core/store/table/blocks.ts';
-import { recordKeyAt, recordKeyBytes } from '../../src/core/store/table/record.ts';
-import { shardOf } from '../../src/core/store/table/shard.ts';
+import { UNIT_BYTES } from '../../src/core/engine/table/blocks.ts';
+import { recordKeyAt, recordKeyBytes } from '../../src/core/engine/table/record.ts';
+import { shardOf } from '../../src/core/engine/table/shard.ts';
 
 const BYTES_APART = 2 ** 31;
 

@@ -2,10 +2,10 @@
 import { getU16 } from '../../src/base/bytes.ts';
 import { parseI64 } from '../../src/base/text.ts';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { TYPE } from '../../src/core/commands/collections/collection.ts';
-import { CELL_HEAD_BYTES } from '../../src/core/store/collections/page.ts';
-import { SMALL_HEAD_BYTES, TYPED } from '../../src/core/store/collections/typed-value.ts';
-import { isLease, type RecordView } from '../../src/core/store/table/record.ts';
+import { TYPE } from '../../src/core/commands/collection.ts';
+import { CELL_HEAD_BYTES } from '../../src/core/engine/collections/page.ts';
+import { SMALL_HEAD_BYTES, TYPED } from '../../src/core/engine/collections/typed-value.ts';
+import { isLease, type RecordView } from '../../src/core/engine/table/record.ts';
 import type { ReadCommand, ReturnReason } from '../../src/ports/reader.ts';
 
 /** The type that each command needs. EXISTS takes any. */

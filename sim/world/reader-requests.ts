@@ -1,6 +1,7 @@
 /** The requests that the simulated reader understands, and the bytes of their replies. */
 import { concatBytes, getU32BE } from '../../src/base/bytes.ts';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
+import type { RecordView } from '../../src/core/engine/table/record.ts';
 import { FrameWriter } from '../../src/core/protocol/frame-writer.ts';
 import {
   DATABASE_SHIFT,
@@ -9,7 +10,6 @@ import {
   REQUEST,
 } from '../../src/core/protocol/wire.ts';
 import { newReplyView, writeResult } from '../../src/core/protocol/writer.ts';
-import type { RecordView } from '../../src/core/store/table/record.ts';
 import { STATUS } from '../../src/core/types.ts';
 import type { ReadCommand, Terms } from '../../src/ports/reader.ts';
 import { replyFromCells } from './reader-cells.ts';

@@ -5,9 +5,9 @@
  * group applies a FLUSHALL at a time of its own.
  */
 import type { GroupRevision } from '../client/trail-types.ts';
-import { releaseKey } from '../core/store/shortcuts/held-key.ts';
-import type { StoreState } from '../core/store/state.ts';
-import { PHASE } from '../core/store/transactions/progress.ts';
+import { releaseKey } from '../core/apply/shortcuts/held-key.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { PHASE } from '../core/engine/transactions/progress.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { timeText } from '../terminal/time.ts';

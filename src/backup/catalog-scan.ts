@@ -4,10 +4,10 @@
  * A node takes its snapshot some time after the leader's position. So only the bytes tell which state was copied.
  */
 import { latin1 } from '../core/commands/arguments.ts';
-import { type Catalog, NO_RECORD } from '../core/store/completeness.ts';
-import { BLOCK_HEADER_BYTES, BLOCK_KIND, readBlockHeader } from '../core/store/snapshot/format.ts';
-import { itemDatabase, readItem } from '../core/store/snapshot/items.ts';
-import { newRecordView } from '../core/store/table/record.ts';
+import { BLOCK_HEADER_BYTES, BLOCK_KIND, readBlockHeader } from '../core/engine/snapshot/format.ts';
+import { itemDatabase, readItem } from '../core/engine/snapshot/items.ts';
+import { newRecordView } from '../core/engine/table/record.ts';
+import { type Catalog, NO_RECORD } from '../core/features/follow/completeness.ts';
 import { CATALOG } from '../core/types.ts';
 import type { Chunks } from './places/place.ts';
 import { headIn } from './replica.ts';

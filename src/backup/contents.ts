@@ -6,30 +6,18 @@ import { USERS_RECORD } from '../core/access/record.ts';
 import { REVOKED_RECORD, type Revocation, readRevocations } from '../core/access/revoked-keys.ts';
 import { SINCE } from '../core/capabilities.ts';
 import { latin1 } from '../core/commands/arguments.ts';
-import type { RestoredKey } from '../core/commands/backup.ts';
-import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
-import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
-import { AWAITING_USERS_RECORD } from '../core/commands/follow/phases.ts';
-import { sourceIn } from '../core/commands/functions/records.ts';
-import { revisionIn } from '../core/commands/leases.ts';
-import { SHA_BYTES } from '../core/commands/scripts.ts';
-import { NOTIFICATIONS_RECORD } from '../core/commands/settings/notifications.ts';
-import { isSameValue } from '../core/named-settings.ts';
-import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
-import { valuesIn } from '../core/setting-stores.ts';
-import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
-import { readCatalog } from '../core/store/catalog.ts';
-import { DraftCollections } from '../core/store/collections/draft-collections.ts';
-import { OpenCollection } from '../core/store/collections/open-collection.ts';
+import { type Collection, viewOf } from '../core/commands/collection.ts';
+import { COLLECTION_TYPES } from '../core/commands/value-types.ts';
+import { readCatalog } from '../core/engine/catalog.ts';
+import { DraftCollections } from '../core/engine/collections/draft-collections.ts';
+import { OpenCollection } from '../core/engine/collections/open-collection.ts';
 import {
   HAS_FIELD_DEADLINES,
   ownDeadlineOf,
   TYPED,
-} from '../core/store/collections/typed-value.ts';
-import { storedBytesMax } from '../core/store/etcd/changes.ts';
-import { storedLibraries } from '../core/store/scripts/stored-libraries.ts';
-import type { StoreState } from '../core/store/state.ts';
-import { TableIterator } from '../core/store/table/iterator.ts';
+} from '../core/engine/collections/typed-value.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { TableIterator } from '../core/engine/table/iterator.ts';
 import {
   hasPassed,
   isLease,
@@ -37,9 +25,21 @@ import {
   newRecordView,
   type RecordView,
   readRecord,
-} from '../core/store/table/record.ts';
-import { logicalBytesOf, type Table } from '../core/store/table/table.ts';
-import { Draft } from '../core/store/transactions/draft.ts';
+} from '../core/engine/table/record.ts';
+import { logicalBytesOf, type Table } from '../core/engine/table/table.ts';
+import { Draft } from '../core/engine/transactions/draft.ts';
+import { storedBytesMax } from '../core/features/etcd/changes.ts';
+import type { RestoredKey } from '../core/features/follow/backup.ts';
+import { AWAITING_USERS_RECORD } from '../core/features/follow/phases.ts';
+import { revisionIn } from '../core/features/leases/leases.ts';
+import { sourceIn } from '../core/features/scripts/functions/records.ts';
+import { storedLibraries } from '../core/features/scripts/stored-libraries.ts';
+import { SHA_BYTES } from '../core/features/scripts/table.ts';
+import { NOTIFICATIONS_RECORD } from '../core/features/settings/notifications.ts';
+import { isSameValue } from '../core/named-settings.ts';
+import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
+import { valuesIn } from '../core/setting-stores.ts';
+import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
 import { DATABASES, SCRIPTS } from '../core/types.ts';
 
 export interface Item {
@@ -191,7 +191,7 @@ export interface LoadedScript {
   readonly place: number;
 }
 
-/** In the order of their places (store/scripts/library.ts). */
+/** In the order of their places (features/scripts/library.ts). */
 export function scriptsOf({ tables }: StoreState): LoadedScript[] {
   const table = tables.find(({ database }) => database === SCRIPTS);
   const scripts: LoadedScript[] = [];

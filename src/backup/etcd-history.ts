@@ -1,5 +1,5 @@
 /** Tells what the entries of a replay do to one of etcd's keys. */
-import type { StoreState } from '../core/store/state.ts';
+import type { StoreState } from '../core/engine/state.ts';
 import type { KeyEvent, KeyState } from './history.ts';
 
 export class EtcdKeyTrace {

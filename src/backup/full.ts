@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32c } from '../base/crc32c.ts';
+import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
+import { incompletenessIn } from '../core/features/follow/completeness.ts';
 import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
-import { incompletenessIn } from '../core/store/completeness.ts';
-import type { SnapshotHead } from '../core/store/snapshot/format.ts';
 import { CATALOG_GROUP, DATABASES } from '../core/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Carriers, carriersIn, namedCarriersIn } from '../transfer/holdings.ts';

@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { kv } from '../cli/testing/file-commands.ts';
 import { RespConnection } from '../client/resp-connection.ts';
+import { heldElements } from '../core/features/redelivery/draft-pops.ts';
 import { USUAL_NAMED } from '../core/named-settings.ts';
-import { heldElements } from '../core/store/transactions/held-pops.ts';
 import { NO_REVISIONS } from '../core/switch-over/history.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { restoreMatching } from './restore/match.ts';

@@ -3,22 +3,22 @@ import { concatBytes } from '../base/bytes.ts';
 import type { GroupId, LogIndex } from '../base/units.ts';
 import { encodeCommand } from '../core/command.ts';
 import { latin1 } from '../core/commands/arguments.ts';
-import { type Collection, spanOf } from '../core/commands/collections/collection.ts';
+import { type Collection, spanOf } from '../core/commands/collection.ts';
 import { encodeCommandList } from '../core/commands/payload.ts';
+import { readCatalog } from '../core/engine/catalog.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import type { RecordView } from '../core/engine/table/record.ts';
+import { ENTRY_KIND, encodeEntry } from '../core/entry.ts';
+import { forEachHeld, heldElements } from '../core/features/redelivery/draft-pops.ts';
 import {
   type HeldPop,
   partsOf,
   readHeldPop,
   scoreOfWord,
   ticketIn,
-} from '../core/commands/redelivery/held-pop.ts';
-import { TICKETS_MAX } from '../core/commands/redelivery/table.ts';
-import { ENTRY_KIND, encodeEntry } from '../core/entry.ts';
+} from '../core/features/redelivery/held-pop.ts';
+import { TICKETS_MAX } from '../core/features/redelivery/table.ts';
 import type { Counted, Value } from '../core/rdb/writer.ts';
-import { readCatalog } from '../core/store/catalog.ts';
-import type { StoreState } from '../core/store/state.ts';
-import type { RecordView } from '../core/store/table/record.ts';
-import { forEachHeld, heldElements } from '../core/store/transactions/held-pops.ts';
 import { HELD_MARK, OPERATION } from '../core/types.ts';
 import type { ReturnedKey } from '../transfer/held-elements.ts';
 import type { Replica } from './replica.ts';

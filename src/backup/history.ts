@@ -1,12 +1,13 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
-import { itemsIn } from '../core/commands/bloom/filter.ts';
-import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collections/collection.ts';
-import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
+
+import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collection.ts';
+import { COLLECTION_TYPES } from '../core/commands/value-types.ts';
+import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
+import { countOfTyped, quotaOfTyped, TYPED } from '../core/engine/collections/typed-value.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { newRecordView, type RecordView, readRecord } from '../core/engine/table/record.ts';
+import { itemsIn } from '../core/features/bloom/filter.ts';
 import { keyRing } from '../core/router/ring.ts';
-import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
-import { countOfTyped, quotaOfTyped, TYPED } from '../core/store/collections/typed-value.ts';
-import type { StoreState } from '../core/store/state.ts';
-import { newRecordView, type RecordView, readRecord } from '../core/store/table/record.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Archive, Full, LogFile } from './archive.ts';

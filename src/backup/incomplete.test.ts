@@ -8,7 +8,7 @@ import * as exporting from '../cli/export.ts';
 import * as recover from '../cli/recover.ts';
 import * as restore from '../cli/restore.ts';
 import { runCaptured } from '../cli/testing/captured.ts';
-import { FOLLOW_RECORD } from '../core/commands/follow/phases.ts';
+import { FOLLOW_RECORD } from '../core/features/follow/phases.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { CatalogScan } from './catalog-scan.ts';

@@ -1,13 +1,6 @@
 /** A backup that holds less than what was acknowledged says so, and needs a flag (ADR 0035). */
 
-import {
-  FOLLOW_RECORD,
-  isOfOtherApi,
-  type MovedApi,
-  REPORT_RECORD,
-  readFollowRecord,
-} from '../core/commands/follow/phases.ts';
-import { readFollowReport } from '../core/commands/follow/standby.ts';
+import type { StoreState } from '../core/engine/state.ts';
 import {
   type Catalog,
   catalogIn,
@@ -15,8 +8,15 @@ import {
   incompletenessIn,
   incompletenessOf,
   type KeysByApi,
-} from '../core/store/completeness.ts';
-import type { StoreState } from '../core/store/state.ts';
+} from '../core/features/follow/completeness.ts';
+import {
+  FOLLOW_RECORD,
+  isOfOtherApi,
+  type MovedApi,
+  REPORT_RECORD,
+  readFollowRecord,
+} from '../core/features/follow/phases.ts';
+import { readFollowReport } from '../core/features/follow/standby.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';

@@ -1,5 +1,5 @@
 /** Finds the data of a replica for which a target's feature level is too low. */
-import type { StoreState } from '../core/store/state.ts';
+import type { StoreState } from '../core/engine/state.ts';
 import {
   LATER_TYPES,
   type LaterData,

@@ -3,21 +3,21 @@
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { GroupId, Millis } from '../base/units.ts';
-import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.ts';
-import { ringOf } from '../core/router/ring.ts';
+import { store } from '../core/apply/step.ts';
 import {
   BLOCK_HEADER_BYTES,
   decodeHead,
   readBlockHeader,
   type SnapshotHead,
-} from '../core/store/snapshot/format.ts';
+} from '../core/engine/snapshot/format.ts';
 import {
   clearStoreOut,
   newStoreOut,
   type StoreEvent,
   type StoreState,
-} from '../core/store/state.ts';
-import { store } from '../core/store/step.ts';
+} from '../core/engine/state.ts';
+import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.ts';
+import { ringOf } from '../core/router/ring.ts';
 import { luaEngine } from '../lua/index.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { isTooNew, TOO_NEW } from '../node/replication/feature-level.ts';

@@ -23,8 +23,8 @@ import {
 import { faultIn } from '../client/http-caller.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
+import type { Incompleteness, KeysByApi } from '../core/features/follow/completeness.ts';
 import { boundsOf, type Evidence, verdictOn } from '../core/lineage.ts';
-import type { Incompleteness, KeysByApi } from '../core/store/completeness.ts';
 import type { HistoryAnswer } from '../core/switch-over/history.ts';
 import {
   BACKUP_PATH,

@@ -6,8 +6,8 @@
  */
 import { readSync, writeSync } from 'node:fs';
 import { assert } from '../base/assert.ts';
-import type { Pages } from '../core/store/collections/page-table.ts';
-import { PageHash } from '../core/store/table/key-hash.ts';
+import type { Pages } from '../core/engine/collections/page-table.ts';
+import { PageHash } from '../core/engine/table/key-hash.ts';
 
 const SLOT_BYTES = 16;
 const SLOTS_READ = 16;

@@ -9,26 +9,26 @@ import type { FileHandle } from 'node:fs/promises';
 import { assert } from '../base/assert.ts';
 import { getU32 } from '../base/bytes.ts';
 import { latin1 } from '../core/commands/arguments.ts';
-import { libraryKey, sourceIn } from '../core/commands/functions/records.ts';
-import type { HeldPop } from '../core/commands/redelivery/held-pop.ts';
-import {
-  NO_INDEXES,
-  readSearchCatalog,
-  SEARCH_RECORD,
-  type SearchCatalog,
-} from '../core/commands/search/definitions/catalog.ts';
-import type { Pages } from '../core/store/collections/page-table.ts';
+import type { Pages } from '../core/engine/collections/page-table.ts';
 import {
   BLOCK_HEADER_BYTES,
   BLOCK_KIND,
   readBlockHeader,
   type SnapshotHead,
-} from '../core/store/snapshot/format.ts';
-import { itemDatabase, readItem } from '../core/store/snapshot/items.ts';
-import type { StoreState } from '../core/store/state.ts';
-import { hashOfTable } from '../core/store/table/key-hash.ts';
-import { newRecordView, type RecordView } from '../core/store/table/record.ts';
-import { Table } from '../core/store/table/table.ts';
+} from '../core/engine/snapshot/format.ts';
+import { itemDatabase, readItem } from '../core/engine/snapshot/items.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { hashOfTable } from '../core/engine/table/key-hash.ts';
+import { newRecordView, type RecordView } from '../core/engine/table/record.ts';
+import { Table } from '../core/engine/table/table.ts';
+import type { HeldPop } from '../core/features/redelivery/held-pop.ts';
+import { libraryKey, sourceIn } from '../core/features/scripts/functions/records.ts';
+import {
+  NO_INDEXES,
+  readSearchCatalog,
+  SEARCH_RECORD,
+  type SearchCatalog,
+} from '../core/features/search/definitions/catalog.ts';
 import { CATALOG, DATABASES, PAGES } from '../core/types.ts';
 import { TOO_NEW } from '../node/replication/feature-level.ts';
 import { type Item, itemsAmong, type KeyFilter } from './contents.ts';

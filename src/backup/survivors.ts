@@ -2,7 +2,7 @@
 
 import { entryIndex } from '../core/entry.ts';
 import { requestsOf } from '../core/entry-summary.ts';
-import { type Incompleteness, incompletenessOf } from '../core/store/completeness.ts';
+import { type Incompleteness, incompletenessOf } from '../core/features/follow/completeness.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';
 import { listText } from '../runtime/groups/texts.ts';
 import { countText, Progress } from '../terminal/progress.ts';

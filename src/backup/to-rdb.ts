@@ -6,16 +6,16 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { latin1 } from '../core/commands/arguments.ts';
-import type { Collection } from '../core/commands/collections/collection.ts';
-import { hasRedis8State, storedValueOf } from '../core/commands/dump/stored-value.ts';
-import { commandsOfCatalog } from '../core/commands/search/definitions/catalog.ts';
+import type { Collection } from '../core/commands/collection.ts';
+import { hasRedis8State, storedValueOf } from '../core/features/dump/stored-value.ts';
+import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
+import { commandsOfCatalog } from '../core/features/search/definitions/catalog.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { type Job, VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import { typeName } from '../core/rdb/type-names.ts';
 import type { Value } from '../core/rdb/writer.ts';
-import { type Incompleteness, incompletenessIn } from '../core/store/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { countText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';

@@ -5,8 +5,8 @@
  * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
  */
 
-import { incompletenessOf } from '../core/store/completeness.ts';
-import { clientKeys, type StoreState } from '../core/store/state.ts';
+import { clientKeys, type StoreState } from '../core/engine/state.ts';
+import { incompletenessOf } from '../core/features/follow/completeness.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { type Carriers, namedCarriersIn } from '../transfer/holdings.ts';

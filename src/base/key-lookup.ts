@@ -1,6 +1,6 @@
 /**
  * The table as the native key lookup sees it: shard slots, regions, and their addresses from
- * `placeOf`. The layouts are those of core/store/table/shard.ts and record.ts.
+ * `placeOf`. The layouts are those of core/engine/table/shard.ts and record.ts.
  */
 export interface LookupTable {
   /** Per shard: its slots, the number of home slots, and the total number of slots. */

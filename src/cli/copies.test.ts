@@ -5,7 +5,7 @@
  * the cause that the refusal must name, and the tool must have removed no key from its target.
  */
 import { type ExpectStatic, test, vi } from 'vitest';
-import { followRecordOf } from '../core/store/fence.ts';
+import { followRecordOf } from '../core/features/follow/fence.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { type Api, openEtcd, openRedis, type Server } from './testing/copy-servers.ts';
 import { PATIENCE_MS, Site, STATES, type State } from './testing/copy-site.ts';

@@ -11,7 +11,7 @@ import { EXIT } from '../base/exit.ts';
 import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
-import type { Incompleteness } from '../core/store/completeness.ts';
+import type { Incompleteness } from '../core/features/follow/completeness.ts';
 import { countText, leasedText, type Progress } from '../terminal/progress.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { notesOn, usage } from '../transfer/failure.ts';

@@ -3,7 +3,7 @@ import http from 'node:http';
 import net from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { failureText, refusalText } from '../core/commands/failures.ts';
-import { CLAIMED } from '../core/commands/follow/phases.ts';
+import { CLAIMED } from '../core/features/follow/phases.ts';
 import { RespReader, textOf } from '../core/protocol/resp/client.ts';
 import { ANONYMOUS } from './access.ts';
 import { HttpCaller } from './http-caller.ts';

@@ -6,8 +6,8 @@
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
-import type { Action, Kind } from '../core/commands/audit/actions.ts';
-import { decodeRecord, NO_ID, type TrailRecord } from '../core/commands/audit/record.ts';
+import type { Action, Kind } from '../core/features/audit/actions.ts';
+import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import { AccessError } from './access.ts';
 import { readRefusal } from './refusals.ts';

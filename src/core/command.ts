@@ -22,7 +22,7 @@ export const COMMAND_FLAG = {
   SESSION: 1,
   /** A leader that is short of disk space sets it on scripts. They fail if they add data. */
   NO_GROWTH: 2,
-  /** From feature level 5 on: the key says who sent it, for the audit trail (commands/audit). */
+  /** From feature level 5 on: the key says who sent it, for the audit trail (features/audit). */
   AUTHOR: 4,
   /** From feature level 7 on: a queue's worker has sent these COMMANDS. They may use half of the margin. */
   AFTER_POP: 8,

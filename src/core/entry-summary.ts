@@ -9,11 +9,11 @@
  * 3. The words of a command that may hold a password's hash never leave this file.
  */
 import { getU32 } from '../base/bytes.ts';
+import { storeCommand } from './apply/table.ts';
 import { ABSENT, type CommandView, newCommandView, readCommand } from './command.ts';
 import { ASKS, LIST_HEAD_BYTES } from './commands/payload.ts';
 import { ListReader } from './commands/payload-reader.ts';
 import { COMMAND, hasFlag, someKey } from './commands/row.ts';
-import { storeCommand } from './commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from './entry.ts';
 import { KIND, parseRequest, type Request } from './etcd/requests.ts';
 import { hasTarget, TX, TX_HEAD_BYTES, usesKey } from './transaction.ts';

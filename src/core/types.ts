@@ -60,7 +60,7 @@ export interface Settings {
   /** Bound of the bytes that session results may hold in a group. */
   readonly sessionResultBytesMax: number;
   readonly featureLevel: number;
-  /** The steps (fuel) that a script may use in one piece (store/scripts/fuel.ts). A multiple of 1,000. */
+  /** The steps (fuel) that a script may use in one piece (features/scripts/fuel.ts). A multiple of 1,000. */
   readonly scriptBudget: number;
   /** Whether leaders answer reads under a lease (raft/lease.ts). */
   readonly readLeases: boolean;
@@ -139,7 +139,7 @@ export const OPERATION = {
   CLOCK: 19,
   /** A write of etcd's API (etcd/command.ts). */
   ETCD: 20,
-  /** Removes the keys that the leader has chosen (store/cache/victims.ts). */
+  /** Removes the keys that the leader has chosen (features/eviction/victims.ts). */
   EVICT: 24,
   GET: 64,
   /** A transaction without writes. */
@@ -211,7 +211,7 @@ export const CATALOG = 16;
 export const SCRIPTS = 17;
 /** The first byte, `@`, of the catalog's records of the audit trail. They count no logical bytes. */
 export const TRAIL_MARK = 0x40;
-/** The first byte, `!`, of the catalog's records of held pops (commands/redelivery). */
+/** The first byte, `!`, of the catalog's records of held pops (features/redelivery). */
 export const HELD_MARK = 0x21;
 /** The pages of large collections. They do not count towards the quota. */
 export const PAGES = 18;

@@ -135,7 +135,7 @@ export interface NodeConfig extends RaftTuning {
   readonly forwardKeptBytesMax: number;
   /** Value bytes that all reads of one turn may return. Writes have a budget of the same size. */
   readonly turnValueBytesMax: number;
-  /** Work that a turn's stores may do (core/budget.ts). The turn accepts requests for as much. */
+  /** Work that a turn's stores may do (core/budget/budget.ts). The turn accepts requests for as much. */
   readonly turnWorkMax: number;
   /** Requests that may wait for a leader to be known. */
   readonly parkedMax: number;

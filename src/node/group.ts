@@ -6,12 +6,12 @@
  */
 
 import type { GroupId, LogIndex, Millis, Term } from '../base/units.ts';
+import type { StoreState } from '../core/engine/state.ts';
 import type { RaftOut, SafeRead } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
 import type { SnapshotsState } from '../core/snapshots/state.ts';
 import { isSaving } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
-import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
 import type { Evictor } from './cache/state.ts';
 import type { GroupReads } from './entries/state.ts';

@@ -16,9 +16,9 @@
 
 import { type Millis, NEVER, NOBODY } from '../base/units.ts';
 import { SINCE } from '../core/capabilities.ts';
+import { hasCapability } from '../core/engine/databases.ts';
 import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
-import { hasCapability } from '../core/store/databases.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { guaranteedDurability } from '../core/wal/queue.ts';
 import { wal } from '../core/wal/step.ts';

@@ -6,7 +6,8 @@
 
 import type { Failure } from '../base/errors.ts';
 import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
-import { Budget } from '../core/budget.ts';
+import { Budget } from '../core/budget/budget.ts';
+import { clearStoreOut, newStoreOut } from '../core/engine/state.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';
 import { identity } from '../core/identity/step.ts';
@@ -14,7 +15,6 @@ import { newPeerFrameView } from '../core/protocol/peer-frame.ts';
 import { PLAIN_HEADROOM, type WireMetrics } from '../core/protocol/writer.ts';
 import { ResultLane } from '../core/results.ts';
 import { newSnapshotsOut } from '../core/snapshots/out.ts';
-import { clearStoreOut, newStoreOut } from '../core/store/state.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { serverStatus } from './admin/server-status.ts';
 import { Cache } from './cache/state.ts';

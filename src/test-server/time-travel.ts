@@ -4,14 +4,15 @@
  * Keys expire by the wall clocks, so those leap. Three things need more:
  *
  * 1. A blocking command's timeout is a timer of its node. All timers run until none is left.
- * 2. One entry ages a lease by at most two seconds (core/store/lease-clock.ts). While there are
+ * 2. One entry ages a lease by at most two seconds (core/engine/lease-clock.ts). While there are
  *    leases, the clocks leap only that far at a time, and the leader writes an entry after each leap.
  * 3. A leap looks to a node like a suspended machine, so it distrusts its state for a while. The last
  *    part of the span runs in full.
  */
+
+import { LEASE_STEP_MS_MAX } from '../core/engine/lease-clock.ts';
+import { earliestDeadline } from '../core/engine/state.ts';
 import { previousStamp } from '../core/raft/time.ts';
-import { LEASE_STEP_MS_MAX } from '../core/store/lease-clock.ts';
-import { earliestDeadline } from '../core/store/state.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import type { Group } from '../node/group.ts';
 import type { Nodes } from './nodes.ts';

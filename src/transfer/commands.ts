@@ -1,7 +1,7 @@
 /** The commands that build a collection from its parts. */
 
 import type { Word } from '../../clients/js/apex_kv.mjs';
-import { FIRST_ITERATOR } from '../core/commands/bloom/chunks.ts';
+import { FIRST_ITERATOR } from '../core/features/bloom/chunks.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import {
   idNumber,

@@ -8,11 +8,11 @@ import { MirroredKeys } from '../backup/standby/keys.ts';
 import { LoneNode, Transcript } from '../backup/testing/backup-stage.ts';
 import { dump, FAR } from '../cli/testing/every-type.ts';
 import { kv } from '../cli/testing/file-commands.ts';
+import { Replica } from '../core/apply/testing/fixture.ts';
+import { reply } from '../core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../core/commands/arguments.ts';
 import { encodeCommands } from '../core/protocol/resp/client.ts';
 import { keyRing } from '../core/router/ring.ts';
-import { Replica } from '../core/store/testing/fixture.ts';
-import { reply } from '../core/store/testing/fixture-words.ts';
 import { comparableText } from './documents.ts';
 
 const SMALL = '{"b":2.0,"1":9007199254740993,"é":[null]}';

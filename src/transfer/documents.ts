@@ -1,8 +1,8 @@
 /** What the tools need to know about the text of a JSON document. */
 import { latin1 } from '../core/commands/arguments.ts';
-import { type Span, spanOf, viewOf } from '../core/commands/collections/collection.ts';
-import { compactText } from '../core/commands/json/parse.ts';
-import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from '../core/commands/json/tree.ts';
+import { type Span, spanOf, viewOf } from '../core/commands/collection.ts';
+import { compactText } from '../core/features/json/parse.ts';
+import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from '../core/features/json/tree.ts';
 import type { Job, Meter } from '../core/rdb/format.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 

@@ -1,6 +1,6 @@
 /** Bloom filters on their way between servers. Only those of a cluster can travel. */
-import { readChunk } from '../core/commands/bloom/chunks.ts';
-import { isSameShape } from '../core/commands/bloom/layers.ts';
+import { readChunk } from '../core/features/bloom/chunks.ts';
+import { isSameShape } from '../core/features/bloom/layers.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { BLOOM_TYPE } from '../core/rdb/parts.ts';
 import type { Part } from './parts.ts';

@@ -3,8 +3,8 @@
  * key, because the nodes that could confirm them do not come along.
  */
 import { latin1 } from '../core/commands/arguments.ts';
-import { viewOf } from '../core/commands/collections/collection.ts';
-import { type HeldPop, readHeldPop } from '../core/commands/redelivery/held-pop.ts';
+import { viewOf } from '../core/commands/collection.ts';
+import { type HeldPop, readHeldPop } from '../core/features/redelivery/held-pop.ts';
 import type { RespReply, Word } from '../core/protocol/resp/client.ts';
 import type { Part } from './parts.ts';
 

@@ -6,7 +6,7 @@
 import type { GroupId } from '../base/units.ts';
 import { codeOf } from '../client/refusals.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
-import { readDefinition } from '../core/commands/search/definitions/schema.ts';
+import { readDefinition } from '../core/features/search/definitions/schema.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import type { Ring } from '../core/router/ring.ts';
 import { countText, type Progress } from '../terminal/progress.ts';

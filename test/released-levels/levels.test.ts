@@ -3,7 +3,7 @@
  * If a test here fails, make the change depend on `keys.level`. Never record a level again.
  */
 import { describe, expect, test } from 'vitest';
-import { GROUP } from '../../src/core/store/testing/fixture.ts';
+import { GROUP } from '../../src/core/apply/testing/fixture.ts';
 import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
 
 const RELEASED_LEVELS = [4, 5, 6, 7];

@@ -7,11 +7,11 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { STORE_SCRIPTS } from '../../sim/world/scripts.ts';
+import { STORE_COMMANDS } from '../../src/core/apply/table.ts';
+import { bytesOf, GROUP, Replica, type Row } from '../../src/core/apply/testing/fixture.ts';
 import { COMMAND_FLAG } from '../../src/core/command.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { COMMAND, hasFlag } from '../../src/core/commands/row.ts';
-import { STORE_COMMANDS } from '../../src/core/commands/table.ts';
-import { bytesOf, GROUP, Replica, type Row } from '../../src/core/store/testing/fixture.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
 
 export interface Request {

@@ -11,11 +11,11 @@ import { drawTransaction } from '../../sim/workloads/draws/random-transactions.t
 import { RandomRequests } from '../../sim/workloads/etcd/random-requests.ts';
 import { Streams } from '../../sim/world/streams.ts';
 import { concatBytes, putU32, putU64 } from '../../src/base/bytes.ts';
+import { bytesOf, textOf } from '../../src/core/apply/testing/fixture.ts';
 import { isWrite } from '../../src/core/etcd/checks.ts';
 import { parseRequest } from '../../src/core/etcd/requests.ts';
+import { HEAD_BYTES, VICTIM_BYTES } from '../../src/core/features/eviction/victims.ts';
 import { COMMANDS } from '../../src/core/protocol/resp/table.ts';
-import { HEAD_BYTES, VICTIM_BYTES } from '../../src/core/store/cache/victims.ts';
-import { bytesOf, textOf } from '../../src/core/store/testing/fixture.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import type { Request } from './recording.ts';

@@ -18,12 +18,12 @@
  * It also runs loans.ts and read-grounds.ts.
  */
 import type { NodeId } from '../../../src/base/units.ts';
+import { ReadCursor } from '../../../src/core/apply/reads.ts';
+import type { StoreState } from '../../../src/core/engine/state.ts';
+import type { Table } from '../../../src/core/engine/table/table.ts';
 import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
 import type { RaftOut } from '../../../src/core/raft/out.ts';
 import { nextStamp } from '../../../src/core/raft/time.ts';
-import { ReadCursor } from '../../../src/core/store/reads.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
-import type { Table } from '../../../src/core/store/table/table.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';

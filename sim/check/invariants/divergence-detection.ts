@@ -10,11 +10,11 @@
 
 import { InvariantViolation } from '../../../src/base/assert.ts';
 import type { Millis } from '../../../src/base/units.ts';
+import { store as machine } from '../../../src/core/apply/step.ts';
+import { newStoreOut, type StoreState } from '../../../src/core/engine/state.ts';
+import { TableIterator } from '../../../src/core/engine/table/iterator.ts';
+import { newRecordView, readRecord } from '../../../src/core/engine/table/record.ts';
 import { sameMember } from '../../../src/core/members.ts';
-import { newStoreOut, type StoreState } from '../../../src/core/store/state.ts';
-import { store as machine } from '../../../src/core/store/step.ts';
-import { TableIterator } from '../../../src/core/store/table/iterator.ts';
-import { newRecordView, readRecord } from '../../../src/core/store/table/record.ts';
 import type { Member } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';

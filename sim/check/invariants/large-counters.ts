@@ -5,15 +5,15 @@
 
 import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId, LogIndex, Millis, Term } from '../../../src/base/units.ts';
+import { store as machine } from '../../../src/core/apply/step.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
-import { ENTRY_KIND, encodeEntry } from '../../../src/core/entry.ts';
 import {
   newStoreOut,
   type StoreEvent,
   type StoreState,
   timesAt,
-} from '../../../src/core/store/state.ts';
-import { store as machine } from '../../../src/core/store/step.ts';
+} from '../../../src/core/engine/state.ts';
+import { ENTRY_KIND, encodeEntry } from '../../../src/core/entry.ts';
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 

@@ -9,9 +9,9 @@
  */
 
 import { SINCE } from '../../../src/core/capabilities.ts';
+import { isRestoring } from '../../../src/core/features/follow/restore.ts';
 import { mayRun } from '../../../src/core/protocol/resp/table.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
-import { isRestoring } from '../../../src/core/store/restore.ts';
 import { isClosing } from '../../../src/node/common.ts';
 import { isTied } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';

@@ -8,9 +8,9 @@
  *    ../steps/snapshots.ts checks that a member needs them.
  */
 
+import { logicalBytes } from '../../../src/core/engine/state.ts';
 import { bytesBetween } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
-import { logicalBytes } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';

@@ -9,10 +9,10 @@
  *    allocates and frees records of several sizes.
  */
 
-import { ChangeLane } from '../../../src/core/store/change-lane.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
-import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/store/table/blocks.ts';
-import { PAGE_UNITS } from '../../../src/core/store/table/slab.ts';
+import { ChangeLane } from '../../../src/core/engine/change-lane.ts';
+import type { StoreState } from '../../../src/core/engine/state.ts';
+import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/engine/table/blocks.ts';
+import { PAGE_UNITS } from '../../../src/core/engine/table/slab.ts';
 import type { Parked } from '../../../src/node/group.ts';
 import { Errand } from '../../../src/node/spreading/spread.ts';
 import type { NodeState } from '../../../src/node/state.ts';

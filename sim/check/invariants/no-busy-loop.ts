@@ -7,7 +7,7 @@
  * and so must a cache's census and a long EXEC.
  */
 import type { Millis } from '../../../src/base/units.ts';
-import { store } from '../../../src/core/store/step.ts';
+import { store } from '../../../src/core/apply/step.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 

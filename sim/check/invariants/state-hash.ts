@@ -6,14 +6,14 @@
  * expiry times, sessions, counters and log time. Digests are compared with the records themselves
  * periodically, and in full at the end of a run.
  */
-import { checkWholeStore } from '../../../src/core/store/check.ts';
+import { checkWholeStore } from '../../../src/core/apply/check.ts';
+import { store as machine } from '../../../src/core/apply/step.ts';
 import {
   liveKeys,
   logicalBytes,
   recordsDigest,
   type StoreState,
-} from '../../../src/core/store/state.ts';
-import { store as machine } from '../../../src/core/store/step.ts';
+} from '../../../src/core/engine/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { GroupRecord, Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';

@@ -11,11 +11,11 @@
  */
 
 import type { LogIndex } from '../../../src/base/units.ts';
-import { WORK } from '../../../src/core/budget.ts';
+import { WORK } from '../../../src/core/budget/budget.ts';
+import { liveKeys } from '../../../src/core/engine/state.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
 import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import { liveKeys } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { nodeDeadline } from '../../../src/node/housekeeping.ts';
 import type { NodeState } from '../../../src/node/state.ts';

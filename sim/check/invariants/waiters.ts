@@ -2,8 +2,8 @@
  * liveness: a node that has nothing left to do leaves no waiter beside an element of its replica,
  * and none beyond its timeout.
  */
-import { spanOf, TYPE } from '../../../src/core/commands/collections/collection.ts';
-import { peekCollection } from '../../../src/core/store/collections/peek.ts';
+import { spanOf, TYPE } from '../../../src/core/commands/collection.ts';
+import { peekCollection } from '../../../src/core/engine/collections/peek.ts';
 import { reportingReplica } from '../../../src/node/feeds/progress.ts';
 import { servingReplica } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';

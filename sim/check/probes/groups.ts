@@ -5,6 +5,7 @@
 
 import { NOBODY } from '../../../src/base/units.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
+import { earliestDeadline } from '../../../src/core/engine/state.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
@@ -14,7 +15,6 @@ import {
   type RaftState,
   type Role,
 } from '../../../src/core/raft/state.ts';
-import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { SCRIPTS } from '../../../src/core/types.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';

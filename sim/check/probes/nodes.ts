@@ -2,10 +2,11 @@
  * Probes for whole nodes: startup, disk faults and connections. They also record the unsynced state
  * at a crash and compare it with what the next start recovers.
  */
+
+import { PHASE } from '../../../src/core/engine/transactions/progress.ts';
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
-import { PHASE } from '../../../src/core/store/transactions/progress.ts';
 import type { HardState } from '../../../src/core/types.ts';
 import type { Phase } from '../../../src/node/charts/lifecycle.ts';
 import type { Group } from '../../../src/node/group.ts';

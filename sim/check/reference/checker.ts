@@ -11,6 +11,16 @@
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
+import type { Session } from '../../../src/core/engine/sessions/sessions.ts';
+import type { StoreState } from '../../../src/core/engine/state.ts';
+import { TableIterator } from '../../../src/core/engine/table/iterator.ts';
+import {
+  isLease,
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../../../src/core/engine/table/record.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -19,16 +29,6 @@ import {
 } from '../../../src/core/entry.ts';
 import { namedChecksum } from '../../../src/core/named-settings.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
-import type { Session } from '../../../src/core/store/sessions/sessions.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
-import { TableIterator } from '../../../src/core/store/table/iterator.ts';
-import {
-  isLease,
-  NO_DEADLINE,
-  newRecordView,
-  type RecordView,
-  readRecord,
-} from '../../../src/core/store/table/record.ts';
 import { PAGES, STATUS } from '../../../src/core/types.ts';
 import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';

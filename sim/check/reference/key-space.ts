@@ -2,7 +2,7 @@
 import { crc32c } from '../../../src/base/crc32c.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { Element, Sum } from '../../../src/core/store/digest.ts';
+import { Element, Sum } from '../../../src/core/engine/digest.ts';
 import { bytesOf } from './commands.ts';
 
 // Repeated here on purpose: a change to the real store's constants must fail the comparison.

@@ -1,6 +1,8 @@
 /** The reference store validates commands independently. It must agree with the real store. */
 import { expect, test } from 'vitest';
 import { asciiBytes, parseI64 } from '../../../src/base/text.ts';
+import { SETTINGS } from '../../../src/core/apply/testing/fixture.ts';
+import { isWellFormed } from '../../../src/core/apply/well-formed.ts';
 import { newCommandView } from '../../../src/core/command.ts';
 import {
   changeSettings,
@@ -8,8 +10,6 @@ import {
   DEFAULT_SETTINGS,
   decodeChanges,
 } from '../../../src/core/settings.ts';
-import { SETTINGS } from '../../../src/core/store/testing/fixture.ts';
-import { isWellFormed } from '../../../src/core/store/well-formed.ts';
 import { CATALOG_GROUP, type Settings } from '../../../src/core/types.ts';
 import { drawSettings } from '../../faults/random-settings.ts';
 import { Streams } from '../../world/streams.ts';

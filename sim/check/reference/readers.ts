@@ -5,16 +5,16 @@
  * reference's ranges. A key that came and went fails a condition from before it came, and none from now.
  */
 
+import { store as machine } from '../../../src/core/apply/step.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
-import type { ResultLane } from '../../../src/core/results.ts';
 import {
   clearStoreOut,
   newStoreOut,
   type StoreState,
   timesAt,
-} from '../../../src/core/store/state.ts';
-import { store as machine } from '../../../src/core/store/step.ts';
+} from '../../../src/core/engine/state.ts';
+import type { ResultLane } from '../../../src/core/results.ts';
 import { ABSENT_SINCE, CONDITION, TX } from '../../../src/core/transaction.ts';
 import {
   decodePage,

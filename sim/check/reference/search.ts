@@ -6,15 +6,15 @@
  * checks that an index follows its keys, and not how a text is split. Queries do not use these terms:
  * words/queries.ts answers them from the keys.
  */
-import { spanOf } from '../../../src/core/commands/collections/collection.ts';
+import { spanOf } from '../../../src/core/commands/collection.ts';
 import {
   readSearchCatalog,
   type SearchCatalog,
-} from '../../../src/core/commands/search/definitions/catalog.ts';
-import type { Definition } from '../../../src/core/commands/search/definitions/definition.ts';
-import type { Source } from '../../../src/core/commands/search/definitions/reader.ts';
+} from '../../../src/core/features/search/definitions/catalog.ts';
+import type { Definition } from '../../../src/core/features/search/definitions/definition.ts';
+import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
+import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
 import { JSON_TYPE } from '../../../src/core/rdb/parts.ts';
-import { analyze, type Outcome } from '../../../src/core/store/search/analysis.ts';
 import { bytesOf } from './commands.ts';
 import { COMPLETE } from './indexes.ts';
 import {

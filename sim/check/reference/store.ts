@@ -1,12 +1,12 @@
 /**
- * The reference store: a naive implementation over Maps, written from the rules of src/core/store
+ * The reference store: a naive implementation over Maps, written from the rules of src/core/engine
  * and not from its code. The simulator and the store's property tests compare the real store with
  * it. Keys and values are Latin-1 strings.
  *
  * For each log entry, call `beginEntry`, then `apply` for each command, then `endEntry`.
  *
  * A new Redis command belongs in words/table.ts. A new operation needs a row in `RULES` of
- * operands.ts and a case in `#run`. src/core/store/testing/plan.ts generates it for the property tests.
+ * operands.ts and a case in `#run`. src/core/apply/testing/plan.ts generates it for the property tests.
  */
 
 import { SINCE } from '../../../src/core/capabilities.ts';

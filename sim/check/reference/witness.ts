@@ -6,11 +6,10 @@
  * Until a log has a collection, this only keeps its entries.
  */
 import type { Millis } from '../../../src/base/units.ts';
+import { store as machine } from '../../../src/core/apply/step.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
-import type { ResultLane } from '../../../src/core/results.ts';
-import { ringOf } from '../../../src/core/router/ring.ts';
-import { Sum } from '../../../src/core/store/digest.ts';
+import { Sum } from '../../../src/core/engine/digest.ts';
 import {
   clearStoreOut,
   liveKeys,
@@ -19,8 +18,9 @@ import {
   type StoreEvent,
   type StoreState,
   timesAt,
-} from '../../../src/core/store/state.ts';
-import { store as machine } from '../../../src/core/store/step.ts';
+} from '../../../src/core/engine/state.ts';
+import type { ResultLane } from '../../../src/core/results.ts';
+import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, PAGES } from '../../../src/core/types.ts';
 import { SIMULATED_SCRIPTS } from '../../world/scripts.ts';
 import { violate } from '../online/violate.ts';

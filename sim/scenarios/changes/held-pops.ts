@@ -1,6 +1,7 @@
 /** The cluster and the verbs of the tests of redelivery. */
+
+import { heldElements } from '../../../src/core/features/redelivery/draft-pops.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
-import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import { type Knobs, startThree } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient, shown } from '../redis-client.ts';
 

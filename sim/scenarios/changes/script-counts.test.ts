@@ -7,7 +7,7 @@ import {
   encodeCommandList,
   LIST_HEAD_BYTES,
 } from '../../../src/core/commands/payload.ts';
-import { COUNTED, decodeCounts } from '../../../src/core/commands/pubsub/subscriber-counts.ts';
+import { COUNTED, decodeCounts } from '../../../src/core/features/pubsub/subscriber-counts.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import { withSubscriberCounts } from '../../../src/node/pubsub/script-counts.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';

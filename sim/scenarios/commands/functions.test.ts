@@ -1,6 +1,6 @@
 /** Libraries in a cluster: every group gets them, and all end with the same ones. */
 import { expect, test } from 'vitest';
-import { librariesRevision } from '../../../src/core/store/scripts/stored-libraries.ts';
+import { librariesRevision } from '../../../src/core/features/scripts/stored-libraries.ts';
 import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';

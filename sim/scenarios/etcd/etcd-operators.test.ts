@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { LAST_ADMIN, ONLY_CERTIFICATES } from '../../../src/core/access/last-admin.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { AUTH_ERROR } from '../../../src/core/commands/etcd-auth/errors.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
+import { AUTH_ERROR } from '../../../src/core/features/etcd/auth/errors.ts';
 import { startWithTrail } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';

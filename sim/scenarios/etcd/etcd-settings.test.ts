@@ -1,7 +1,7 @@
 /** etcd's keys beside others, and the settings that stand for etcd's options. */
 import { expect, test } from 'vitest';
+import { logicalBytes } from '../../../src/core/engine/state.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
-import { logicalBytes } from '../../../src/core/store/state.ts';
 import { startScenario } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';

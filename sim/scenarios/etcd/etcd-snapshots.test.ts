@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
-import { stampOf } from '../../../src/core/store/etcd/copy.ts';
-import { COPYING } from '../../../src/core/store/etcd/frozen.ts';
+import { stampOf } from '../../../src/core/features/etcd/copy.ts';
+import { COPYING } from '../../../src/core/features/etcd/frozen.ts';
 import {
   SAVES_MAX,
   STALLED,

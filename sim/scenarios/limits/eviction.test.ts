@@ -1,7 +1,7 @@
 /** A cluster as a cache, as Redis clients see it. */
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
-import { fillOf } from '../../../src/core/store/cache/fill.ts';
+import { fillOf } from '../../../src/core/features/eviction/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { CacheClients } from '../../workloads/redis/cache-clients.ts';

@@ -1,6 +1,6 @@
 /** An EXEC with many local commands runs them over several turns. */
 import { expect, test } from 'vitest';
-import { WORK } from '../../../src/core/budget.ts';
+import { WORK } from '../../../src/core/budget/budget.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { startWritten } from '../directed.ts';

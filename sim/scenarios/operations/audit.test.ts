@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
-import { decodeRecord, RECORDS_MAX } from '../../../src/core/commands/audit/record.ts';
+import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { decodeRecord, RECORDS_MAX } from '../../../src/core/features/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
-import { logicalBytes } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { offeredLevel } from '../../../src/node/replication/feature-level.ts';
 import { bytesOf } from '../../check/reference/commands.ts';

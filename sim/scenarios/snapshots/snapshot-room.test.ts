@@ -1,10 +1,10 @@
 /** The memory and the disk space that snapshots share with each other, and with the log. */
 import { expect, test } from 'vitest';
 import { type GroupId, nodeId } from '../../../src/base/units.ts';
+import { storedBytes } from '../../../src/core/engine/state.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
-import { storedBytes } from '../../../src/core/store/state.ts';
 import { footprintBytes } from '../../../src/core/wal/state.ts';
 import { logLimitBytes } from '../../../src/node/storage/log-limits.ts';
 import { encodePut } from '../../workloads/entries/raw-commands.ts';

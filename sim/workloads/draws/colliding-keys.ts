@@ -3,8 +3,8 @@
  * none.
  */
 import { asciiBytes } from '../../../src/base/text.ts';
-import { tableHash } from '../../../src/core/store/table/key-hash.ts';
-import { SHARDS, shardOf } from '../../../src/core/store/table/shard.ts';
+import { tableHash } from '../../../src/core/engine/table/key-hash.ts';
+import { SHARDS, shardOf } from '../../../src/core/engine/table/shard.ts';
 
 /** Selects four shards. */
 const SHARDS_APART = SHARDS / 4;

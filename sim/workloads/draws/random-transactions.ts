@@ -1,6 +1,6 @@
 /** Draws valid transactions with every operation, condition, expiry and flag, over a few keys. */
 import { asciiBytes } from '../../../src/base/text.ts';
-import { LARGE_VALUE_BYTES } from '../../../src/core/store/table/record.ts';
+import { LARGE_VALUE_BYTES } from '../../../src/core/engine/table/record.ts';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../../src/core/transaction.ts';
 import type { TxCommand } from '../../../src/core/transaction-objects.ts';
 import type { Stream } from '../../world/streams.ts';

@@ -11,7 +11,7 @@ import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId } from '../../../src/base/units.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand, encodeSwap } from '../../../src/core/command.ts';
-import { hasCapability } from '../../../src/core/store/databases.ts';
+import { hasCapability } from '../../../src/core/engine/databases.ts';
 import { EXPIRY, TX } from '../../../src/core/transaction.ts';
 import { encodeTransaction } from '../../../src/core/transaction-objects.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';

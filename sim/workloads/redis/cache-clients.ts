@@ -9,11 +9,11 @@
 
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
+import { logicalBytes } from '../../../src/core/engine/state.ts';
 import type { NamedChange } from '../../../src/core/named-settings.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { dataGroupCount } from '../../../src/core/router/ring.ts';
 import { encodeChanges } from '../../../src/core/settings.ts';
-import { logicalBytes } from '../../../src/core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
 import { newestLeader } from '../../run/membership.ts';
 import { recur } from '../../run/recur.ts';

@@ -9,9 +9,9 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { isRedeliveryOff } from '../../../src/core/commands/redelivery/held-keys.ts';
+import { heldElements } from '../../../src/core/features/redelivery/draft-pops.ts';
+import { isRedeliveryOff } from '../../../src/core/features/redelivery/held-keys.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { heldElements } from '../../../src/core/store/transactions/held-pops.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { ElementCheck } from '../../check/elements.ts';
 import { TAKE_DUE } from '../../check/reference/scripts/family.ts';

@@ -8,8 +8,8 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { USERS_RECORD } from '../../../src/core/access/record.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { readCatalog } from '../../../src/core/engine/catalog.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { readCatalog } from '../../../src/core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../../src/core/types.ts';
 import { findGroup } from '../../../src/node/common.ts';
 import { violate } from '../../check/online/violate.ts';

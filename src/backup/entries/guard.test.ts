@@ -1,13 +1,13 @@
 /** Entries that hold the requests of several clients, on the real store. */
 import { expect, test } from 'vitest';
-import { REVISION_MAX } from '../../core/store/table/record.ts';
 import {
   type Command,
   commandsEntry,
   formationEntry,
   put,
   SETTINGS,
-} from '../../core/store/testing/fixture.ts';
+} from '../../core/apply/testing/fixture.ts';
+import { REVISION_MAX } from '../../core/engine/table/record.ts';
 import { OPERATION } from '../../core/types.ts';
 import { itemsOf } from '../contents.ts';
 import { Replica } from '../replica.ts';

@@ -11,8 +11,9 @@
  * 5. A name that can have no effect is an error. Both flags may name the same entry, because
  *    REPLAY_FAILED advises a stop at an entry that fails although it is skipped.
  */
+
+import { STORE_COMMANDS } from '../../core/apply/table.ts';
 import { COMMAND_FLAG, rewritten } from '../../core/command.ts';
-import { STORE_COMMANDS } from '../../core/commands/table.ts';
 import { ENTRY_HEADER_BYTES, encodeEntry, readEntryHeader } from '../../core/entry.ts';
 import {
   commandsOf,

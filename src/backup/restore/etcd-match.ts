@@ -9,12 +9,12 @@
 import { compareBytes, concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
-import { boundsOf } from '../../core/commands/ranges/ordered-keys.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
-import type { KeyValue } from '../../core/store/etcd/changes.ts';
-import { leasesOf } from '../../core/store/etcd/leases.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import { leasesOf } from '../../core/features/etcd/leases.ts';
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { keyText } from '../../transfer/etcd/target.ts';

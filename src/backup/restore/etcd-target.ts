@@ -6,10 +6,10 @@
  */
 import { type Access, passwordOf, tlsOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
-import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
+import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { EtcdLease } from '../../core/features/follow/etcd.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
-import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import type { GrpcStatus } from '../../transfer/etcd/grpc-channel.ts';
 import { fieldsOf, type Interval, PRESENT, pagesOf } from '../../transfer/etcd/keys.ts';

@@ -1,9 +1,9 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
-import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
-import type { Declared } from '../../core/commands/ranges/declared.ts';
 import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
+import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import type { Declared } from '../../core/features/ranges/declared.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher } from '../../transfer/batcher.ts';

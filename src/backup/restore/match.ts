@@ -5,7 +5,7 @@ import { Glob } from '../../base/glob.ts';
 import { escapePattern } from '../../core/access/rights.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';

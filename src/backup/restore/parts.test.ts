@@ -1,10 +1,10 @@
 /** One command that the cluster refuses ends a whole restore. So no stored value may lead to one. */
 import { expect, test } from 'vitest';
 import { payloadOf } from '../../../sim/check/reference/payloads.ts';
+import { Replica } from '../../core/apply/testing/fixture.ts';
+import { reply, type Words } from '../../core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Stream } from '../../core/rdb/writer.ts';
-import { Replica } from '../../core/store/testing/fixture.ts';
-import { reply, type Words } from '../../core/store/testing/fixture-words.ts';
 import { itemsOf } from '../contents.ts';
 import { commandsOf } from './fill.ts';
 

@@ -2,24 +2,19 @@
 
 import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
-import { chunksOf } from '../../core/commands/bloom/chunks.ts';
-import {
-  type Cells,
-  type Collection,
-  TYPE,
-  viewOf,
-} from '../../core/commands/collections/collection.ts';
-import { textOf } from '../../core/commands/json/document.ts';
-import { Group, groupsOf, NOBODY, UNKNOWN } from '../../core/commands/streams/groups.ts';
-import { formatId, type Id, idIn } from '../../core/commands/streams/ids.ts';
-import { Producers } from '../../core/commands/streams/producers.ts';
+import { type Cells, type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
+import { chunksOf } from '../../core/features/bloom/chunks.ts';
+import { textOf } from '../../core/features/json/document.ts';
+import { Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
+import { formatId, type Id, idIn } from '../../core/features/streams/ids.ts';
+import { Producers } from '../../core/features/streams/producers.ts';
 import {
   addedOf,
   deletedIdOf,
   lastIdOf,
   wordsOfEntry,
-} from '../../core/commands/streams/stream.ts';
-import { scoreIn } from '../../core/commands/zsets/scores.ts';
+} from '../../core/features/streams/stream.ts';
+import { scoreIn } from '../../core/features/zsets/scores.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { type Digest, digestOf } from '../../transfer/follow/digests.ts';
 import type {

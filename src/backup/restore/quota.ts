@@ -3,10 +3,10 @@
  * total. So another number of groups shares the backup's total, unless the keys would not fit then.
  */
 
+import type { StoreState } from '../../core/engine/state.ts';
+import { GRANT_BYTES } from '../../core/features/etcd/leases.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';

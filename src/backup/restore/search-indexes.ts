@@ -1,10 +1,10 @@
 /** What restores do about search indexes. A whole restore declares them, and one of some keys does not. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
-import { coversKey, type Definition } from '../../core/commands/search/definitions/definition.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
+import { coversKey, type Definition } from '../../core/features/search/definitions/definition.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { printable, shellWord } from '../../terminal/quoting.ts';
 import {
   bytesOfWords,

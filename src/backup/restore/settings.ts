@@ -2,7 +2,9 @@
  * Chooses the settings that a restore takes from the backup, by the table's column `restore`.
  * A setting that the new cluster was given stays. One that has its default takes the backup's.
  */
-import { wordsToGet } from '../../core/commands/settings/general.ts';
+
+import type { StoreState } from '../../core/engine/state.ts';
+import { wordsToGet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import {
@@ -11,7 +13,6 @@ import {
   settingText,
   valuesFrom,
 } from '../../core/setting-table.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { unusualSettingsOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import type { GroupStatus, Job } from './target.ts';

@@ -9,7 +9,7 @@ import { accountIn, isAdmin, linesInForce } from '../../core/access/in-force.ts'
 import { promotedLines } from '../../core/access/promotion.ts';
 import { linesOf, nameIn, readLine } from '../../core/access/record.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { CLOSED, type Exposure, exposureOf } from '../../transfer/safety/exposure.ts';

@@ -1,10 +1,10 @@
 /** The parts that a standby gets beside its keys and settings: users, indexes, functions and scripts. */
 import { getU64BE } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import type { Words } from '../../core/commands/replayed/effects.ts';
-import { SHA_BYTES } from '../../core/commands/scripts.ts';
-import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { Words } from '../../core/features/replayed/effects.ts';
+import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
+import { SHA_BYTES } from '../../core/features/scripts/table.ts';
 import { knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { adviceAt } from '../../transfer/switch-over/advice.ts';

@@ -2,15 +2,10 @@
 
 import { formatDouble } from '../../base/double.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import type { Chunk } from '../../core/commands/bloom/chunks.ts';
-import {
-  type Collection,
-  spanOf,
-  TYPE,
-  viewOf,
-} from '../../core/commands/collections/collection.ts';
-import type { Words } from '../../core/commands/replayed/effects.ts';
-import { scoreIn } from '../../core/commands/zsets/scores.ts';
+import { type Collection, spanOf, TYPE, viewOf } from '../../core/commands/collection.ts';
+import type { Chunk } from '../../core/features/bloom/chunks.ts';
+import type { Words } from '../../core/features/replayed/effects.ts';
+import { scoreIn } from '../../core/features/zsets/scores.ts';
 import { filterEdits, filterImageOf } from './filter-edits.ts';
 import { changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
 import { type StreamImage, streamEdits, streamImageOf } from './stream-edits.ts';

@@ -9,13 +9,13 @@
  *    could still be renewed, and would lack its keys.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { STAMPS_MAX, type StampPage } from '../../core/commands/follow/etcd.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { attachedKeysOf, leasesOf } from '../../core/features/etcd/leases.ts';
+import { stampsOf } from '../../core/features/etcd/mirror.ts';
+import type { EtcdSpace } from '../../core/features/etcd/space.ts';
+import { STAMPS_MAX, type StampPage } from '../../core/features/follow/etcd.ts';
+import { followRecordOf } from '../../core/features/follow/fence.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
-import { attachedKeysOf, leasesOf } from '../../core/store/etcd/leases.ts';
-import { stampsOf } from '../../core/store/etcd/mirror.ts';
-import type { EtcdSpace } from '../../core/store/etcd/space.ts';
-import { followRecordOf } from '../../core/store/fence.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { REVISION_MARGIN } from '../../core/switch-over/revisions.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher, refusalIn } from '../../transfer/batcher.ts';

@@ -1,5 +1,6 @@
 /** The commands that take a large Bloom filter from an earlier state to its present one. */
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { type Collection, spanOf } from '../../core/commands/collection.ts';
 import {
   CHUNK_BLOCKS_MAX,
   type Chunk,
@@ -7,10 +8,9 @@ import {
   FIRST_ITERATOR,
   headChunkOf,
   readChunk,
-} from '../../core/commands/bloom/chunks.ts';
-import { isSameShape } from '../../core/commands/bloom/layers.ts';
-import { type Collection, spanOf } from '../../core/commands/collections/collection.ts';
-import type { Words } from '../../core/commands/replayed/effects.ts';
+} from '../../core/features/bloom/chunks.ts';
+import { isSameShape } from '../../core/features/bloom/layers.ts';
+import type { Words } from '../../core/features/replayed/effects.ts';
 import type { CellChange } from './leaves.ts';
 
 /** The filter's shape and its number of items. */

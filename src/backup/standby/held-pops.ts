@@ -6,19 +6,19 @@
  */
 import { concatBytes } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { type Span, spanOf } from '../../core/commands/collections/collection.ts';
+import { type Span, spanOf } from '../../core/commands/collection.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { forEachHeld, heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import {
   cutIntoParts,
   encodeHeldPop,
   partsOf,
   readHeldPop,
-} from '../../core/commands/redelivery/held-pop.ts';
+} from '../../core/features/redelivery/held-pop.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
 import { type Ring, ringOf } from '../../core/router/ring.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { forEachHeld, heldElements } from '../../core/store/transactions/held-pops.ts';
 import { repliesIn } from '../../transfer/follow/fence.ts';
 import { listHeldPops } from '../../transfer/held-elements.ts';
 import type { Write } from './keys.ts';

@@ -8,10 +8,10 @@
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { followRecordOf } from '../../core/features/follow/fence.ts';
+import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
-import { followRecordOf } from '../../core/store/fence.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
   isFollowing,

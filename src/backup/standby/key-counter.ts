@@ -1,5 +1,5 @@
 /** Counts the keys of the importer's replicas, because its user may lack the right to ask the source. */
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 import { recordsOf } from '../contents.ts';

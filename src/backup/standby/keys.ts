@@ -5,13 +5,13 @@
  * that it yields must reach the target, unless the target already has its effect.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { viewOf } from '../../core/commands/collections/collection.ts';
-import { POSITION_BYTES_MAX } from '../../core/commands/follow/phases.ts';
-import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/commands/leases.ts';
-import type { Words } from '../../core/commands/replayed/effects.ts';
+import { viewOf } from '../../core/commands/collection.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { isLease, type RecordView } from '../../core/engine/table/record.ts';
+import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
+import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
+import type { Words } from '../../core/features/replayed/effects.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { isLease, type RecordView } from '../../core/store/table/record.ts';
 import { expiryOf, opener, recordAt } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';

@@ -4,14 +4,14 @@
  */
 import { createHash } from 'node:crypto';
 import { getU16 } from '../../base/bytes.ts';
-import { type Cells, type Span, viewOf } from '../../core/commands/collections/collection.ts';
+import { type Cells, type Span, viewOf } from '../../core/commands/collection.ts';
 import {
   KEY_IS_BLOB,
   KEY_LENGTH,
   PAGED_PARTS_BYTES_MAX,
   VALUE_IS_BLOB,
-} from '../../core/store/collections/page.ts';
-import type { Sequence } from '../../core/store/collections/sequence.ts';
+} from '../../core/engine/collections/page.ts';
+import type { Sequence } from '../../core/engine/collections/sequence.ts';
 
 export interface Leaf {
   readonly count: number;

@@ -1,7 +1,7 @@
 /** Finds what a target holds that its source has removed. A snapshot does not tell that. */
 import { latin1 } from '../../core/commands/arguments.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { ringOf } from '../../core/router/ring.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';

@@ -1,6 +1,6 @@
 /** Tells the guard of open copies (transfer/safety/open-copy.ts) what a source cluster shows without a login. */
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, TransferFailure } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';

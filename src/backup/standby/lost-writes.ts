@@ -9,16 +9,16 @@
  */
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { viewOf } from '../../core/commands/collections/collection.ts';
-import { wordsPerElement } from '../../core/commands/redelivery/held-pop.ts';
+import { viewOf } from '../../core/commands/collection.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { wordsPerElement } from '../../core/features/redelivery/held-pop.ts';
+import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
 import {
   commandsOfCatalog,
   SEARCH_RECORD,
-} from '../../core/commands/search/definitions/catalog.ts';
+} from '../../core/features/search/definitions/catalog.ts';
 import { ringOf } from '../../core/router/ring.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
-import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Revisions } from '../../core/switch-over/history.ts';
 import { jsonLine, lostLine } from '../../transfer/files/json-writer.ts';
 import { type Carriers, carriersIn, leftOutText } from '../../transfer/holdings.ts';

@@ -14,11 +14,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { NAME_BYTES } from '../../core/commands/redelivery/held-pop.ts';
+import { CHANGE, ChangeLane } from '../../core/engine/change-lane.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { NAME_BYTES } from '../../core/features/redelivery/held-pop.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
-import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { entryOf } from '../../core/switch-over/history.ts';
 import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG, CATALOG_GROUP, DATABASES, HELD_MARK } from '../../core/types.ts';

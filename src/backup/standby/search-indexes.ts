@@ -1,9 +1,9 @@
 /** Gives a standby the search indexes and aliases of one group of the source, and no others. */
 import { EXIT } from '../../base/exit.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { commandsOfCatalog } from '../../core/commands/search/definitions/catalog.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
 import { ringOf } from '../../core/router/ring.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
 import { groupFor } from '../../transfer/follow/search-commands.ts';

@@ -11,7 +11,8 @@
 import { EXIT } from '../../base/exit.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { wordsToSet } from '../../core/commands/settings/general.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { wordsToSet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { isInGroups } from '../../core/setting-stores.ts';
@@ -23,7 +24,6 @@ import {
   type SettingValues,
   valuesFrom,
 } from '../../core/setting-table.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Marks, StoredSettings } from '../../core/switch-over/marks.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';

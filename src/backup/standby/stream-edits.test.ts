@@ -1,11 +1,11 @@
 /** One command that the target refuses stops the importer. So no stored stream may lead to one. */
 import { expect, test } from 'vitest';
 import { payloadOf } from '../../../sim/check/reference/payloads.ts';
+import { Replica } from '../../core/apply/testing/fixture.ts';
+import { reply, type Words } from '../../core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Stream } from '../../core/rdb/writer.ts';
 import { keyRing } from '../../core/router/ring.ts';
-import { Replica } from '../../core/store/testing/fixture.ts';
-import { reply, type Words } from '../../core/store/testing/fixture-words.ts';
 import { MirroredKeys } from './keys.ts';
 
 const F = latin1Bytes('f');

@@ -1,11 +1,11 @@
 /** The commands that take a large stream and its groups from an earlier state to the present one. */
 import { I64_MAX } from '../../base/text.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { type Collection, spanOf, viewOf } from '../../core/commands/collections/collection.ts';
-import type { Words } from '../../core/commands/replayed/effects.ts';
-import { type Group, groupsOf, NOBODY, UNKNOWN } from '../../core/commands/streams/groups.ts';
-import { formatId, ID_BYTES, type Id, idIn } from '../../core/commands/streams/ids.ts';
-import { messageIn, Producers } from '../../core/commands/streams/producers.ts';
+import { type Collection, spanOf, viewOf } from '../../core/commands/collection.ts';
+import type { Words } from '../../core/features/replayed/effects.ts';
+import { type Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
+import { formatId, ID_BYTES, type Id, idIn } from '../../core/features/streams/ids.ts';
+import { messageIn, Producers } from '../../core/features/streams/producers.ts';
 import {
   addedOf,
   deletedIdOf,
@@ -13,7 +13,7 @@ import {
   firstIdOf,
   lastIdOf,
   wordsOfEntry,
-} from '../../core/commands/streams/stream.ts';
+} from '../../core/features/streams/stream.ts';
 import { idempotenceWords } from '../../transfer/stream-state.ts';
 import { groupsIn } from '../restore/parts.ts';
 import { type CellChange, changedCells, type Leaf, leavesOf, textOf } from './leaves.ts';

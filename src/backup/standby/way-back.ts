@@ -10,8 +10,8 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
-import { EMPTIED, REJOINER } from '../../core/commands/follow/owners.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { EMPTIED, REJOINER } from '../../core/features/follow/owners.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
 import { NO_REVISIONS, sharedRevisions } from '../../core/switch-over/history.ts';
 import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';

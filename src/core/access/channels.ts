@@ -1,7 +1,7 @@
 /** Checks channels and patterns against rights. */
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
-import { PATTERN_BYTES_MAX } from '../commands/pubsub/publish.ts';
 import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
+import { PATTERN_BYTES_MAX } from '../features/pubsub/publish.ts';
 import { type Rights, splitPattern } from './rights.ts';
 
 /** A pattern needs the right to every channel that it can match. */

@@ -5,6 +5,8 @@
  *    may reveal a value. A BLIND one needs only the right to write.
  * 2. A listing needs the right to read everything that its pattern can match.
  */
+
+import { STORE_COMMANDS } from '../apply/table.ts';
 import { type Arguments, latin1 } from '../commands/arguments.ts';
 import {
   beforeCounted,
@@ -14,7 +16,6 @@ import {
   hasFlag,
   lastKey,
 } from '../commands/row.ts';
-import { STORE_COMMANDS } from '../commands/table.ts';
 import { PATTERN_BYTES_MAX } from '../transaction.ts';
 import { classOf, type Named, RIGHT } from './categories.ts';
 import { deniedChannel } from './channels.ts';

@@ -43,7 +43,7 @@ export interface Witness {
   describe(connection: number): string;
 }
 
-/** How the script's error begins (store/scripts/host.ts), and the most that follows. */
+/** How the script's error begins (features/scripts/host.ts), and the most that follows. */
 const IN_SCRIPT =
   /^-ERR ACL failure in script: No permissions to (?:run the '(\S+)'|access a (key|channel))/;
 const IN_SCRIPT_BYTES = 128;

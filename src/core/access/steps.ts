@@ -1,7 +1,8 @@
 /** Checks a native transaction against rights. Each step counts as the command that does the same. */
+
+import { storeCommandNamed as named } from '../apply/table.ts';
 import { latin1 } from '../commands/arguments.ts';
 import type { Command } from '../commands/row.ts';
-import { storeCommandNamed as named } from '../commands/table.ts';
 import {
   ALL_DATABASES,
   CONDITION,

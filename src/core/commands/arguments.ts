@@ -1,7 +1,7 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
 import { concatBytes } from '../../base/bytes.ts';
 import { equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
-import type { Span } from './collections/collection.ts';
+import type { Span } from './collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
 export const COMMAND_WORDS_MAX = 2 ** 20;

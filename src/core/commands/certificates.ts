@@ -13,8 +13,8 @@ import {
   writeRevocations,
 } from '../access/revoked-keys.ts';
 import { SINCE } from '../capabilities.ts';
+import { audited } from '../features/audit/actions.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
-import { audited } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from './row.ts';
 

@@ -1,6 +1,7 @@
 /** The GROUPS commands, which change the catalog's record of placement (ADR 0036). */
 
 import { SINCE } from '../capabilities.ts';
+import { audited } from '../features/audit/actions.ts';
 import { levelOfNamed } from '../named-settings.ts';
 import {
   changePolicy,
@@ -10,7 +11,6 @@ import {
 } from '../placement/record.ts';
 import { encodeTail } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
-import { audited } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 
 const WORD_BYTES_MAX = 64;

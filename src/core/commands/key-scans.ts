@@ -12,8 +12,7 @@ import { splitPattern } from '../access/rights.ts';
 import { SINCE } from '../capabilities.ts';
 import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../transaction.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
-import { TYPE } from './collections/collection.ts';
-import { COLLECTION_TYPES } from './collections/types.ts';
+import { TYPE } from './collection.ts';
 import {
   error,
   literal,
@@ -33,6 +32,7 @@ import {
   type Translation,
   translated,
 } from './row.ts';
+import { COLLECTION_TYPES } from './value-types.ts';
 import type { RespWriter } from './writer.ts';
 
 const TYPE_WORDS = COLLECTION_TYPES.map((type) => (type?.name ?? 'string').toUpperCase());

@@ -4,14 +4,15 @@
  *
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
+
+import type { WholeGroup } from '../features/follow/backup.ts';
+import type { OrderedKeys } from '../features/ranges/ordered-keys.ts';
+import type { Scripts } from '../features/scripts/table.ts';
+import type { SearchSpace } from '../features/search/definitions/search-space.ts';
+import type { StoredVectors } from '../features/search/vectors/nearest.ts';
 import type { Arguments } from './arguments.ts';
-import type { WholeGroup } from './backup.ts';
-import type { Collection, CollectionType, Span } from './collections/collection.ts';
+import type { Collection, CollectionType, Span } from './collection.ts';
 import type { KeyEvent } from './events.ts';
-import type { OrderedKeys } from './ranges/ordered-keys.ts';
-import type { Scripts } from './scripts.ts';
-import type { SearchSpace } from './search/definitions/search-space.ts';
-import type { StoredVectors } from './search/vectors/nearest.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {

@@ -3,11 +3,12 @@
 import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
 import { SINCE } from '../capabilities.ts';
+import { encodingOf } from '../features/collections/encodings.ts';
+import { forEachKey } from '../features/strings/values.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
-import type { Job } from './collections/collection.ts';
-import { encodingOf } from './collections/encodings.ts';
+import type { Job } from './collection.ts';
 import { readDatabase } from './databases.ts';
 import {
   COUNT,
@@ -41,7 +42,6 @@ import {
   TWO_KEYS,
   translated,
 } from './row.ts';
-import { forEachKey } from './strings/values.ts';
 
 const SECOND_WORD: KeyWords = [2, 2, 1];
 const NO_SUCH_KEY = error('ERR no such key');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { STORE_COMMANDS } from '../apply/table.ts';
 import { Arguments, latin1Bytes } from './arguments.ts';
 import { CommandIndex } from './lookup.ts';
-import { STORE_COMMANDS } from './table.ts';
 
 const index = new CommandIndex(STORE_COMMANDS);
 const found = (word: string) => index.entry(Arguments.of([latin1Bytes(word)]), 0)?.word ?? null;

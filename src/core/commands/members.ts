@@ -4,10 +4,10 @@
  */
 
 import { SINCE } from '../capabilities.ts';
+import { auditMembers } from '../features/audit/actions.ts';
 import { applyChange, CHANGE_WORDS_MAX, readChange } from '../roster/change.ts';
 import { MEMBERS_RECORD, readRecord, writeRecord } from '../roster/record.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
-import { auditMembers } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 
 const WORD_BYTES_MAX = 64 * 1024;

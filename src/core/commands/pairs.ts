@@ -6,8 +6,8 @@
  * RESTORE checks that (backup/large-pairs.ts).
  */
 import { SINCE } from '../capabilities.ts';
+import { isBeingRestored } from '../features/follow/backup.ts';
 import type { Arguments } from './arguments.ts';
-import { isBeingRestored } from './backup.ts';
 import type { KeySpace } from './key-space.ts';
 
 export const PAIR_BYTES_MAX = 15 * 1024 * 1024;

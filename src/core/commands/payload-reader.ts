@@ -2,6 +2,7 @@
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
 import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
 import { ALL_RIGHTS } from '../access/rights.ts';
+import { hasLongKey, storeCommand, takesStoredLongKeys } from '../apply/table.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../capabilities.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX } from './arguments.ts';
@@ -14,7 +15,6 @@ import {
   LIST_HEAD_BYTES,
 } from './payload.ts';
 import { COMMAND, type Command } from './row.ts';
-import { hasLongKey, storeCommand, takesStoredLongKeys } from './table.ts';
 
 const NONE = new Uint8Array(0);
 

@@ -9,12 +9,12 @@
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
  */
 
+import type { Audit } from '../features/audit/actions.ts';
+import type { PopEnd } from '../features/redelivery/held-pop.ts';
 import type { Arguments } from './arguments.ts';
-import type { Audit } from './audit/actions.ts';
-import type { Collection, Job } from './collections/collection.ts';
+import type { Collection, Job } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
-import type { PopEnd } from './redelivery/held-pop.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';
 import type { RespWriter } from './writer.ts';
@@ -320,7 +320,7 @@ export interface Traits {
    */
   readonly scriptCache: 'pins' | 'keeps' | 'clears' | null;
   /**
-   * With RESTORES: it runs in a group that refuses writes (store/fence.ts). The commands after it act
+   * With RESTORES: it runs in a group that refuses writes (features/follow/fence.ts). The commands after it act
    * on that group alone.
    */
   readonly passesFence: boolean;

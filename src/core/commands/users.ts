@@ -29,8 +29,8 @@ import {
   rulesOf,
 } from '../access/rules.ts';
 import { SINCE } from '../capabilities.ts';
+import { auditUsers } from '../features/audit/actions.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
-import { auditUsers } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from './row.ts';
 

@@ -7,7 +7,7 @@
 import { putDigits } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
-import type { Span } from './collections/collection.ts';
+import type { Span } from './collection.ts';
 
 const CR = 13;
 const LF = 10;

@@ -7,7 +7,7 @@
 
 import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG } from '../command.ts';
-import { encodeAuthor, NO_ID } from '../commands/audit/record.ts';
+import { encodeAuthor, NO_ID } from '../features/audit/record.ts';
 import type { Login } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 

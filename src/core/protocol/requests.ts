@@ -14,7 +14,7 @@ import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import {
   COMMAND_FLAG,
   commandSize,
@@ -309,7 +309,7 @@ export class ProtocolOut {
   readonly call: Call;
   /** Scratch space for resp/receivers.ts. */
   readonly rewritten = new RespWriter();
-  /** Work that the connection may still ask for (core/budget.ts), and what a request costs. */
+  /** Work that the connection may still ask for (core/budget/budget.ts), and what a request costs. */
   credit = Number.POSITIVE_INFINITY;
   estimate: Estimate = () => 0;
   #chargedRows = 0;

@@ -6,8 +6,8 @@
  */
 import { concatBytes } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { numberText } from '../commands/json/numbers.ts';
-import { quoted } from '../commands/json/text.ts';
+import { numberText } from '../features/json/numbers.ts';
+import { quoted } from '../features/json/text.ts';
 import { VALUE_BYTES_MAX } from '../types.ts';
 import { expect } from './format.ts';
 import { TOO_LONG } from './input.ts';

@@ -8,7 +8,7 @@
  */
 import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { Crc64 } from './crc64.ts';
 import { expect, type Job, type Meter, PREFIX } from './format.ts';
 import { expand, RATIO_MAX } from './lzf.ts';

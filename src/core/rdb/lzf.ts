@@ -6,7 +6,7 @@
  *   111DDDDD LLLLLLLL DDDDDDDD     the same with L + 9 bytes
  */
 import { copyBytes } from '../../base/copy.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { expect, type Job, type Meter, PIECE_BYTES } from './format.ts';
 
 const LITERALS_MAX = 32;

@@ -86,7 +86,7 @@ export function* writeJsonValue(output: RdbOutput, text: Uint8Array): Job {
 /** Redis knows no type of this name, so it refuses a filter whose bits it would misread. */
 const FILTER_ID = moduleIdOf('apexbloom', 1);
 
-/** Each item is a chunk (commands/bloom/chunks.ts). */
+/** Each item is a chunk (features/bloom/chunks.ts). */
 const FILTER_READER: ValueReader = {
   type: BLOOM_TYPE,
   *read(input, sink) {

@@ -6,7 +6,7 @@
 import { putU16, putU32, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { parseI64 } from '../../base/text.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { Crc64 } from './crc64.ts';
 import { type Job, type Meter, PIECE_BYTES, PREFIX } from './format.ts';
 import { compress } from './lzf.ts';

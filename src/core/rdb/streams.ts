@@ -4,7 +4,7 @@
  * It holds one block of entries, and later the pending entries of one group: their owners come last.
  */
 import { getU32BE } from '../../base/bytes.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { expect, type Job, type Meter } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import { bytesOf, type Items, integerOf, listpackItems, nextOf } from './packed.ts';

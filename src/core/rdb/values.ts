@@ -1,6 +1,6 @@
 /** Reads a value of any encoding, and gives its parts to a sink. It holds one container at a time. */
 import { parseDouble } from '../../base/double.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { ENCODING, expect, type Job, VERSION } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import {

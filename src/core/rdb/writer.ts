@@ -4,7 +4,7 @@
  * It takes one part at a time, and is done with it before it asks for the next.
  */
 import { equalBytes, putU32BE } from '../../base/bytes.ts';
-import { WORK } from '../budget.ts';
+import { WORK } from '../budget/budget.ts';
 import { ENCODING, type Job, VERSION } from './format.ts';
 import { writeFilterValue, writeJsonValue } from './modules.ts';
 import type { RdbOutput } from './output.ts';

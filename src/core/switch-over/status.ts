@@ -5,7 +5,7 @@ import {
   isOfOtherApi,
   type MovedApi,
   readFollowRecord,
-} from '../commands/follow/phases.ts';
+} from '../features/follow/phases.ts';
 import { type Mark, type Marks, marksIn, spanOf } from './marks.ts';
 
 export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'count'> {

@@ -2,7 +2,7 @@
  * The switch-over machine moves the right to take writes between two clusters (ADR 0076).
  *
  * A run carries out one order of an operator or an importer. Runs share only the record `follow` of each
- * group (core/commands/follow/phases.ts). Any run may die at any point, and any number may overlap.
+ * group (core/features/follow/phases.ts). Any run may die at any point, and any number may overlap.
  *
  *            BEGIN             END, PROMOTE          SEAL
  *     none ────────► following ────────────► ended ────────► sealed ──UNSEAL──► none

@@ -1,10 +1,10 @@
 /** What Redis' INFO and its relatives report about this node. */
 
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
-import { incompletenessOf } from '../../core/store/completeness.ts';
-import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import { figuresOf, peakBytesOf } from '../metrics/data-figures.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';

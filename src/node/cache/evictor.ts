@@ -10,19 +10,19 @@
  * 3. A turn visits a bounded number of keys. If the quota is at stake, it visits as many again, and
  *    chooses with less care. A leader that must evict very fast takes less care too.
  * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
- *    exhausted (core/store/cache/eviction.ts).
- * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/store/etcd/share.ts).
+ *    exhausted (core/features/eviction/eviction.ts).
+ * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/features/etcd/share.ts).
  */
 import { takeFirst } from '../../base/lists.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
+import { logicalBytesOf } from '../../core/engine/table/table.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { countedBytes, unreservedQuotaBytes } from '../../core/features/etcd/share.ts';
+import { isEvictionHeld } from '../../core/features/eviction/evict.ts';
+import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
+import { VictimList } from '../../core/features/eviction/victims.ts';
 import { writeOrigins } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { isEvictionHeld } from '../../core/store/cache/evict.ts';
-import { ceilingUnder } from '../../core/store/cache/eviction.ts';
-import { VictimList } from '../../core/store/cache/victims.ts';
-import { countedBytes, unreservedQuotaBytes } from '../../core/store/etcd/share.ts';
-import { clientKeys, logicalBytes } from '../../core/store/state.ts';
-import { logicalBytesOf } from '../../core/store/table/table.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';

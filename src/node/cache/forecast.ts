@@ -12,11 +12,11 @@
 import type { CommandView } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { type Command, someKey } from '../../core/commands/row.ts';
-import { idOf } from '../../core/store/cache/use-counts.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { newRecordView, readRecord } from '../../core/store/table/record.ts';
-import { shardOf } from '../../core/store/table/shard.ts';
-import { logicalBytesOf } from '../../core/store/table/table.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { shardOf } from '../../core/engine/table/shard.ts';
+import { logicalBytesOf } from '../../core/engine/table/table.ts';
+import { idOf } from '../../core/features/eviction/use-counts.ts';
 import { isWriting, TX } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';

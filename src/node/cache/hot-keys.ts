@@ -1,9 +1,10 @@
 /** The keys that a node uses most. The node counts them only while somebody asks. */
-import { type HotCount, HotCounts } from '../../core/store/cache/hot-counts.ts';
-import { renewUses } from '../../core/store/cache/uses.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { recordKeyAt, recordKeyBytes } from '../../core/store/table/record.ts';
-import { shardOf } from '../../core/store/table/shard.ts';
+
+import type { StoreState } from '../../core/engine/state.ts';
+import { recordKeyAt, recordKeyBytes } from '../../core/engine/table/record.ts';
+import { shardOf } from '../../core/engine/table/shard.ts';
+import { type HotCount, HotCounts } from '../../core/features/eviction/hot-counts.ts';
+import { renewUses } from '../../core/features/eviction/uses.ts';
 import { takeDirectReads } from './step.ts';
 import type { CacheView } from './view.ts';
 

@@ -2,14 +2,14 @@
  * Each replica tells the others which keys were read on it. So the leader knows of reads at followers,
  * and the next leader knows as much as the last. A lost message only makes a key look colder.
  *
- * A message is a list of u32 ids (core/store/cache/use-counts.ts).
+ * A message is a list of u32 ids (core/features/eviction/use-counts.ts).
  */
 import { getU32, putU32 } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
+import { UNSHARED_READS_MAX } from '../../core/features/eviction/uses.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { UNSHARED_READS_MAX } from '../../core/store/cache/uses.ts';
 import type { Group } from '../group.ts';
 import type { CacheView } from './view.ts';
 

@@ -6,12 +6,12 @@
  *                                              │                      (shared-reads.ts)
  *   writes in flight ──► the leader (evictor.ts) ────────► EVICT in the log ──► every replica
  *
- * The store's side is core/store/cache. While no store counts uses, nothing here runs.
+ * The store's side is core/features/eviction. While no store counts uses, nothing here runs.
  */
 
+import type { StoreState } from '../../core/engine/state.ts';
+import { Sweep } from '../../core/features/eviction/sweep.ts';
 import type { LeaderState } from '../../core/raft/state.ts';
-import { Sweep } from '../../core/store/cache/sweep.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Settings } from '../../core/types.ts';
 import { Forecast } from './forecast.ts';
 

@@ -1,6 +1,7 @@
 /** The turn's step for the cache. state.ts has the overview. */
-import { renewUses } from '../../core/store/cache/uses.ts';
-import { clientKeys } from '../../core/store/state.ts';
+
+import { clientKeys } from '../../core/engine/state.ts';
+import { renewUses } from '../../core/features/eviction/uses.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';

@@ -12,7 +12,7 @@
  *    their estimate, its limit shrinks by that factor. The limit doubles again with each smaller batch.
  */
 import type { Millis } from '../../base/units.ts';
-import { Budget } from '../../core/budget.ts';
+import { Budget } from '../../core/budget/budget.ts';
 import type { ProtocolOut } from '../../core/protocol/requests.ts';
 import { isResumable, NO_BYTES, type ProtocolEvent } from '../../core/protocol/state.ts';
 import type { ConnectionLimits } from '../config.ts';

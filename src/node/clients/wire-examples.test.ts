@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
+import { Replica } from '../../core/apply/testing/fixture.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
@@ -22,7 +23,6 @@ import {
   writeResult,
   writeWelcome,
 } from '../../core/protocol/writer.ts';
-import { Replica } from '../../core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 
 const PAGE = new URL('../../../docs/internals/protocol/wire.md', import.meta.url);

@@ -14,10 +14,10 @@
  * Under a mandate, the reader learns from other readers what a ticket would tell it (mandate.ts).
  */
 import type { LogIndex } from '../../base/units.ts';
+import { ReadCursor } from '../../core/apply/reads.ts';
+import type { StoreEvent, StoreState } from '../../core/engine/state.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
 import { previousStamp } from '../../core/raft/time.ts';
-import { ReadCursor } from '../../core/store/reads.ts';
-import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { type Configuration, DATABASES } from '../../core/types.ts';
 import type { Permit, ReaderPort } from '../../ports/reader.ts';
 import { Asker } from '../feeds/state.ts';

@@ -1,9 +1,9 @@
 /** The turn's steps for direct reads. state.ts has the theory of operation. */
 
 import { SINCE } from '../../core/capabilities.ts';
-import { hasCapability } from '../../core/store/databases.ts';
-import { isRestoring } from '../../core/store/restore.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Permit } from '../../ports/reader.ts';
 import type { TurnReason } from '../clients/loans.ts';

@@ -5,9 +5,9 @@
  * error after the request timeout. Its messages wait with it, and keep their order.
  */
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
+import { etcdSpace } from '../../core/features/etcd/space.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { CALL_WORK } from '../../core/protocol/http/state.ts';
-import { etcdSpace } from '../../core/store/etcd/space.ts';
 import { NOT_READY, USER_CHANGED } from './errors.ts';
 import { hasRoomFor, refuseAtLimit, streamBytesOf } from './limits.ts';
 import { isUnchanged } from './logins.ts';

@@ -1,6 +1,7 @@
 /** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
 
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
@@ -8,7 +9,6 @@ import { ETCD_VERSION } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf } from '../../core/roster/record.ts';
-import { isRestoring } from '../../core/store/restore.ts';
 import { leaderOf } from '../route.ts';
 import { lacksDiskSpace } from '../storage/disk-space.ts';
 import { lacksEtcdQuota } from '../storage/quota-alarm.ts';

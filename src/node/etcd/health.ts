@@ -7,11 +7,11 @@
  */
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import { KIND, parseRequest, type Range } from '../../core/etcd/requests.ts';
+import { etcdSpace } from '../../core/features/etcd/space.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { PROBE } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
-import { etcdSpace } from '../../core/store/etcd/space.ts';
 import { isTied } from '../group.ts';
 import { leaderOf } from '../route.ts';
 import { hasSpaceAlarm, isLearner } from './cluster.ts';

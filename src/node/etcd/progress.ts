@@ -5,7 +5,7 @@
  * 2. Progress that a stream has asked for holds for all its watchers, so it waits for the last.
  * 3. Progress is never below a start that a client has named. The client would resume too early.
  */
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import type { Etcd } from './state.ts';
 import { NO_WATCH, WatchStream } from './watch-streams.ts';
 import type { Watcher } from './watchers.ts';

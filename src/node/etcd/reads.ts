@@ -8,11 +8,11 @@
  * 3. Only a few long reads run at a time, because each collects its whole reply in memory.
  * 4. A stream sends after each slice, and waits while its client does not read.
  */
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
+import { EtcdRead } from '../../core/features/etcd/read.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
-import { EtcdRead } from '../../core/store/etcd/read.ts';
 import { Barrier } from '../feeds/barrier.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { leaderOf } from '../route.ts';

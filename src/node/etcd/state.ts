@@ -20,10 +20,10 @@
  */
 
 import type { User } from '../../core/access/users.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
+import type { EtcdSpace } from '../../core/features/etcd/space.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
-import type { EtcdSpace } from '../../core/store/etcd/space.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { WaitingCall } from './admission.ts';
 import type { Health } from './health.ts';

@@ -15,12 +15,12 @@
  */
 import { assert } from '../../base/assert.ts';
 import { BytePool } from '../../base/byte-pool.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { ProtoWriter } from '../../core/etcd/protobuf.ts';
 import { isInRange, type KeyRange } from '../../core/etcd/requests.ts';
+import type { EtcdSpace } from '../../core/features/etcd/space.ts';
+import { Version } from '../../core/features/etcd/version.ts';
 import { PREFIX_BYTES_MAX } from '../../core/protocol/resp/watching.ts';
-import type { EtcdSpace } from '../../core/store/etcd/space.ts';
-import { Version } from '../../core/store/etcd/version.ts';
 import { type Key, type Named, NameIndex } from '../watch/name-index.ts';
 import { Search, type Searched } from '../watch/search.ts';
 import { Trail } from '../watch/trail.ts';

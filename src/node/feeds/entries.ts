@@ -10,11 +10,11 @@
 import { asciiBytes } from '../../base/text.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { readClasses } from '../../core/commands/events.ts';
-import { NOTIFICATIONS_RECORD } from '../../core/commands/settings/notifications.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex } from '../../core/entry.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
-import { hasCapability } from '../../core/store/databases.ts';
-import { isRestoring } from '../../core/store/restore.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
+import { NOTIFICATIONS_RECORD } from '../../core/features/settings/notifications.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';

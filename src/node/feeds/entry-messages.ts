@@ -8,7 +8,7 @@ import {
   type MessageTarget,
   memoryOfMessage,
   type Published,
-} from '../../core/commands/pubsub/publish.ts';
+} from '../../core/features/pubsub/publish.ts';
 
 export class EntryMessages implements MessageTarget {
   /** Null: the entry has published more than the limit. */

@@ -9,11 +9,11 @@ import {
   newCommandView,
   readCommand,
 } from '../../core/command.ts';
-import type { Published } from '../../core/commands/pubsub/publish.ts';
+import { NOTIFICATIONS_LOST } from '../../core/engine/notifier.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
+import type { Published } from '../../core/features/pubsub/publish.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import type { ResultLane } from '../../core/results.ts';
-import { NOTIFICATIONS_LOST } from '../../core/store/notifier.ts';
 import { OPERATION } from '../../core/types.ts';
 
 export const FEED_TYPE = {

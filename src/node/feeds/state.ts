@@ -21,9 +21,10 @@
  * This folder imports none of its users. They call barrier.ts and progress.ts and read the history,
  * and it calls the two interfaces below.
  */
-import type { Published } from '../../core/commands/pubsub/publish.ts';
-import { History } from '../../core/store/history.ts';
-import type { StoreState } from '../../core/store/state.ts';
+
+import { History } from '../../core/engine/history.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { Published } from '../../core/features/pubsub/publish.ts';
 import type { Member } from '../../core/types.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Route } from '../route.ts';

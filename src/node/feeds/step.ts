@@ -1,6 +1,6 @@
 /** The feeds' part of a turn. state.ts says how they work. */
 
-import { Budget } from '../../core/budget.ts';
+import { Budget } from '../../core/budget/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { askToRecord, chooseSource, pull, receiveReports, takeAnswer } from './pull.ts';

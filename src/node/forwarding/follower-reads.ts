@@ -15,8 +15,8 @@
 import { assert } from '../../base/assert.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { operationAt, sizeAt } from '../../core/command.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { wake } from '../common.ts';

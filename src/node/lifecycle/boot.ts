@@ -10,12 +10,12 @@
  */
 
 import { millis, NEVER, ZERO_INDEX } from '../../base/units.ts';
+import { mayChangeUsers, newBootFilter } from '../../core/engine/catalog.ts';
 import { isControlEntry } from '../../core/entry.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { mayChangeUsers, newBootFilter } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';

@@ -2,11 +2,11 @@
 
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
 import { allMembers, isVoter } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { newDurations } from '../metrics/stages.ts';

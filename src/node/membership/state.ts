@@ -1,8 +1,8 @@
 /** What a node tracks about changes of members, beside its roster. */
 
 import type { Millis, NodeId } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { Presence } from '../../core/placement/codec.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Callers, newCallers } from './callers.ts';
 

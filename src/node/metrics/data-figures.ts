@@ -1,7 +1,7 @@
 /** How much data the groups hold, and the samples for INFO's peak and rates. */
 
+import { databaseCounts, logicalBytes } from '../../core/engine/state.ts';
 import { isVoter } from '../../core/members.ts';
-import { databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import type { Heard, Route } from '../route.ts';
 import type { MetricsView } from './view.ts';
 

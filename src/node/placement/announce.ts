@@ -4,6 +4,7 @@
  * configuration. Messages may be lost, repeated and late. The highest term and commit index count.
  */
 import { type GroupId, millis } from '../../base/units.ts';
+import { clientKeys, databaseCounts, logicalBytes } from '../../core/engine/state.ts';
 import { allMembers, includesMember, sameMember } from '../../core/members.ts';
 import {
   type Announcement,
@@ -18,7 +19,6 @@ import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import { keyRing } from '../../core/router/ring.ts';
-import { clientKeys, databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';

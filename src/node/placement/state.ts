@@ -13,10 +13,10 @@
  * rest is learnt again from announcements, which may be late or lost.
  */
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { Placement } from '../../core/placement/record.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { RecoveredGroup } from '../../core/types.ts';
 import type { Neighbour } from '../membership/state.ts';
 

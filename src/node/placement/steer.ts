@@ -11,16 +11,16 @@
  */
 
 import { SINCE } from '../../core/capabilities.ts';
-import { allMembers, includesMember } from '../../core/members.ts';
-import { isFormed } from '../../core/raft/configurations.ts';
-import { isChangePending } from '../../core/raft/membership.ts';
-import { currentConfiguration } from '../../core/raft/state.ts';
-import { isRestoring } from '../../core/store/restore.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
 import {
   adoptedRevision,
   librariesRevision,
   storedLibraries,
-} from '../../core/store/scripts/stored-libraries.ts';
+} from '../../core/features/scripts/stored-libraries.ts';
+import { allMembers, includesMember } from '../../core/members.ts';
+import { isFormed } from '../../core/raft/configurations.ts';
+import { isChangePending } from '../../core/raft/membership.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { presenceOf } from '../membership/hosts.ts';

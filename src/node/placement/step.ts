@@ -13,8 +13,8 @@
  */
 import { millis } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../../core/placement/record.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';

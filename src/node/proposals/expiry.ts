@@ -12,16 +12,17 @@
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
  */
+
+import { hasPagesToTidy } from '../../core/engine/collections/garbage.ts';
+import { countExpired, expiringKeys, hasLeaseClock } from '../../core/engine/databases.ts';
+import { LEASE_STEP_MS_MAX } from '../../core/engine/lease-clock.ts';
+import { earliestDeadline, type StoreState } from '../../core/engine/state.ts';
+import type { Table } from '../../core/engine/table/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
+import { hasHistoryWork } from '../../core/features/etcd/compaction.ts';
+import { countedBytes } from '../../core/features/etcd/share.ts';
+import { hasSearchWork } from '../../core/features/search/index/background.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
-import { hasPagesToTidy } from '../../core/store/collections/garbage.ts';
-import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
-import { hasHistoryWork } from '../../core/store/etcd/compaction.ts';
-import { countedBytes } from '../../core/store/etcd/share.ts';
-import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
-import { hasSearchWork } from '../../core/store/search/background.ts';
-import { earliestDeadline, type StoreState } from '../../core/store/state.ts';
-import type { Table } from '../../core/store/table/table.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';

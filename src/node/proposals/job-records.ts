@@ -1,6 +1,6 @@
 /**
  * At a full quota, the leader lets a worker record the job that it has taken, and hands out no job that
- * could not be recorded (ADR 0033). A *record* is a write that quotes such a job (core/store/jobs/marks.ts).
+ * could not be recorded (ADR 0033). A *record* is a write that quotes such a job (core/features/redelivery/marks.ts).
  *
  * 1. A record gets the flag RECORDS_JOB, so the quota does not refuse it. Other writes cannot take its room.
  * 2. Once records have added half a margin beyond the margin, blocking pops wait. The other half is for
@@ -18,10 +18,10 @@ import {
 } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { hasCapability } from '../../core/store/databases.ts';
-import type { MarkedJobs, TakenJob } from '../../core/store/jobs/marks.ts';
-import { marginOf } from '../../core/store/quota/margin-size.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
+import { marginOf } from '../../core/engine/quota/margin-size.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { ProposalsView } from './view.ts';

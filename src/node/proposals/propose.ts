@@ -8,11 +8,11 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { evictAhead } from '../cache/evictor.ts';
 import { wake } from '../common.ts';

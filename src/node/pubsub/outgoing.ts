@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { Arena } from '../../core/arena.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Connections } from '../clients/connection-table.ts';
 import type { Subscriber, Subscribers } from './subscribers.ts';

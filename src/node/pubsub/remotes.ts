@@ -6,8 +6,8 @@
  */
 
 import type { NodeId } from '../../base/units.ts';
+import { publishedMessages } from '../../core/engine/state.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { publishedMessages } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import { receiptRows } from '../feeds/released-peers.ts';
 import { isLeading } from '../group.ts';

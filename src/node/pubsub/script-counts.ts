@@ -1,5 +1,5 @@
 /**
- * Adds the numbers of subscribers to a request whose scripts can see them (core/commands/pubsub/subscriber-counts.ts).
+ * Adds the numbers of subscribers to a request whose scripts can see them (core/features/pubsub/subscriber-counts.ts).
  * As for PUBLISH, they are those of all nodes when the request arrives.
  *
  * If all channels and patterns do not fit, the request gets the channels that its scripts probably name:
@@ -12,17 +12,17 @@ import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/commands/payload.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/commands/pubsub/publish.ts';
+import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { CHANNEL_BYTES_MAX } from '../../core/features/pubsub/publish.ts';
 import {
   COUNTED,
   ROW_HEAD_BYTES,
   SubscriberCounts,
-} from '../../core/commands/pubsub/subscriber-counts.ts';
-import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+} from '../../core/features/pubsub/subscriber-counts.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
-import { hasCapability } from '../../core/store/databases.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
 import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
 import { findGroup } from '../common.ts';

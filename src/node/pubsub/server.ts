@@ -1,8 +1,8 @@
 /** What the pub/sub commands ask of the node. */
 
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/commands/pubsub/publish.ts';
+import { CHANNEL_BYTES_MAX } from '../../core/features/pubsub/publish.ts';
 import { type PubSub, type Reach, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topics } from './topics.ts';
 import type { PubsubView } from './view.ts';

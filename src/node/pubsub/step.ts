@@ -6,9 +6,9 @@
  */
 
 import { clearList } from '../../base/lists.ts';
-import { Budget } from '../../core/budget.ts';
+import { Budget } from '../../core/budget/budget.ts';
+import { NOTIFICATIONS_LOST } from '../../core/engine/notifier.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { NOTIFICATIONS_LOST } from '../../core/store/notifier.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { notificationClasses } from '../feeds/entries.ts';

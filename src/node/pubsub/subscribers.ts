@@ -2,7 +2,7 @@
 import { allowsName } from '../../core/access/channels.ts';
 import type { Rights } from '../../core/access/rights.ts';
 import { isSentinelTopic } from '../../core/access/strangers.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import {
   type Change,

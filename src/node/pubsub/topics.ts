@@ -1,6 +1,6 @@
 /** The channels and patterns that have subscribers on one node. */
 import { Glob } from '../../base/glob.ts';
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { TOPIC, TOPIC_KINDS, type TopicKind } from '../../core/protocol/resp/pubsub.ts';
 

@@ -1,8 +1,8 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 
 import { ZERO_INDEX } from '../../base/units.ts';
-import { expiringKeys } from '../../core/store/databases.ts';
-import type { StoreEvent } from '../../core/store/state.ts';
+import { expiringKeys } from '../../core/engine/databases.ts';
+import type { StoreEvent } from '../../core/engine/state.ts';
 import { STATUS } from '../../core/types.ts';
 import { answerIndexQuestions } from '../feeds/read-indexes.ts';
 import type { Group, WaitingRead } from '../group.ts';

@@ -10,10 +10,10 @@
  */
 import type { Term } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { HOLDER_BYTES } from '../../core/commands/redelivery/held-pop.ts';
-import { TICKETS_MAX } from '../../core/commands/redelivery/table.ts';
-import { isRestoring } from '../../core/store/restore.ts';
-import { forEachHeld, heldElements } from '../../core/store/transactions/held-pops.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
+import { forEachHeld, heldElements } from '../../core/features/redelivery/draft-pops.ts';
+import { HOLDER_BYTES } from '../../core/features/redelivery/held-pop.ts';
+import { TICKETS_MAX } from '../../core/features/redelivery/table.ts';
 import type { Group } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import type { RedeliveryView } from './view.ts';

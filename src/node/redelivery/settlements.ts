@@ -11,14 +11,14 @@ import { putU32, putU64 } from '../../base/bytes.ts';
 import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import {
   cutIntoParts,
   DATABASE_AT,
   revisionOfHeldPop,
   TICKET_BYTES,
-} from '../../core/commands/redelivery/held-pop.ts';
-import { TICKETS_MAX } from '../../core/commands/redelivery/table.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
+} from '../../core/features/redelivery/held-pop.ts';
+import { TICKETS_MAX } from '../../core/features/redelivery/table.ts';
 import { RespReader, textOf } from '../../core/protocol/resp/client.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';

@@ -8,7 +8,7 @@
  * Nothing here is needed for safety. What a node forgets or cannot send, the leader returns.
  */
 import { NEVER } from '../../base/units.ts';
-import type { HeldKeys } from '../../core/commands/redelivery/held-keys.ts';
+import type { HeldKeys } from '../../core/features/redelivery/held-keys.ts';
 import { ResettingClients } from '../clients/resetting-clients.ts';
 import type { Group } from '../group.ts';
 import type { Route } from '../route.ts';

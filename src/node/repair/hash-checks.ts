@@ -5,12 +5,12 @@
  * stops serving. It takes no snapshot either, because its state may be the wrong one.
  */
 import { ZERO_INDEX } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChain, encodeChain, HASH_TYPE } from '../../core/state-hashes/codec.ts';
 import { type ChainAt, type HashesEvent, newHashesOut } from '../../core/state-hashes/state.ts';
 import { hashes } from '../../core/state-hashes/step.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';

@@ -1,6 +1,12 @@
 /** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
 
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
+import {
+  initStore,
+  type ScriptServices,
+  type StoreConfig,
+  type StoreState,
+} from '../../core/engine/state.ts';
 import { RaftOut } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
 import { ringOf } from '../../core/router/ring.ts';
@@ -8,12 +14,6 @@ import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { hashes } from '../../core/state-hashes/step.ts';
-import {
-  initStore,
-  type ScriptServices,
-  type StoreConfig,
-  type StoreState,
-} from '../../core/store/state.ts';
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';

@@ -5,10 +5,11 @@
  * 2. Whatever gives it work calls `wake`. A step of its Raft machine does, so every heartbeat does.
  * 3. What the limits of the log count of sleeping groups is kept as a sum.
  */
+
+import { store } from '../../core/apply/step.ts';
+import { logicalBytes } from '../../core/engine/state.ts';
 import { raft } from '../../core/raft/step.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
-import { logicalBytes } from '../../core/store/state.ts';
-import { store } from '../../core/store/step.ts';
 import { requestHousekeeping, wake } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import { expiryDeadline } from '../proposals/expiry.ts';

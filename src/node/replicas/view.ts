@@ -1,5 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { HeldKeys } from '../../core/commands/redelivery/held-keys.ts';
+import type { HeldKeys } from '../../core/features/redelivery/held-keys.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { ForwardingView } from '../forwarding/view.ts';

@@ -10,9 +10,9 @@
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
-import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,

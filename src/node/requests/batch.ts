@@ -10,6 +10,7 @@
 import { BytePool } from '../../base/byte-pool.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { clearList } from '../../base/lists.ts';
+import type { ReadBatch } from '../../core/engine/state.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
   ORIGIN_BYTES,
@@ -17,7 +18,6 @@ import {
   type Origin,
   writeOrigins,
 } from '../../core/forward/origins.ts';
-import type { ReadBatch } from '../../core/store/state.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
 import type { Requester } from '../requester.ts';
 

@@ -1,15 +1,14 @@
 /**
- * Estimates the work of a request before it runs, in the units of core/budget.ts.
+ * Estimates the work of a request before it runs, in the units of core/budget/budget.ts.
  *
  * It counts the request's bytes, its keys and their values. A command's row says what differs from
  * that. An estimate decides only when the connection's next request is parsed (clients/intake.ts).
  * summary.ts reads the request, and asks here for each of its steps or commands.
  */
 
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
 import type { CommandView } from '../../core/command.ts';
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
-import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
   type Command,
@@ -18,11 +17,12 @@ import {
   lastKey,
   someKey,
 } from '../../core/commands/row.ts';
-import { coversKey, NAME_BYTES_MAX } from '../../core/commands/search/definitions/definition.ts';
+import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
+import { coversKey, NAME_BYTES_MAX } from '../../core/features/search/definitions/definition.ts';
+import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
-import type { SearchIndexes } from '../../core/store/search/search-indexes.ts';
 import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';

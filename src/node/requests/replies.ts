@@ -2,8 +2,8 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
+import type { ReadBatch } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
-import type { ReadBatch } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';

@@ -11,7 +11,7 @@ export interface RunningEntry {
   entry: Uint8Array | null;
   /** The row of the entry's first result in the lane of writes. */
   firstWrite: number;
-  /** The work of the entry's finished steps (core/budget.ts). */
+  /** The work of the entry's finished steps (core/budget/budget.ts). */
   work: number;
   /** The entry waits for its next turn, so an exception does not come from it. */
   isPaused: boolean;

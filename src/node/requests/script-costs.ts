@@ -14,7 +14,7 @@ import { getU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Millis } from '../../base/units.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { HUGE_BYTES } from '../../core/store/table/slab.ts';
+import { HUGE_BYTES } from '../../core/engine/table/slab.ts';
 import type { NodeConfig } from '../config.ts';
 
 const KNOWN_MAX = 4096;

@@ -6,8 +6,8 @@
  */
 
 import type { GroupId, Millis } from '../../base/units.ts';
-import type { StoreEvent, StoreState } from '../../core/store/state.ts';
-import { store } from '../../core/store/step.ts';
+import { store } from '../../core/apply/step.ts';
+import type { StoreEvent, StoreState } from '../../core/engine/state.ts';
 import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { leaderOf } from '../route.ts';

@@ -6,11 +6,11 @@
  *    remembered for one to three periods.
  * 3. A large write that another node has just accepted is not known.
  */
-import { TYPE } from '../../core/commands/collections/collection.ts';
-import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
-import { peekCollection, peekStream } from '../../core/store/collections/peek.ts';
-import { newRecordView, readRecord } from '../../core/store/table/record.ts';
-import { HUGE_BYTES } from '../../core/store/table/slab.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/engine/collections/outsized-cell.ts';
+import { peekCollection, peekStream } from '../../core/engine/collections/peek.ts';
+import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { HUGE_BYTES } from '../../core/engine/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { type KeyName, RecentSizes } from './recent-sizes.ts';

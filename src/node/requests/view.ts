@@ -1,7 +1,7 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { NodeId } from '../../base/units.ts';
-import type { Budget } from '../../core/budget.ts';
-import type { StoreEvent, StoreOut, StoreState } from '../../core/store/state.ts';
+import type { Budget } from '../../core/budget/budget.ts';
+import type { StoreEvent, StoreOut, StoreState } from '../../core/engine/state.ts';
 import type { Connections } from '../clients/connection-table.ts';
 import type { Group } from '../group.ts';
 import type { MetricsView } from '../metrics/view.ts';

@@ -1,8 +1,8 @@
 /** The messages of the channel EFFECTS. docs/internals/formats/peer-frame.md has their fields. */
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import { entryHeaderCrc, entryIndex, entryTerm } from '../../core/entry.ts';
+import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from '../../core/features/scripts/effects.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from '../../core/store/scripts/effects.ts';
 
 export const EFFECTS_TYPE = { RECORD: 1, PROGRESS: 2 } as const;
 

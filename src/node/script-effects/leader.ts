@@ -8,11 +8,11 @@
  *    So records never fill a link that entries need.
  */
 import { SINCE } from '../../core/capabilities.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex, entryTerm } from '../../core/entry.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Progress } from '../../core/raft/state.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import type { Group } from '../group.ts';
 import { EFFECTS_TYPE, encodeProgress, encodeRecord } from './codec.ts';
 import type { EffectsView } from './view.ts';

@@ -14,10 +14,10 @@
  * 5. If the load fails, the state is lost, and the replica asks its leader for a snapshot.
  */
 import type { Failure } from '../../base/errors.ts';
+import { storedBytes } from '../../core/engine/state.ts';
 import { termAt } from '../../core/raft/log.ts';
 import { isJoined } from '../../core/raft/quarantine.ts';
 import { isSnapshotUseful } from '../../core/raft/snapshot.ts';
-import { storedBytes } from '../../core/store/state.ts';
 import type { SnapshotMeta } from '../../core/types.ts';
 import { type Group, type Incoming, isCatchingUp } from '../group.ts';
 import { refuseUnrunReads } from '../reads/leader-reads.ts';

@@ -12,7 +12,7 @@
  * 5. A slice stays in memory until it is written, so its size has a limit whatever is owed.
  * 6. Groups that write at once share that limit, and the limit for pre-images.
  */
-import { storedBytes } from '../../core/store/state.ts';
+import { storedBytes } from '../../core/engine/state.ts';
 import type { Group } from '../group.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
 import { dueWork } from '../storage/replay-work.ts';

@@ -8,6 +8,8 @@
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/state.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
 import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';
@@ -15,8 +17,6 @@ import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
 import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
 import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { storedBytes } from '../../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { failNode, findGroup, wake } from '../common.ts';
 import { noteSnapshot } from '../feeds/entries.ts';

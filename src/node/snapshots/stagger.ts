@@ -7,11 +7,11 @@
  */
 
 import { SINCE } from '../../core/capabilities.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import type { Member } from '../../core/types.ts';
 import { wake } from '../common.ts';
 import type { Group } from '../group.ts';

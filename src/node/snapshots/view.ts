@@ -1,9 +1,9 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Failure } from '../../base/errors.ts';
 import type { GroupId } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsOut } from '../../core/snapshots/out.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import type { RecoveredGroup } from '../../core/types.ts';
 import type { ProposalsView } from '../proposals/view.ts';
 import type { RepairView } from '../repair/view.ts';

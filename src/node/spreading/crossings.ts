@@ -8,14 +8,14 @@
  */
 import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
-import { indexNameIn } from '../../core/commands/search/definitions/rows.ts';
+import type { ScriptObserver } from '../../core/engine/state.ts';
+import { indexNameIn } from '../../core/features/search/definitions/rows.ts';
 import type {
   Crossing,
   CrossingCounter,
   CrossingRules,
 } from '../../core/protocol/resp/crossings.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
-import type { ScriptObserver } from '../../core/store/state.ts';
 import { isTransaction } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { NO_OWNER } from '../requests/summary.ts';

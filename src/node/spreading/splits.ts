@@ -3,10 +3,10 @@
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
-import { mergeOf } from '../../core/commands/ranges/merge.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { lastKey } from '../../core/commands/row.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
+import { mergeOf } from '../../core/features/ranges/merge.ts';
 import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';

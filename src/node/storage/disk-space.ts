@@ -22,12 +22,12 @@
  */
 
 import { type Millis, millis } from '../../base/units.ts';
+import { logicalBytes, storedBytes } from '../../core/engine/state.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { logicalBytes, storedBytes } from '../../core/store/state.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import { type Group, isLeading } from '../group.ts';

@@ -18,8 +18,8 @@
  *    fills, and writers get OVERLOADED.
  */
 import { type Millis, millis } from '../../base/units.ts';
+import { storedBytes } from '../../core/engine/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { storedBytes } from '../../core/store/state.ts';
 import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';
 import type { StorageView } from './view.ts';
 

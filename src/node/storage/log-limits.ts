@@ -24,10 +24,10 @@
  *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
  */
 
+import { logicalBytes } from '../../core/engine/state.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { type LogSize, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { logicalBytes } from '../../core/store/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
 import { awaitsConfirmation, type Group, isLeading, isTied } from '../group.ts';

@@ -5,10 +5,11 @@
  * 2. One oversized write must not raise it for good. So it also ends after a minute without a
  *    refusal, if a tenth of the limit is free.
  */
-import { fillOf } from '../../core/store/cache/fill.ts';
-import { FULL_BYTES } from '../../core/store/etcd/space.ts';
-import type { QuotaRefusal } from '../../core/store/quota/refusals.ts';
-import type { StoreState } from '../../core/store/state.ts';
+
+import type { QuotaRefusal } from '../../core/engine/quota/refusals.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { FULL_BYTES } from '../../core/features/etcd/space.ts';
+import { fillOf } from '../../core/features/eviction/fill.ts';
 import type { StorageView } from './view.ts';
 
 /** A refusal is remembered at least this long, so that the log and the metrics see it. */

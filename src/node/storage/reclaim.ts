@@ -9,7 +9,7 @@
  */
 
 import { millis } from '../../base/units.ts';
-import { store } from '../../core/store/step.ts';
+import { store } from '../../core/apply/step.ts';
 import { wake } from '../common.ts';
 import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';

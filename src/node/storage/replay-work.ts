@@ -2,16 +2,16 @@
  * Bounds the work that a start repeats (ADR 0021). The log holds requests and not their effects, so
  * a few bytes can stand for seconds of work: a script, SORT with STORE, or a range in etcd's Txn.
  *
- * 1. Work is what the store counts for the turn's budget (core/budget.ts), so it covers every command
+ * 1. Work is what the store counts for the turn's budget (core/budget/budget.ts), so it covers every command
  *    at every feature level. A replay counts it again, so a crash loses none of it.
  * 2. Each byte of an entry pays for some work, because bytes make a snapshot due too (log-limits.ts).
  *    Only the rest counts here. So ordinary writes do not make a snapshot due by their work.
  * 3. A snapshot is due when that rest is several times the snapshot's own work. So snapshots take a
  *    bounded share of a node's time, however large the store is.
  */
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
+import { liveKeys, type ReadBatch, storedBytes } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
-import { liveKeys, type ReadBatch, storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { StorageView } from './view.ts';
 

@@ -1,6 +1,6 @@
 /** Takes a blocking command out of the turn's requests, and puts it into the queues of its keys. */
 import { newCommandView, readCommand } from '../../core/command.ts';
-import { TYPE } from '../../core/commands/collections/collection.ts';
+import { TYPE } from '../../core/commands/collection.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';

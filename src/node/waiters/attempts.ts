@@ -3,11 +3,11 @@
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { TYPE } from '../../core/commands/collections/collection.ts';
+import { TYPE } from '../../core/commands/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import { CATALOG_GROUP, STATUS } from '../../core/types.ts';
 import { isUnnamed } from '../clients/resetting-clients.ts';
 import { findGroup } from '../common.ts';

@@ -1,6 +1,6 @@
 /** Invariants of one node's waiters. They hold between the turns of a serving node. */
 import { assert } from '../../base/assert.ts';
-import { TYPE } from '../../core/commands/collections/collection.ts';
+import { TYPE } from '../../core/commands/collection.ts';
 import type { Queue } from './queues.ts';
 import type { Waiters } from './state.ts';
 import type { WaitersView } from './view.ts';

@@ -1,8 +1,8 @@
 /** The waiters of each key in arrival order, and which keys have changed. */
 import { latin1 } from '../../core/commands/arguments.ts';
-import { TYPE } from '../../core/commands/collections/collection.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { CHANGE, type ChangeLane } from '../../core/engine/change-lane.ts';
 import { GROUPS_MAX } from '../../core/settings.ts';
-import { CHANGE, type ChangeLane } from '../../core/store/change-lane.ts';
 import type { Route } from '../route.ts';
 import type { Waiter } from './waiter.ts';
 

@@ -2,7 +2,7 @@
  * Puts back what was popped for a client that has gone. It tries until that succeeds, also while the
  * quota is full. If a snapshot hides the outcome, it risks a second copy rather than a loss.
  */
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Route } from '../route.ts';
 import { maySend, type Result } from './requests.ts';

@@ -12,8 +12,8 @@
  */
 
 import { Heap } from '../../base/heap.ts';
-import { ChangeLane } from '../../core/store/change-lane.ts';
-import { forEachChange } from '../../core/store/history.ts';
+import { ChangeLane } from '../../core/engine/change-lane.ts';
+import { forEachChange } from '../../core/engine/history.ts';
 import type { Report } from '../feeds/report.ts';
 import type { ChangeReaders } from '../feeds/state.ts';
 import type { Route } from '../route.ts';

@@ -9,7 +9,7 @@
  * except the end of the connection.
  */
 
-import { Budget, WORK } from '../../core/budget.ts';
+import { Budget, WORK } from '../../core/budget/budget.ts';
 import { failureText } from '../../core/commands/failures.ts';
 import { error, type Reply } from '../../core/commands/replies.ts';
 import { isClosing } from '../common.ts';

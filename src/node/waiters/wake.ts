@@ -6,12 +6,12 @@
  * A node without the replica asks the leader instead, with one read for the key at a time.
  */
 
-import { Budget, WORK } from '../../core/budget.ts';
+import { Budget, WORK } from '../../core/budget/budget.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { spanOf, TYPE } from '../../core/commands/collections/collection.ts';
+import { spanOf, TYPE } from '../../core/commands/collection.ts';
+import { peekCollection } from '../../core/engine/collections/peek.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
-import { peekCollection } from '../../core/store/collections/peek.ts';
 import { reportingReplica } from '../feeds/progress.ts';
 import type { Group } from '../group.ts';
 import { servingReplica } from '../route.ts';

@@ -1,5 +1,5 @@
 /** The commands that waiters send, and what their replies mean. */
-import { TYPE } from '../../core/commands/collections/collection.ts';
+import { TYPE } from '../../core/commands/collection.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';

@@ -6,7 +6,7 @@
  * If many watchers wait, one shared pass first finds the revisions that each needs (remote-search.ts).
  */
 
-import { Budget, WORK } from '../../core/budget.ts';
+import { Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';

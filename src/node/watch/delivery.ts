@@ -6,9 +6,9 @@
  * 3. Only a watcher that has had every change gets `progress` and `synced`.
  */
 
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
+import { CHANGE } from '../../core/engine/change-lane.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
-import { CHANGE } from '../../core/store/change-lane.ts';
 import { reportedAge } from '../feeds/progress.ts';
 import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';

@@ -1,11 +1,11 @@
 /** What the watchers of the same keys share: where their changes are, and the encoded events. */
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { COLLECTION_TYPES } from '../../core/commands/collections/types.ts';
+import { COLLECTION_TYPES } from '../../core/commands/value-types.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
+import { CHANGE } from '../../core/engine/change-lane.ts';
+import { type HistoryReader, NO_VALUE_BYTES } from '../../core/engine/history.ts';
 import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
-import { CHANGE } from '../../core/store/change-lane.ts';
-import { type HistoryReader, NO_VALUE_BYTES } from '../../core/store/history.ts';
 import { matchesKey, type Named } from './name-index.ts';
 import type { Trail } from './trail.ts';
 import { ALL_GROUPS, type Watcher } from './watcher.ts';

@@ -5,7 +5,7 @@
  * or a change of its rights, and again and again while this node cannot follow the log.
  */
 
-import { Budget, WORK } from '../../core/budget.ts';
+import { Budget, WORK } from '../../core/budget/budget.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
 import type { Connection } from '../clients/connection.ts';

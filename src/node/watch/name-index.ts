@@ -1,8 +1,8 @@
 /** Finds the items whose key or prefix matches a changed key, in one pass over its bytes. */
 import { equalRanges } from '../../base/copy.ts';
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
+import type { HistoryReader } from '../../core/engine/history.ts';
 import { PREFIX_BYTES_MAX } from '../../core/protocol/resp/watching.ts';
-import type { HistoryReader } from '../../core/store/history.ts';
 
 const CANDIDATE_WORK = 16 * WORK.STEP;
 

@@ -2,7 +2,7 @@
 
 import type { Rights } from '../../core/access/rights.ts';
 import { Arena } from '../../core/arena.ts';
-import { WORK } from '../../core/budget.ts';
+import { WORK } from '../../core/budget/budget.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { joinPieces } from '../pubsub/outgoing.ts';

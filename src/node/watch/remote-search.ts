@@ -5,7 +5,7 @@
  * trail of revisions, and its backfill then asks only for those. If the pass fails, the trails end
  * there, and each backfill reads on by itself.
  */
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { RespReader, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { PREFIX_BYTES_MAX } from '../../core/protocol/resp/watching.ts';

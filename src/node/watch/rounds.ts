@@ -6,7 +6,7 @@
  * So a cursor that is still ahead of this node then is ahead of the cluster.
  */
 
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { allowsScope, type Cursor } from '../../core/protocol/resp/watching.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Barrier } from '../feeds/barrier.ts';

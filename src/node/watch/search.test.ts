@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Budget } from '../../core/budget.ts';
+import { Budget } from '../../core/budget/budget.ts';
 import { Search, type Searched } from './search.ts';
 
 /** Each position of the history has a list of keys. A watcher follows trails until the end. */

@@ -13,7 +13,7 @@
  *    It is served at once. In a queue it would fall behind again, and might never become current.
  */
 import { Heap } from '../../base/heap.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { type Key, type Named, NameIndex } from './name-index.ts';
 import { type Place, placesMaxOf, Trail } from './trail.ts';
 

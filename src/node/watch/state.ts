@@ -11,7 +11,7 @@
  */
 
 import { RespWriter } from '../../core/commands/writer.ts';
-import { type History, HistoryReader } from '../../core/store/history.ts';
+import { type History, HistoryReader } from '../../core/engine/history.ts';
 import type { NodeConfig } from '../config.ts';
 import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';

@@ -6,8 +6,8 @@
  */
 
 import { clearList } from '../../base/lists.ts';
-import { Budget, WORK } from '../../core/budget.ts';
-import { isRestoring } from '../../core/store/restore.ts';
+import { Budget, WORK } from '../../core/budget/budget.ts';
+import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { followGroup } from '../feeds/entries.ts';

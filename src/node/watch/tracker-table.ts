@@ -9,11 +9,11 @@
  */
 import { mayRead } from '../../core/access/check.ts';
 import { ACCESS } from '../../core/access/rights.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { CHANGE } from '../../core/engine/change-lane.ts';
+import { type History, HistoryReader } from '../../core/engine/history.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
-import { CHANGE } from '../../core/store/change-lane.ts';
-import { type History, HistoryReader } from '../../core/store/history.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { RECORD_WORK } from './interest.ts';
 import { NameIndex } from './name-index.ts';

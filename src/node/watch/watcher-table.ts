@@ -9,11 +9,11 @@
  *    other. If most of those changes are of other keys, the shared search finds its own.
  */
 import { assert } from '../../base/assert.ts';
-import { type Budget, WORK } from '../../core/budget.ts';
+import { type Budget, WORK } from '../../core/budget/budget.ts';
+import { CHANGE } from '../../core/engine/change-lane.ts';
+import { type History, HistoryReader } from '../../core/engine/history.ts';
 import type { Observer, WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { GROUPS_MAX } from '../../core/settings.ts';
-import { CHANGE } from '../../core/store/change-lane.ts';
-import { type History, HistoryReader } from '../../core/store/history.ts';
 import { Interest, interestName, RECORD_WORK } from './interest.ts';
 import { NameIndex } from './name-index.ts';
 import { Outlet, Outlets } from './outlets.ts';

@@ -10,7 +10,7 @@ import {
   readRange,
   removeIndex,
 } from '../../client/ranges.ts';
-import { boundsOf } from '../../core/commands/ranges/ordered-keys.ts';
+import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { type Answer, json, refusal } from './answer.ts';
 import { bytesParameter, encodeKey } from './key-text.ts';
 import type { KeyExchange } from './keys.ts';

@@ -1,10 +1,10 @@
 /** /api/v1/status: one node's state, read from its counters when someone asks. */
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
+import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
-import { clientKeys, logicalBytes } from '../../core/store/state.ts';
-import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';

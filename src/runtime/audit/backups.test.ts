@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { storeCommand } from '../../core/commands/table.ts';
 import { AccessControl, newLogin } from '../../core/protocol/logins.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
 import type { Caller } from '../api/callers.ts';

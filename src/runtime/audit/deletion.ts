@@ -7,9 +7,9 @@
  *    Any other cursor gets a new one, so no request can avoid it.
  */
 import { denialOf } from '../../core/access/check.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { WORD_BYTES_MAX } from '../../core/commands/audit/actions.ts';
-import { storeCommand } from '../../core/commands/table.ts';
+import { WORD_BYTES_MAX } from '../../core/features/audit/actions.ts';
 import { type Answer, json, LOGIN_ENDED, refusal } from '../api/answer.ts';
 import type { Caller } from '../api/callers.ts';
 import { bytesParameter, encodeKey } from '../api/key-text.ts';

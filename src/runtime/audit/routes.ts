@@ -1,7 +1,7 @@
 /** /api/v1/audit reads the audit trail, and /api/v1/delete-matching deletes by pattern. */
 import { readTrail } from '../../client/trail.ts';
-import { isKind, KINDS } from '../../core/commands/audit/actions.ts';
-import { RECORDS_MAX } from '../../core/commands/audit/record.ts';
+import { isKind, KINDS } from '../../core/features/audit/actions.ts';
+import { RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, json, refusal } from '../api/answer.ts';

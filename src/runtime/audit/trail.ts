@@ -5,7 +5,7 @@
 
 import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { SINCE } from '../../core/capabilities.ts';
-import type { Kind } from '../../core/commands/audit/actions.ts';
+import type { Kind } from '../../core/features/audit/actions.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';

@@ -1,5 +1,5 @@
 /** A node that is being restored or follows a source stays ready, since the tool must reach it. It warns instead. */
-import { incompletenessOf } from '../../core/store/completeness.ts';
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import type { NodeState } from '../../node/state.ts';
 import { standbyWarnings } from '../standby/own-view.ts';
 

@@ -1,8 +1,8 @@
 /** Where the groups live, as this node knows it. It asks no other node. */
 
 import { NOBODY } from '../../base/units.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import { HOME_GROUP } from '../../core/types.ts';

@@ -4,9 +4,9 @@
  */
 import { NOBODY } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { hasCapability } from '../../core/engine/databases.ts';
 import type { RaftState } from '../../core/raft/state.ts';
 import { clusterTime, previousStamp } from '../../core/raft/time.ts';
-import { hasCapability } from '../../core/store/databases.ts';
 import type { NodeState } from '../../node/state.ts';
 
 export interface ClockFinding {

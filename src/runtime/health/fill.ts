@@ -1,7 +1,7 @@
 /** How close this node's replicas are to refusing writes, and the warnings about that. */
 import { SINCE } from '../../core/capabilities.ts';
-import { type Fill, fillOf } from '../../core/store/cache/fill.ts';
-import { clientKeys, type StoreState } from '../../core/store/state.ts';
+import { clientKeys, type StoreState } from '../../core/engine/state.ts';
+import { type Fill, fillOf } from '../../core/features/eviction/fill.ts';
 import type { NodeState } from '../../node/state.ts';
 import { hasSeveralGroups, replicasWithKeys } from '../groups/catalog.ts';
 import { listText } from '../groups/texts.ts';

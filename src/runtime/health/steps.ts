@@ -1,7 +1,8 @@
 /** The steps of a start or a catch-up that a node is in, and how far each has come. */
+
+import type { StoreState } from '../../core/engine/state.ts';
+import { SHARDS } from '../../core/engine/table/shard.ts';
 import type { Scan } from '../../core/snapshots/scan.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { SHARDS } from '../../core/store/table/shard.ts';
 import type { Group } from '../../node/group.ts';
 import type { Loading } from '../../node/snapshots/view.ts';
 import type { NodeState } from '../../node/state.ts';

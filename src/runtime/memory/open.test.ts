@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
-import { keyed, put, putUntil, Replica } from '../../core/store/testing/fixture.ts';
+import { keyed, put, putUntil, Replica } from '../../core/apply/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Addon } from '../native/addon.ts';
 import { loadAddon } from '../native/load.ts';

@@ -6,8 +6,8 @@
  */
 
 import { getHeapStatistics } from 'node:v8';
-import type { StoreState } from '../../core/store/state.ts';
-import { storeFootprint } from '../../core/store/table/footprint.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { storeFootprint } from '../../core/engine/table/footprint.ts';
 import { logMemoryBytes } from '../../node/entries/unload.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { MemoryByPurpose } from '../api/types.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Slab } from '../../core/store/table/slab.ts';
-import { keyed, put, Replica } from '../../core/store/testing/fixture.ts';
+import { keyed, put, Replica } from '../../core/apply/testing/fixture.ts';
+import type { Slab } from '../../core/engine/table/slab.ts';
 import { OPERATION } from '../../core/types.ts';
 import { loadAddon } from '../native/load.ts';
 import { openMemory } from './open.ts';

@@ -14,7 +14,7 @@
  * Steps run between turns and change nothing that a machine reads. No step keeps a slab for the next
  * one, because the node may drop its group meanwhile.
  */
-import type { Slab } from '../../core/store/table/slab.ts';
+import type { Slab } from '../../core/engine/table/slab.ts';
 import type { Clock } from '../clock.ts';
 import type { Addon } from '../native/addon.ts';
 import type { Collector } from './collector.ts';

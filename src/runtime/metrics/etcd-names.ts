@@ -7,8 +7,8 @@
  */
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
+import { logicalBytes } from '../../core/engine/state.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../../core/protocol/grpc/methods.ts';
-import { logicalBytes } from '../../core/store/state.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
 import type { PeerLink } from '../peers/link.ts';

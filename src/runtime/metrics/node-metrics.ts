@@ -1,7 +1,7 @@
 /** Metrics from the node's tables: durations, batches, failures, members, subscribers, watches. */
 
 import { Distribution } from '../../base/histograms/distribution.ts';
-import { publishedMessages } from '../../core/store/state.ts';
+import { publishedMessages } from '../../core/engine/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
 import { STAGES } from '../../node/metrics/stages.ts';

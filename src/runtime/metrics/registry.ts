@@ -12,12 +12,12 @@
 import { Histogram, type Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
+import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import { releasesDiffer } from '../../core/protocol/resp/commands/info.ts';
 import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
 import { DURABILITIES } from '../../core/settings.ts';
-import { clientKeys, logicalBytes } from '../../core/store/state.ts';
-import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
 import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';

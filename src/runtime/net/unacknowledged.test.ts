@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { RespConnection } from '../../client/resp-connection.ts';
+import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { heldElements } from '../../core/store/transactions/held-pops.ts';
 import { openNativeListeners } from '../native/listeners.ts';
 import { loadAddon } from '../native/load.ts';
 import {

@@ -1,10 +1,10 @@
 /** What a node's own replicas say about a move. Every node holds group 0, which has the report. */
 
 import { SINCE } from '../../core/capabilities.ts';
-import { REPORT_RECORD } from '../../core/commands/follow/phases.ts';
-import { readFollowReport } from '../../core/commands/follow/standby.ts';
-import { readCatalog } from '../../core/store/catalog.ts';
-import { followRecordOf, isFenced } from '../../core/store/fence.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
+import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
+import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
+import { readFollowReport } from '../../core/features/follow/standby.ts';
 import { hasDiverged } from '../../core/switch-over/history.ts';
 import { marksIn } from '../../core/switch-over/marks.ts';
 import type { NodeState } from '../../node/state.ts';

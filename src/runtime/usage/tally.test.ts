@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encodeUtf8 } from '../../base/text.ts';
-import { newRecordView } from '../../core/store/table/record.ts';
+import { newRecordView } from '../../core/engine/table/record.ts';
 import { rowsOf, surveys } from './survey.ts';
 import { COUNTERS_MAX, ROWS_MAX, Tally } from './tally.ts';
 import type { Usage } from './types.ts';

@@ -9,11 +9,15 @@
  *    Keys come in the order of their hashes, so a large prefix is found early and misses little.
  * 3. A key without a counter still counts for its shorter prefixes.
  */
-import { TYPE } from '../../core/commands/collections/collection.ts';
-import { COLLECTION_TYPES } from '../../core/commands/collections/types.ts';
-import { endOfHash, HAS_FIELD_DEADLINES, TYPED } from '../../core/store/collections/typed-value.ts';
-import { NO_DEADLINE, type RecordView } from '../../core/store/table/record.ts';
-import { logicalBytesOf } from '../../core/store/table/table.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { COLLECTION_TYPES } from '../../core/commands/value-types.ts';
+import {
+  endOfHash,
+  HAS_FIELD_DEADLINES,
+  TYPED,
+} from '../../core/engine/collections/typed-value.ts';
+import { NO_DEADLINE, type RecordView } from '../../core/engine/table/record.ts';
+import { logicalBytesOf } from '../../core/engine/table/table.ts';
 import type { KeyType } from '../api/collections/types.ts';
 import { encodeKey } from '../api/key-text.ts';
 import {

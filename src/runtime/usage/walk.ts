@@ -7,10 +7,10 @@
  * 3. It keeps only a hash between slices. Keys may change meanwhile, and tables be replaced.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { StoreState } from '../../core/store/state.ts';
-import { newRecordView, readRecord } from '../../core/store/table/record.ts';
-import { shardOf } from '../../core/store/table/shard.ts';
-import type { Table } from '../../core/store/table/table.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { newRecordView, readRecord } from '../../core/engine/table/record.ts';
+import { shardOf } from '../../core/engine/table/shard.ts';
+import type { Table } from '../../core/engine/table/table.ts';
 import { DATABASES } from '../../core/types.ts';
 import { addedUp } from './sums.ts';
 import { ROWS_MAX, Tally } from './tally.ts';

@@ -1,8 +1,8 @@
 /** The protocol of our libraries (docs/internals/protocol/wire.md). */
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { LIST_HEAD_BYTES } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
-import { storeCommand } from '../../core/commands/table.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import {
   commandRow,

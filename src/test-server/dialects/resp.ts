@@ -1,9 +1,9 @@
 /** Redis' protocol, and Redis' commands wherever they occur. */
 import type { Failure } from '../../base/errors.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { refusalText } from '../../core/commands/failures.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
-import { storeCommand } from '../../core/commands/table.ts';
 import { encodeCommands, RespReader, type RespReply } from '../../core/protocol/resp/client.ts';
 import { Parser } from '../../core/protocol/resp/parser.ts';
 import { listText, wordText } from '../story.ts';

@@ -6,7 +6,7 @@
  */
 
 import { EXIT } from '../../base/exit.ts';
-import { AOF_IMPORTER } from '../../core/commands/follow/owners.ts';
+import { AOF_IMPORTER } from '../../core/features/follow/owners.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import { refusing } from '../files/input-file.ts';

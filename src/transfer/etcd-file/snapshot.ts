@@ -8,7 +8,6 @@
 import { createHash } from 'node:crypto';
 import { crc32c } from '../../base/crc32c.ts';
 import { EXIT } from '../../base/exit.ts';
-import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
 import {
   AUTH_ENABLED_KEY,
@@ -22,9 +21,10 @@ import {
 } from '../../core/etcd/file/format.ts';
 import { addRow, cellOf, newRows, type Rows } from '../../core/etcd/file/listing.ts';
 import { intTag, ProtoReader } from '../../core/etcd/protobuf.ts';
+import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import { LEASE_ID_BYTES } from '../../core/features/etcd/records.ts';
+import type { EtcdLease } from '../../core/features/follow/etcd.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
-import type { KeyValue } from '../../core/store/etcd/changes.ts';
-import { LEASE_ID_BYTES } from '../../core/store/etcd/records.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { fieldsOf } from '../etcd/keys.ts';
 import type { EtcdState } from '../etcd/load.ts';

@@ -6,8 +6,8 @@
  */
 import { EXIT } from '../../base/exit.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
+import { stampOf } from '../../core/features/etcd/copy.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
-import { stampOf } from '../../core/store/etcd/copy.ts';
 import { TransferFailure } from '../failure.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
 import { GrpcStatus, type Responses } from './grpc-channel.ts';

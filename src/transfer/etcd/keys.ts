@@ -1,7 +1,7 @@
 /** Reads the keys of an etcd. Names have one character for each byte, so they sort as in etcd. */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type { KeyValue } from '../../core/features/etcd/changes.ts';
 import type { Message } from '../../core/protocol/grpc/messages.ts';
-import type { KeyValue } from '../../core/store/etcd/changes.ts';
 import { type EtcdClient, OutOfRange } from './client.ts';
 import { TOO_LARGE } from './grpc-channel.ts';
 

@@ -1,7 +1,7 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
 
 import { latin1 } from '../../core/commands/arguments.ts';
-import { readChunk } from '../../core/commands/bloom/chunks.ts';
+import { readChunk } from '../../core/features/bloom/chunks.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { typeName } from '../../core/rdb/type-names.ts';
 import { whyNoDocument } from '../documents.ts';

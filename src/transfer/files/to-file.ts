@@ -5,7 +5,7 @@ import { Glob } from '../../base/glob.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import type { HeldPop } from '../../core/commands/redelivery/held-pop.ts';
+import type { HeldPop } from '../../core/features/redelivery/held-pop.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES } from '../../core/types.ts';

@@ -1,5 +1,5 @@
 /** Replays a stream of Redis commands into a cluster. */
-import type { Change } from '../../core/commands/replayed/stream-words.ts';
+import type { Change } from '../../core/features/replayed/stream-words.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { route } from './routing.ts';
 import type { CommandSink } from './sink.ts';

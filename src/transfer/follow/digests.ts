@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { blocksIn, CHUNK_HEAD_BYTES } from '../../core/commands/bloom/chunks.ts';
+import { blocksIn, CHUNK_HEAD_BYTES } from '../../core/features/bloom/chunks.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { comparableText } from '../documents.ts';
 import { KeyChanged } from '../pages.ts';

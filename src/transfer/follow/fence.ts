@@ -9,9 +9,9 @@ import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import type { MovedApi } from '../../core/commands/follow/phases.ts';
-import { type FollowReport, readFollowReport } from '../../core/commands/follow/standby.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
+import type { MovedApi } from '../../core/features/follow/phases.ts';
+import { type FollowReport, readFollowReport } from '../../core/features/follow/standby.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import {

@@ -1,7 +1,7 @@
 /** Redis 8.8 dumps a JSON document as CBOR, which a cluster's RESTORE does not read. So the importer converts it. */
 import { concatBytes } from '../../base/bytes.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { wordsOf } from '../../core/commands/replayed/stream-words.ts';
+import { wordsOf } from '../../core/features/replayed/stream-words.ts';
 import { damageIn, expect, type Job } from '../../core/rdb/format.ts';
 import { CBOR_JSON_ID, moduleReaderOf, writeJsonValue } from '../../core/rdb/modules.ts';
 import { RdbOutput } from '../../core/rdb/output.ts';

@@ -1,7 +1,8 @@
 /** The keys and commands of Redis' modules, which a move leaves out if the operator asks for that. */
+
+import { storeCommand } from '../../core/apply/table.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { type Change, isRestore } from '../../core/commands/replayed/stream-words.ts';
-import { storeCommand } from '../../core/commands/table.ts';
+import { type Change, isRestore } from '../../core/features/replayed/stream-words.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
 import { moduleNameOf } from '../../core/rdb/modules.ts';
 import { JSON_TYPE } from '../../core/rdb/parts.ts';

@@ -5,15 +5,15 @@
  * is still there if the importer dies in between. If both need each other's, no order is safe.
  */
 import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { COMMAND, hasFlag, hasKeys, someKey } from '../../core/commands/row.ts';
 import {
   type Effect,
   effectsOf,
   type KeyPlaces,
   keyWordsOf,
   type Words,
-} from '../../core/commands/replayed/effects.ts';
-import type { Change } from '../../core/commands/replayed/stream-words.ts';
-import { COMMAND, hasFlag, hasKeys, someKey } from '../../core/commands/row.ts';
+} from '../../core/features/replayed/effects.ts';
+import type { Change } from '../../core/features/replayed/stream-words.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';

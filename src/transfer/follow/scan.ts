@@ -1,7 +1,7 @@
 /** Lists what a cluster holds, page by page. */
 import { EXIT } from '../../base/exit.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { STAMPS_MAX } from '../../core/commands/follow/etcd.ts';
+import { STAMPS_MAX } from '../../core/features/follow/etcd.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { ClusterConnection, Commands } from '../connection.ts';

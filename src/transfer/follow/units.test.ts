@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { wordsOf } from '../../core/commands/replayed/stream-words.ts';
+import { wordsOf } from '../../core/features/replayed/stream-words.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { ModuleCommand, UnitReader } from './units.ts';
 

@@ -3,17 +3,17 @@
  * a stream from its master, and an append-only file holds one.
  */
 
+import { hasLongKey, storeCommand } from '../../core/apply/table.ts';
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
-import { asReplicaRuns } from '../../core/commands/replayed/spellings.ts';
+import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+import { asReplicaRuns } from '../../core/features/replayed/spellings.ts';
 import {
   type Change,
   controlOf,
   isMessage,
   isOfSlots,
   isRestore,
-} from '../../core/commands/replayed/stream-words.ts';
-import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
+} from '../../core/features/replayed/stream-words.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';

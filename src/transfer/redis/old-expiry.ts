@@ -5,12 +5,13 @@
  * later command, which does no harm: nothing expires until the cut-over, and that command follows too.
  * A key that is renamed gets the same under its new name.
  */
+
+import { storeCommand } from '../../core/apply/table.ts';
 import {
   type Change,
   expiringKeyOf,
   targetDatabaseOf,
-} from '../../core/commands/replayed/stream-words.ts';
-import { storeCommand } from '../../core/commands/table.ts';
+} from '../../core/features/replayed/stream-words.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { argumentsOf } from '../follow/sink.ts';
 import type { Unit } from '../follow/units.ts';

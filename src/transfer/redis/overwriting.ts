@@ -4,7 +4,7 @@
  * Such an import loses a key's value only if it was written after the cut-over, and Redis has another.
  */
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { decodeRecord, RECORDS_MAX } from '../../core/commands/audit/record.ts';
+import { decodeRecord, RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { type GroupStatus, isEnded, marksOf } from '../../core/switch-over/status.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../connection.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { bytesOf, Replica } from '../../core/store/testing/fixture.ts';
-import { reply, type Words } from '../../core/store/testing/fixture-words.ts';
+import { bytesOf, Replica } from '../../core/apply/testing/fixture.ts';
+import { reply, type Words } from '../../core/apply/testing/fixture-words.ts';
 import type { Part } from '../parts.ts';
 import { QuotaEstimate } from './quota-estimate.ts';
 

@@ -1,10 +1,6 @@
 /** Estimates what a key's value counts towards the quota of a new cluster, from the value's parts. */
-import { blocksIn } from '../../core/commands/bloom/chunks.ts';
-import {
-  CELL_OVERHEAD_BYTES,
-  type CollectionType,
-} from '../../core/commands/collections/collection.ts';
-import { cellOverheadOf, discountOf } from '../../core/commands/collections/quota.ts';
+
+import { CELL_OVERHEAD_BYTES, type CollectionType } from '../../core/commands/collection.ts';
 import {
   BLOOM,
   HASH,
@@ -13,10 +9,12 @@ import {
   SET,
   STREAM,
   ZSET,
-} from '../../core/commands/collections/types.ts';
-import { SCORE_BYTES } from '../../core/commands/zsets/scores.ts';
+} from '../../core/commands/value-types.ts';
+import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
+import { blocksIn } from '../../core/features/bloom/chunks.ts';
+import { cellOverheadOf, discountOf } from '../../core/features/collections/quota.ts';
+import { SCORE_BYTES } from '../../core/features/zsets/scores.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
-import { SMALL, SMALL_HASH } from '../../core/store/collections/open-collection.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
 const TYPES = {

@@ -1,13 +1,13 @@
-/** Refuses a copy of a cluster whose state is not complete (ADR 0035). core/store/completeness.ts judges that. */
+/** Refuses a copy of a cluster whose state is not complete (ADR 0035). core/features/follow/completeness.ts judges that. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf } from '../../client/refusals.ts';
-import type { FollowRecord } from '../../core/commands/follow/phases.ts';
-import { textOf } from '../../core/protocol/resp/client.ts';
 import {
   INCOMPLETE,
   type Incompleteness,
   incompletenessOfMove,
-} from '../../core/store/completeness.ts';
+} from '../../core/features/follow/completeness.ts';
+import type { FollowRecord } from '../../core/features/follow/phases.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
 import { fieldsIn } from '../../core/switch-over/status.ts';
 import type { ClusterConnection } from '../connection.ts';
 

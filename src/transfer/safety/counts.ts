@@ -7,7 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessError } from '../../client/access.ts';
-import { STAMPS_MAX } from '../../core/commands/follow/etcd.ts';
+import { STAMPS_MAX } from '../../core/features/follow/etcd.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Fence } from '../follow/fence.ts';

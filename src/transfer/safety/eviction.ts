@@ -3,9 +3,9 @@
  * it will evict keys or refuse new data once it is open.
  */
 import { EXIT } from '../../base/exit.ts';
+import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { ceilingUnder } from '../../core/store/cache/eviction.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';

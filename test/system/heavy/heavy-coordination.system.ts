@@ -2,9 +2,9 @@
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
-import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/commands/leases.ts';
-import { INDEXES_MAX } from '../../../src/core/commands/ranges/declared.ts';
-import { QUERY_TERMS_MAX } from '../../../src/core/commands/search/query/limits.ts';
+import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/features/leases/leases.ts';
+import { INDEXES_MAX } from '../../../src/core/features/ranges/declared.ts';
+import { QUERY_TERMS_MAX } from '../../../src/core/features/search/query/limits.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { PREFIX_BYTES_MAX } from '../../../src/core/protocol/resp/watching.ts';
 import { until } from '../harness/cluster.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
-import { CHANNEL_BYTES_MAX } from '../../../src/core/commands/pubsub/publish.ts';
+import { CHANNEL_BYTES_MAX } from '../../../src/core/features/pubsub/publish.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { shared, systemTest } from '../harness/fixture.ts';

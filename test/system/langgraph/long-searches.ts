@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
-import { vectorWork } from '../../../src/core/commands/search/vectors/distances.ts';
+import { vectorWork } from '../../../src/core/features/search/vectors/distances.ts';
 import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { type Cluster, until } from '../harness/cluster.ts';

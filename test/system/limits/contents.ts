@@ -8,7 +8,7 @@ import {
   scriptsOf,
 } from '../../../src/backup/contents.ts';
 import { partsOf } from '../../../src/backup/restore/parts.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
+import type { StoreState } from '../../../src/core/engine/state.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import type { StreamPart } from '../../../src/transfer/parts.ts';

@@ -26,7 +26,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     finding: /APPLY_FAILED/,
     edits: [
       {
-        file: 'src/core/store/transactions/run.ts',
+        file: 'src/core/engine/transactions/run.ts',
         find: 'draft.mayBeOversized && hasOversizedRecord(draft)',
         replace: 'false',
       },
@@ -38,7 +38,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     finding: /the node ran out of its heap/,
     edits: [
       {
-        file: 'src/core/store/transactions/draft.ts',
+        file: 'src/core/engine/transactions/draft.ts',
         find: 'this.packed ??= new PackedBytes()',
         replace: 'this.packed = null',
       },
@@ -56,7 +56,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
       {
-        file: 'src/core/commands/table.ts',
+        file: 'src/core/apply/table.ts',
         find: 'level >= SINCE.storedLongKeys &&',
         replace: 'false &&',
       },

@@ -7,10 +7,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hashToHex } from '../../../src/base/hash.ts';
 import { newPrng, nextWord } from '../../../src/base/prng.ts';
+import { checkWholeStore } from '../../../src/core/apply/check.ts';
 import { NAMED_BEFORE, USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
-import { checkWholeStore } from '../../../src/core/store/check.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import type { Recorder } from '../../../src/runtime/daemon.ts';

@@ -1,7 +1,7 @@
 /** Draws a value for RESTORE. Its words pass none of the checks that the words of a command do. */
 import { payloadOf } from '../../../sim/check/reference/payloads.ts';
 import type { Stream } from '../../../sim/world/streams.ts';
-import { ID_MAX } from '../../../src/core/commands/streams/ids.ts';
+import { ID_MAX } from '../../../src/core/features/streams/ids.ts';
 import { TIME_MS_MAX, WINDOW_MAX } from '../../../src/core/rdb/parts.ts';
 import type { Counted, Value, WholeGroup } from '../../../src/core/rdb/writer.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';

@@ -10,7 +10,7 @@ import { NO_SCRIPTS } from '../../../sim/workloads/draws/random-scripts.ts';
 import { RandomRequests } from '../../../sim/workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
 import { COMMAND, hasFlag } from '../../../src/core/commands/row.ts';
-import { SOURCE_BYTES_MAX } from '../../../src/core/commands/scripts.ts';
+import { SOURCE_BYTES_MAX } from '../../../src/core/features/scripts/table.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';

@@ -1,8 +1,8 @@
 /** Draws a command from the table, and takes some of its sizes, counts and numbers to a limit. */
 import type { Stream } from '../../../sim/world/streams.ts';
+import { STORE_COMMANDS, storeCommandNamed } from '../../../src/core/apply/table.ts';
 import { COMMAND, type Command, hasFlag } from '../../../src/core/commands/row.ts';
-import { STORE_COMMANDS, storeCommandNamed } from '../../../src/core/commands/table.ts';
-import { DRAFT_KEYS_MAX } from '../../../src/core/store/scripts/host.ts';
+import { DRAFT_KEYS_MAX } from '../../../src/core/features/scripts/host.ts';
 import { TX_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { MIB } from '../heavy/data.ts';
 import { COUNTS, type Form, formsOf, type Slot } from '../heavy/forms.ts';

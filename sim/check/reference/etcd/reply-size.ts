@@ -1,5 +1,5 @@
 /**
- * Measures the response to a write before it runs, by the rules of src/core/store/etcd/reply-size.ts.
+ * Measures the response to a write before it runs, by the rules of src/core/features/etcd/reply-size.ts.
  * The count of a range can differ by a few bytes, so scenarios must not aim at the exact limit.
  */
 import { encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';

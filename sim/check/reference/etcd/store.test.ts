@@ -4,16 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../src/base/bytes.ts';
-import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
-import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
-import { ProtoWriter } from '../../../../src/core/etcd/protobuf.ts';
-import { KIND, type Request } from '../../../../src/core/etcd/requests.ts';
-import { USUAL_NAMED } from '../../../../src/core/named-settings.ts';
-import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
-import { checkWholeStore } from '../../../../src/core/store/check.ts';
-import { EtcdRead } from '../../../../src/core/store/etcd/read.ts';
-import { etcdSpace } from '../../../../src/core/store/etcd/space.ts';
-import { logicalBytes } from '../../../../src/core/store/state.ts';
+import { checkWholeStore } from '../../../../src/core/apply/check.ts';
 import {
   bytesOf,
   type Command,
@@ -21,7 +12,16 @@ import {
   put,
   Replica,
   SETTINGS,
-} from '../../../../src/core/store/testing/fixture.ts';
+} from '../../../../src/core/apply/testing/fixture.ts';
+import { logicalBytes } from '../../../../src/core/engine/state.ts';
+import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
+import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
+import { ProtoWriter } from '../../../../src/core/etcd/protobuf.ts';
+import { KIND, type Request } from '../../../../src/core/etcd/requests.ts';
+import { EtcdRead } from '../../../../src/core/features/etcd/read.ts';
+import { etcdSpace } from '../../../../src/core/features/etcd/space.ts';
+import { USUAL_NAMED } from '../../../../src/core/named-settings.ts';
+import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
 import { OPERATION, type Settings, STATUS } from '../../../../src/core/types.ts';
 import { RandomRequests } from '../../../workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../world/streams.ts';

@@ -8,7 +8,7 @@
  *          | "@name:word" | "word"
  */
 import { assert } from '../../../../src/base/assert.ts';
-import type { Definition } from '../../../../src/core/commands/search/definitions/definition.ts';
+import type { Definition } from '../../../../src/core/features/search/definitions/definition.ts';
 import { type Document, numberOf, stemOf, type Term, tagOf } from './documents.ts';
 
 export type Condition = (document: Document) => boolean;

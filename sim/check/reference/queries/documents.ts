@@ -7,7 +7,7 @@
 import type {
   Attribute,
   Definition,
-} from '../../../../src/core/commands/search/definitions/definition.ts';
+} from '../../../../src/core/features/search/definitions/definition.ts';
 import type { Draft } from '../draft.ts';
 import { isCovered } from '../search.ts';
 import type { HashValue } from '../words/hash-value.ts';

@@ -5,8 +5,8 @@
 
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
-import { spanOf, viewOf } from '../../../../src/core/commands/collections/collection.ts';
-import { compactText } from '../../../../src/core/commands/json/parse.ts';
+import { spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
+import { compactText } from '../../../../src/core/features/json/parse.ts';
 import { JSON_TYPE, type Part, type ValueType } from '../../../../src/core/rdb/parts.ts';
 import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';

@@ -5,11 +5,11 @@
  */
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { Arguments, latin1 } from '../../../../src/core/commands/arguments.ts';
-import { type Span, spanOf, viewOf } from '../../../../src/core/commands/collections/collection.ts';
-import { JSON_COMMANDS } from '../../../../src/core/commands/json/table.ts';
+import { type Span, spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
 import type { KeySpace } from '../../../../src/core/commands/key-space.ts';
 import { COMMAND, type Command, hasFlag } from '../../../../src/core/commands/row.ts';
 import { RespWriter } from '../../../../src/core/commands/writer.ts';
+import { JSON_COMMANDS } from '../../../../src/core/features/json/table.ts';
 import { JSON_TYPE } from '../../../../src/core/rdb/parts.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';

@@ -6,13 +6,13 @@ import { SINCE } from '../../../../src/core/capabilities.ts';
 import {
   type SearchCatalog,
   writeSearchCatalog,
-} from '../../../../src/core/commands/search/definitions/catalog.ts';
-import { placementFault } from '../../../../src/core/commands/search/definitions/changes.ts';
-import type { Definition } from '../../../../src/core/commands/search/definitions/definition.ts';
-import { readDefinition } from '../../../../src/core/commands/search/definitions/schema.ts';
+} from '../../../../src/core/features/search/definitions/catalog.ts';
+import { placementFault } from '../../../../src/core/features/search/definitions/changes.ts';
+import type { Definition } from '../../../../src/core/features/search/definitions/definition.ts';
+import { readDefinition } from '../../../../src/core/features/search/definitions/schema.ts';
+import type { Analysis } from '../../../../src/core/features/search/index/analysis.ts';
+import { tagsStart, unescaped } from '../../../../src/core/features/search/index/cells.ts';
 import { ringOf } from '../../../../src/core/router/ring.ts';
-import type { Analysis } from '../../../../src/core/store/search/analysis.ts';
-import { tagsStart, unescaped } from '../../../../src/core/store/search/cells.ts';
 import { textIn } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER, SEARCH_RECORD } from '../key-space.ts';

@@ -1,7 +1,7 @@
 /** SETTINGS, which CONFIG sends. The table of settings and their bounds are the real store's. */
 
 import { SINCE } from '../../../../src/core/capabilities.ts';
-import { checkRequest } from '../../../../src/core/commands/settings/general.ts';
+import { checkRequest } from '../../../../src/core/features/settings/general.ts';
 import { readPlacement } from '../../../../src/core/placement/record.ts';
 import { plainText } from '../../../../src/core/setting-kinds.ts';
 import { changeOf, valuesIn } from '../../../../src/core/setting-stores.ts';

@@ -1,8 +1,9 @@
 /** Makes a command of the prompt from any row of the server's table. */
+
+import { storeCommand } from '../../../core/apply/table.ts';
 import { clampSafe, Arguments as RowArguments } from '../../../core/commands/arguments.ts';
 import { hasArity } from '../../../core/commands/lookup.ts';
 import { COMMAND, hasFlag, LOCAL, READS } from '../../../core/commands/row.ts';
-import { storeCommand } from '../../../core/commands/table.ts';
 import type { AnyCommand } from '../../../core/protocol/resp/local.ts';
 import { waitOf } from '../../../core/protocol/resp/waits.ts';
 import { toBytes } from '../../../terminal/quoting.ts';

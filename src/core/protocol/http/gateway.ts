@@ -7,7 +7,7 @@
  */
 import { assert } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/units.ts';
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
 import { putText } from './bytes.ts';
 import { expireCall } from './deadlines.ts';

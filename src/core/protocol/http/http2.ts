@@ -11,7 +11,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU16BE, getU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { type Millis, NEVER } from '../../../base/units.ts';
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
 import { appendGather, emptyGather, gatherUpTo, newGather } from '../gather.ts';
 import { unimplemented } from '../grpc/call.ts';

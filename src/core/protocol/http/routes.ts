@@ -1,5 +1,5 @@
 /** Decides what a whole request to the gateway asks for: a call, or a response that needs none. */
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import { GRPC } from '../../etcd/errors.ts';
 import { type CallStatus, unimplemented } from '../grpc/call.ts';
 import { messagesOfJson } from '../grpc/json-reader.ts';

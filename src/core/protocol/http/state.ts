@@ -7,7 +7,7 @@
  */
 import { type Millis, NEVER } from '../../../base/units.ts';
 import { Arena } from '../../arena.ts';
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import type { Call, CallEvent } from '../grpc/call.ts';
 import type { Method } from '../grpc/methods.ts';
 import type { Login } from '../logins.ts';

@@ -10,17 +10,17 @@
  */
 
 import { ACCESS } from '../../access/rights.ts';
-import { SINCE } from '../../capabilities.ts';
-import { Arguments } from '../../commands/arguments.ts';
-import { isPlainGetOrSet } from '../../commands/frequent.ts';
-import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
-import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import {
   hasLongKey,
   storeCommand,
   storeCommandNamed,
   takesStoredLongKeys,
-} from '../../commands/table.ts';
+} from '../../apply/table.ts';
+import { SINCE } from '../../capabilities.ts';
+import { Arguments } from '../../commands/arguments.ts';
+import { isPlainGetOrSet } from '../../commands/frequent.ts';
+import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
+import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { signLast } from '../authors.ts';

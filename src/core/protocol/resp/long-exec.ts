@@ -6,7 +6,7 @@
  * 2. Nothing is sent, and no further command of the connection is parsed, until the reply is whole.
  * 3. Pushes may overtake the reply. So they keep the protocol from before a HELLO of the transaction.
  */
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';

@@ -27,7 +27,7 @@ export interface Listener {
   subscriptions: Subscriptions | null;
 }
 
-/** Work in the units of core/budget.ts. */
+/** Work in the units of core/budget/budget.ts. */
 export interface Tally {
   /** Comparing channels with patterns. It stops at its limit. */
   matching: number;

@@ -2,7 +2,7 @@
  * Puts the number of receivers into the replies to PUBLISH. The store answers 0, because the
  * subscribers are not replicated. They are counted when the request arrives.
  */
-import { WORK } from '../../budget.ts';
+import { WORK } from '../../budget/budget.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';

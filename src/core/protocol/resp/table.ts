@@ -2,12 +2,12 @@
 
 import { parentOf, RIGHT } from '../../access/categories.ts';
 import type { Rights } from '../../access/rights.ts';
+import { STORE_COMMANDS } from '../../apply/table.ts';
 import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
-import { STORE_COMMANDS } from '../../commands/table.ts';
 import { ABSENT_COMMANDS } from './absent.ts';
 import { ACL_COMMANDS, aclQueryCommands, EARLIER_ACL_COMMANDS } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';

@@ -1,11 +1,11 @@
 /** Reads what a blocking command waits for. The node does the waiting (node/waiters). */
 import type { Arguments } from '../../commands/arguments.ts';
-import { TYPE } from '../../commands/collections/collection.ts';
-import { readMultiPop, SIDES } from '../../commands/collections/lists.ts';
-import { readTimeout } from '../../commands/collections/timeouts.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
-import { readRequest } from '../../commands/streams/reading.ts';
-import { ENDS } from '../../commands/zsets/pops.ts';
+import { readMultiPop, SIDES } from '../../features/collections/lists.ts';
+import { readTimeout } from '../../features/collections/timeouts.ts';
+import { readRequest } from '../../features/streams/reading.ts';
+import { ENDS } from '../../features/zsets/pops.ts';
 import type { AnyCommand } from './local.ts';
 
 export interface Wait {

@@ -7,11 +7,11 @@
 import { crc32c } from '../../../base/crc32c.ts';
 import { ACCESS } from '../../../core/access/rights.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../core/etcd/errors.ts';
+import { Reply } from '../../../core/features/etcd/reply.ts';
+import type { EtcdSpace } from '../../../core/features/etcd/space.ts';
+import { type Steps, walkKeys } from '../../../core/features/etcd/walk.ts';
+import { isRestoring } from '../../../core/features/follow/restore.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
-import { Reply } from '../../../core/store/etcd/reply.ts';
-import type { EtcdSpace } from '../../../core/store/etcd/space.ts';
-import { type Steps, walkKeys } from '../../../core/store/etcd/walk.ts';
-import { isRestoring } from '../../../core/store/restore.ts';
 import { deny } from '../logins.ts';
 import type { ReadJob } from '../reads.ts';
 import { answer } from '../replies.ts';

@@ -2,8 +2,8 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { Word } from '../../../../clients/js/apex_kv.mjs';
-import { spanOf } from '../../../core/commands/collections/collection.ts';
-import { compactText } from '../../../core/commands/json/parse.ts';
+import { spanOf } from '../../../core/commands/collection.ts';
+import { compactText } from '../../../core/features/json/parse.ts';
 import { JSON_TYPE } from '../../../core/rdb/parts.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../answer.ts';
 import { bytesParameter } from '../key-text.ts';

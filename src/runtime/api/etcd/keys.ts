@@ -6,8 +6,8 @@
 import { type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { json as readJson } from 'node:stream/consumers';
-import { boundsOf } from '../../../core/commands/ranges/ordered-keys.ts';
 import { ETCD_ERROR, GRPC } from '../../../core/etcd/errors.ts';
+import { boundsOf } from '../../../core/features/ranges/ordered-keys.ts';
 import { type Answer, json, MISSING, refusal, unavailable } from '../answer.ts';
 import type { Exchange } from '../api.ts';
 import { bytesParameter, encodeKey } from '../key-text.ts';

@@ -6,18 +6,18 @@
  */
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { DEFAULT_USER } from '../../../access/record.ts';
+import { storeCommand } from '../../../apply/table.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { readClasses } from '../../../commands/events.ts';
-import { EVICTION_SETTINGS } from '../../../commands/eviction.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
+import { EVICTION_SETTINGS } from '../../../features/eviction/table.ts';
 import {
   checkRequest,
   settingWord,
   wordsToGet,
   wordsToSet,
-} from '../../../commands/settings/general.ts';
-import { storeCommand } from '../../../commands/table.ts';
+} from '../../../features/settings/general.ts';
 import { plainText } from '../../../setting-kinds.ts';
 import { changeOf, isInGroups, valuesIn } from '../../../setting-stores.ts';
 import { type Assignment, parseSetting, type Setting, valuesFrom } from '../../../setting-table.ts';

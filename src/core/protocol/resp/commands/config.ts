@@ -8,7 +8,7 @@ import { parseLargeSize } from '../../../../base/quantities.ts';
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
-import { spanOf } from '../../../commands/collections/collection.ts';
+import { spanOf } from '../../../commands/collection.ts';
 import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { SETTING_TABLE, type Setting } from '../../../setting-table.ts';

@@ -11,7 +11,8 @@
  *    client is then told to drop its cache.
  */
 
-import { WORK } from '../../../budget.ts';
+import { hasLongKey } from '../../../apply/table.ts';
+import { WORK } from '../../../budget/budget.ts';
 import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { CommandList } from '../../../commands/payload.ts';
@@ -26,7 +27,6 @@ import {
 } from '../../../commands/replies.ts';
 import { Rows } from '../../../commands/result-reader.ts';
 import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../../commands/row.ts';
-import { hasLongKey } from '../../../commands/table.ts';
 import { STATUS } from '../../../types.ts';
 import type { Login, Refusal } from '../../logins.ts';
 import { errorWord } from '../activity/counts.ts';

@@ -2,7 +2,7 @@
  * WATCH records each key's revision, and EXEC makes them the conditions of its transaction.
  *
  * From feature level 8 on, the store reports a missing key as absent since its present revision,
- * and sees by itself whether the key came and went (store/transactions/absence.ts).
+ * and sees by itself whether the key came and went (engine/transactions/absence.ts).
  *
  * Below that level a missing key has revision 0, so the store cannot tell.
  * The connection then checks the results of its own commands: if one finds or changes a key

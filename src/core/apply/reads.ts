@@ -1,0 +1,239 @@
+/**
+ * The read commands. They change nothing, so any replica can run them at any time.
+ *
+ * 1. A key that has expired in log time is absent, even before its removal. A read that meets a key
+ *    whose deadline lies between log time and the read's arrival is EXPIRY_PENDING.
+ * 2. GET returns VALUE with the record's revision, NOT_FOUND or WRONG_TYPE.
+ * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
+ *    words (transactions/words.ts).
+ * 4. A long search may be POSTPONED (search/vectors/postponed-reads.ts).
+ *
+ * An invalid read is MALFORMED.
+ */
+import { WORK } from '../budget/budget.ts';
+import { SINCE } from '../capabilities.ts';
+import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand } from '../command.ts';
+import { hasCapability, hasLeaseClock, select } from '../engine/databases.ts';
+import type { ReadBatch, ReadTimes, StoreState } from '../engine/state.ts';
+import { addFirstKey } from '../engine/table/first-key.ts';
+import { LOOK_AHEAD_KEYS } from '../engine/table/look-ahead.ts';
+import { prefetchKeys } from '../engine/table/prefetch.ts';
+import { hasPassed, readRecord } from '../engine/table/record.ts';
+import { endBatch } from '../engine/transactions/context.ts';
+import { PHASE } from '../engine/transactions/progress.ts';
+import { runTransaction } from '../engine/transactions/run.ts';
+import { resumeTransaction } from '../engine/transactions/words.ts';
+import { isRestoring } from '../features/follow/restore.ts';
+import type { ResultLane } from '../results.ts';
+import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
+import { runRequest } from './shortcuts/entrance.ts';
+import { releaseKey } from './shortcuts/held-key.ts';
+import { mgetWords, tryMget } from './shortcuts/mget.ts';
+
+const NONE = new Uint8Array(0);
+
+/** Goes through a batch once, in order. Its methods return false if they stop at the budget. */
+export class ReadCursor {
+  readonly #batch: ReadBatch;
+  #next = 0;
+  #at = 0;
+  /** The read before `#next` is a transaction that has paused. */
+  #isInRead = false;
+
+  constructor(batch: ReadBatch) {
+    this.#batch = batch;
+  }
+
+  /** Answers, from the current state, the reads that follow at most `ordinal` commands. */
+  answerThrough(state: StoreState, ordinal: number, lane: ResultLane): boolean {
+    const { count, ordinals } = this.#batch;
+    if (this.#isInRead && !this.#resume(state, lane)) return false;
+    while (this.#next < count && ordinals[this.#next]! <= ordinal) {
+      if (state.budget.isSpent || !this.#answerNext(state, lane)) return false;
+    }
+    return true;
+  }
+
+  answerAll(state: StoreState, lane: ResultLane): boolean {
+    if (this.#isInRead && !this.#resume(state, lane)) return false;
+    let isGoing = true;
+    while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
+    releaseKey(state);
+    state.table.ahead.reset();
+    endBatch(state.scratch.transaction);
+    return isGoing;
+  }
+
+  #answerSome(state: StoreState, lane: ResultLane): boolean {
+    const { table, budget } = state;
+    const isOpen = !isRestoring(state);
+    const found = this.#lookAhead(state);
+    const { directBytes, mgetKeys } = table.ahead;
+    for (let row = 0; row < found; row += mgetKeys[row] || 1) {
+      if (budget.isSpent) return false;
+      if (isOpen && directBytes[row] !== 0 && this.#answerDirectly(state, row, lane)) {
+        this.#next++;
+        this.#at += directBytes[row]!;
+      } else if (!this.#answerNext(state, lane)) return false;
+    }
+    // The next read is malformed, so those after it cannot be decoded either.
+    return found > 0 || this.#answerNext(state, lane);
+  }
+
+  /** Prefetches the keys of the next reads, up to the first undecodable one. Returns their count. */
+  #lookAhead(state: StoreState): number {
+    const { table, scratch } = state;
+    const { bytes, used, count } = this.#batch;
+    const { ahead } = table;
+    const { read } = scratch;
+    const { list } = scratch.transaction;
+    ahead.begin(bytes);
+    let at = this.#at;
+    for (let next = this.#next; next < count && !ahead.isFull; next++) {
+      if (!readCommand(bytes, at, used, read)) break;
+      const row = ahead.count;
+      const words = mgetWords(state, bytes, read);
+      const keys = words === null ? 0 : words.count - 1;
+      if (row + keys > LOOK_AHEAD_KEYS) break;
+      ahead.directBytes[row] =
+        keys > 0 || (isValidGet(read) && read.database === 0) ? read.size : 0;
+      ahead.mgetKeys[row] = keys;
+      if (words === null) addFirstKey(ahead, bytes, read);
+      else ahead.addMget(words, list.isResp3);
+      at += read.size;
+    }
+    prefetchKeys(table, bytes, false);
+    return ahead.count;
+  }
+
+  /** Answers a GET or MGET whose keys were prefetched. False: it has done nothing. */
+  #answerDirectly(state: StoreState, row: number, lane: ResultLane): boolean {
+    const { table } = state;
+    if (table.ahead.mgetKeys[row] !== 0) return tryMget(state, this.#batch.bytes, row, lane);
+    const isLocated = table.findRow(this.#batch.bytes, row);
+    if (state.uses !== null && isLocated) state.uses.readAhead(table, row);
+    pushRecord(state, isLocated, lane);
+    state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
+    return true;
+  }
+
+  #answerNext(state: StoreState, lane: ResultLane): boolean {
+    const { bytes, used } = this.#batch;
+    const { read } = state.scratch;
+    this.#next++;
+    if (!readCommand(bytes, this.#at, used, read)) {
+      this.#at = used;
+      lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
+      return true;
+    }
+    this.#at += read.size;
+    state.budget.spent += read.size;
+    answer(state, bytes, lane);
+    return this.#hasEnded(state, lane);
+  }
+
+  #resume(state: StoreState, lane: ResultLane): boolean {
+    resumeTransaction(state, lane);
+    return this.#hasEnded(state, lane);
+  }
+
+  #hasEnded({ scratch, budget, search }: StoreState, lane: ResultLane): boolean {
+    this.#isInRead = scratch.transaction.progress.phase !== PHASE.IDLE;
+    if (this.#isInRead) return false;
+    budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+    if (search.vectors.postponed.running !== null) search.vectors.postponed.end(lane);
+    return true;
+  }
+}
+
+/** Starts reads between entries. */
+export function beginReads(
+  state: StoreState,
+  batch: ReadBatch,
+  times: ReadTimes,
+  lane: ResultLane,
+): void {
+  const { transaction } = state.scratch;
+  transaction.logTime = Math.max(state.logTime, times.logTime);
+  transaction.now = Math.max(transaction.logTime, times.stampNow);
+  transaction.sentAt = times.sentAt;
+  if (transaction.runaways.size > 0) transaction.runaways.clear();
+  if (hasLeaseClock(state)) {
+    const now = Math.max(transaction.now, times.sentAt);
+    state.leaseClock.lookAhead({ logTime: state.logTime, now }, times.term > state.appliedTerm);
+  }
+  if (state.fence.holdsExpiry) {
+    transaction.logTime = 0;
+    transaction.sentAt = 0;
+  }
+  continueReads(state, new ReadCursor(batch), lane);
+}
+
+export function continueReads(state: StoreState, cursor: ReadCursor, lane: ResultLane): void {
+  state.paused = cursor.answerAll(state, lane) ? null : cursor;
+}
+
+/** Answers the read in `scratch.read`. */
+function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
+  const { read } = state.scratch;
+  const hasPayload = read.flags === 0 && read.keyBytes === 0;
+  const database = read.database !== 0 && hasCapability(state, SINCE.databases) ? read.database : 0;
+  const isInDatabase = isValidGet(read) || (read.operation === OPERATION.READ && hasPayload);
+  if (isInDatabase && isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
+  else if (isInDatabase && database < DATABASES) {
+    select(state, database);
+    if (read.operation === OPERATION.GET) get(state, bytes, lane);
+    else {
+      releaseKey(state);
+      runTransaction(state, bytes, read, lane);
+    }
+    select(state, 0);
+  } else if (
+    read.operation === OPERATION.READ_COMMANDS &&
+    hasPayload &&
+    hasCapability(state, SINCE.commandWords)
+  ) {
+    runRequest(state, bytes, read, lane);
+  } else if (mayPostpone(read) && hasCapability(state, SINCE.search)) {
+    releaseKey(state);
+    const mustRun = state.search.vectors.postponed.begin(bytes, read, state.budget, lane);
+    if (mustRun) runRequest(state, bytes, read, lane);
+  } else {
+    lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
+  }
+}
+
+const mayPostpone = ({ operation, flags, keyBytes }: CommandView): boolean =>
+  operation === OPERATION.READ_COMMANDS &&
+  (flags & ~COMMAND_FLAG.REPEATED) === COMMAND_FLAG.MAY_POSTPONE &&
+  keyBytes === LABEL_BYTES;
+
+const isValidGet = ({ operation, flags, keyBytes, valueBytes }: CommandView): boolean =>
+  operation === OPERATION.GET && flags === 0 && keyBytes <= KEY_BYTES_MAX && valueBytes === 0;
+
+/** Whether a record was located and has not expired. Decodes it into `scratch.record`. */
+function readIfLive({ table, slab, scratch }: StoreState, isLocated: boolean): boolean {
+  if (!isLocated) return false;
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
+  return !hasPassed(table.leaseClock.deadlineOf(scratch.record), scratch.transaction.logTime);
+}
+
+function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
+  const { keyAt, keyBytes } = state.scratch.read;
+  const { table, uses } = state;
+  const isLocated = table.locate(bytes, keyAt, keyAt + keyBytes);
+  if (uses !== null && isLocated) uses.read(table.database, table.hashHigh | 0);
+  pushRecord(state, isLocated, lane);
+}
+
+function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {
+  const { record, transaction } = state.scratch;
+  if (readIfLive(state, isLocated)) {
+    const isDue = hasPassed(state.leaseClock.deadlineOf(record), transaction.sentAt);
+    if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
+    else if (record.isTyped) lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
+    else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
+  } else {
+    lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
+  }
+}

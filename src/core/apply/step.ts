@@ -1,0 +1,108 @@
+/**
+ * The store machine: one per Raft group. Committed entries go in, results come out.
+ *
+ *   apply → writes, reads          snapshot-begin, snapshot-slice → snapshot bytes
+ *   read  → reads                  load-begin, load, load-end → another state, or a fault
+ *
+ * `apply` and `read` pause when the budget is spent, perhaps in the middle of a command, and `resume`
+ * goes on. Meanwhile the lanes must keep their rows, and nothing may see the state or move records.
+ * A snapshot that began earlier may go on, because it has the pre-images.
+ *
+ * This file only dispatches. apply.ts is the place to begin reading.
+ */
+import { assert, unreachable } from '../../base/assert.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
+import type { Core } from '../core.ts';
+import {
+  abortLoad,
+  abortSnapshot,
+  beginLoad,
+  beginSnapshot,
+  continueLoad,
+  endLoad,
+  takeSlice,
+  vacate,
+} from '../engine/snapshot/step.ts';
+import {
+  initStore,
+  type StoreConfig,
+  type StoreEvent,
+  type StoreOut,
+  type StoreState,
+} from '../engine/state.ts';
+import { doBackground, hasReclaimable } from '../engine/table/reclaim.ts';
+import { applyEntry, continueEntry } from './apply.ts';
+import { checkStore } from './check.ts';
+import { beginReads, continueReads, ReadCursor } from './reads.ts';
+
+export const store: Core<StoreConfig, StoreState, StoreEvent, StoreOut> = {
+  init: initStore,
+  step,
+  deadline,
+  check: checkStore,
+};
+
+const EXCLUSIVE: ReadonlySet<StoreEvent['kind']> = new Set([
+  'apply',
+  'read',
+  'snapshot-begin',
+  'vacate',
+  'load-end',
+  'background',
+]);
+
+const NEEDS_CONTENT: ReadonlySet<StoreEvent['kind']> = new Set(['apply', 'read', 'snapshot-begin']);
+
+function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut): void {
+  const { paused } = state;
+  assert(paused === null || !EXCLUSIVE.has(event.kind), 'internal', 'half a command is exposed');
+  if (state.vacated !== null) {
+    assert(!NEEDS_CONTENT.has(event.kind), 'state-machine-safety', 'a vacated store is used');
+  }
+  switch (event.kind) {
+    case 'apply':
+      applyEntry(state, event.entry, event.reads, out);
+      return;
+    case 'read':
+      beginReads(state, event.batch, event.times, out.reads);
+      return;
+    case 'resume':
+      if (paused instanceof ReadCursor) continueReads(state, paused, out.reads);
+      else continueEntry(state, paused!, out);
+      return;
+    case 'snapshot-begin':
+      beginSnapshot(state, event.meta);
+      return;
+    case 'snapshot-slice':
+      takeSlice(state, event.bytesMax, out);
+      return;
+    case 'snapshot-abort':
+      abortSnapshot(state);
+      return;
+    case 'vacate':
+      vacate(state);
+      return;
+    case 'load-begin':
+      beginLoad(state, event.rebuild);
+      return;
+    case 'load':
+      continueLoad(state, event.bytes, out);
+      return;
+    case 'load-end':
+      endLoad(state, out);
+      return;
+    case 'load-abort':
+      abortLoad(state);
+      return;
+    case 'background':
+      doBackground(state, event.budget);
+      return;
+    default:
+      unreachable(event);
+  }
+}
+
+/** Keys expire by log time, which only entries advance, so expiry needs no timer. */
+function deadline(state: StoreState): Millis {
+  return hasReclaimable(state) ? (0 as Millis) : NEVER;
+}

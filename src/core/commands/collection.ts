@@ -1,0 +1,130 @@
+/**
+ * The values that are not strings, as a running command sees them (ADR 0032).
+ *
+ * A collection has a few bytes of metadata, and one or more sequences of cells. A cell has a key and
+ * a value. Finding, adding and removing a cell costs a logarithm of their number.
+ */
+import type { ExpiringFields } from '../features/collections/expiring-fields.ts';
+
+/** The bytes [at, at + bytes) of `source`. */
+export interface Span {
+  readonly source: Uint8Array;
+  readonly at: number;
+  readonly bytes: number;
+}
+
+export const spanOf = (source: Uint8Array): Span => ({ source, at: 0, bytes: source.length });
+export const viewOf = ({ source, at, bytes }: Span): Uint8Array => source.subarray(at, at + bytes);
+export const copyOf = ({ source, at, bytes }: Span): Span => spanOf(source.slice(at, at + bytes));
+export const EMPTY: Span = spanOf(new Uint8Array(0));
+
+/** The limit on a cell's key, and on its value. */
+export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
+/** A cell's flat bytes are its key, its value and this overhead (quota.ts). */
+export const CELL_OVERHEAD_BYTES = 24;
+
+export const ORDER = {
+  /** Cells have no keys, and stay where they were inserted. */
+  POSITION: 0,
+  /** By a hash of the key. While there are few cells, in the order of insertion. */
+  HASH: 1,
+  /** By the bytes of the key. */
+  BYTES: 2,
+} as const;
+
+/**
+ * A counted sequence with one current cell.
+ *
+ * 1. The moves return whether there is a current cell afterwards. A change leaves none.
+ * 2. `key` and `value` are reused objects. They and their bytes are valid until the next move or
+ *    change of this sequence. So they may be added to another sequence, but not to this one.
+ * 3. Every method counts its own work.
+ */
+export interface Cells {
+  readonly count: number;
+  /** The flat bytes of the cells (quota.ts). */
+  readonly bytes: number;
+  /** It lies inside the key's record. */
+  readonly isSmall: boolean;
+  readonly key: Span;
+  readonly value: Span;
+  /** The number of cells before the current one. */
+  readonly rank: number;
+  /** Only for a large sequence in ORDER.HASH: the current key's 31 bits of hash. */
+  readonly hash: number;
+
+  seek(rank: number): boolean;
+  find(key: Span): boolean;
+  /** Only in ORDER.BYTES: moves to the first cell whose key is at least `key`. Returns its rank, or `count`. */
+  seekFrom(key: Span): number;
+  /** Only for a large sequence in ORDER.HASH: moves to the first cell whose hash is at least `hash`. */
+  seekHash(hash: number): boolean;
+  next(): boolean;
+  previous(): boolean;
+
+  /** Adds a cell, or replaces its value. True: the key is new. */
+  put(key: Span, value: Span): boolean;
+  /** Adds a cell, unless the key exists. Then that cell is the current one, and it returns false. */
+  add(key: Span, value: Span): boolean;
+  /** Only in ORDER.POSITION: the new cell gets this rank, from 0 to `count`. */
+  insert(rank: number, value: Span): void;
+  /** Only in ORDER.BYTES: adds a cell whose key is greater than all others. */
+  append(key: Span, value: Span): void;
+  /** These two act on the current cell. */
+  setValue(value: Span): void;
+  remove(): void;
+  /** Removes the ranks [from, to). Its cost does not depend on their number. */
+  removeRange(from: number, to: number): void;
+}
+
+/** The first byte of a typed record's value. A string has none, and counts as 0. */
+export const TYPE = {
+  STRING: 0,
+  HASH: 1,
+  LIST: 2,
+  SET: 3,
+  ZSET: 4,
+  STREAM: 5,
+  LEASE: 6,
+  JSON: 7,
+  BLOOM: 8,
+} as const;
+
+export interface CollectionType {
+  readonly code: number;
+  /** As TYPE replies. */
+  readonly name: string;
+  /** The ORDER of each of its sequences. At most six. */
+  readonly orders: readonly number[];
+  /** At most 256. They start as zeros. */
+  readonly metaBytes: number;
+  /** False: the key goes when a command leaves the first sequence empty. */
+  readonly staysEmpty: boolean;
+}
+
+/**
+ * It is valid until its command ends. That of a missing key is empty, and its first change creates
+ * the key. A change keeps the expiry.
+ */
+export interface Collection {
+  readonly type: CollectionType;
+  readonly exists: boolean;
+  /** The first sequence. */
+  readonly cells: Cells;
+  readonly sequences: readonly Cells[];
+  /** What the collection counts towards the quota at the group's feature level. */
+  readonly bytes: number;
+  /** Call `touch` before changing it. */
+  readonly meta: DataView;
+  /** Null, except for a hash whose fields may have deadlines. Its `cells` then include expired ones. */
+  readonly expiring: ExpiringFields | null;
+  /** Only for a hash, from feature level 5 on: lets its fields have deadlines. It is no change yet. */
+  withDeadlines(): ExpiringFields;
+  /** Counts as a change. */
+  touch(): void;
+  /** Adds a keyspace notification of a stream to those of the running command. */
+  notify(event: string): void;
+}
+
+/** A command that may take long. It has `if (keys.isDue) yield;` in each loop. */
+export type Job = Generator<void, void, void>;

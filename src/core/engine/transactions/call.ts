@@ -1,0 +1,437 @@
+/** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
+
+import { ZERO_DOUBLE } from '../../../base/units.ts';
+import { ACCESS } from '../../access/rights.ts';
+import { WORK } from '../../budget/budget.ts';
+import { SINCE } from '../../capabilities.ts';
+import { type Arguments, latin1Bytes } from '../../commands/arguments.ts';
+import {
+  type Collection,
+  type CollectionType,
+  type Job,
+  type Span,
+  TYPE,
+} from '../../commands/collection.ts';
+import type { KeyEvent } from '../../commands/events.ts';
+import type { KeySpace, KeyUse, StringKey } from '../../commands/key-space.ts';
+import { Rows } from '../../commands/result-reader.ts';
+import type { Run } from '../../commands/row.ts';
+import { Payload } from '../../commands/steps.ts';
+import { RespWriter } from '../../commands/writer.ts';
+import { idOf } from '../../features/eviction/use-counts.ts';
+import type { WholeGroup } from '../../features/follow/backup.ts';
+import type { DraftGroup } from '../../features/follow/restore.ts';
+import type { OrderedKeys } from '../../features/ranges/ordered-keys.ts';
+import type { ScriptCall } from '../../features/scripts/callable.ts';
+import type { ReadKeys } from '../../features/scripts/read-keys.ts';
+import type { ScriptRunner } from '../../features/scripts/runner.ts';
+import { receiversOf } from '../../features/scripts/subscribers.ts';
+import type { SearchSpace } from '../../features/search/definitions/search-space.ts';
+import type { StoredVectors } from '../../features/search/vectors/nearest.ts';
+import { digestOf } from '../../features/strings/digests.ts';
+import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { CATALOG, DATABASES, HOME_GROUP } from '../../types.ts';
+import type { OpenCollection } from '../collections/open-collection.ts';
+import type { KeyOwners, StoreState } from '../state.ts';
+import { NO_DEADLINE } from '../table/record.ts';
+import type { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
+import { DraftMessages } from './draft-messages.ts';
+import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
+import { spareBytes } from './margin.ts';
+import { swapDatabases } from './swap.ts';
+
+const NONE = new Uint8Array(0);
+/** Enough for a dense HyperLogLog. */
+const SPARE_BYTES = 16 * 1024;
+
+/** Random numbers are a Weyl sequence through an integer mixer, as in SplitMix. */
+const WEYL_STEP = 0x9e37_79b9;
+
+function mixed(state: number): number {
+  const half = Math.imul(state ^ (state >>> 16), 0x85eb_ca6b);
+  return Math.imul(half ^ (half >>> 13), 0xc2b2_ae35) >>> 0;
+}
+
+export class StoreCall implements ScriptCall, KeySpace {
+  /** The words of the running command, which may be a script's. */
+  args: Arguments;
+  isInScript = false;
+  /** A script's command has the flag PAGED. */
+  isPaged = false;
+  /** A guard has failed, or any command of a strict request. */
+  skipsRest = false;
+  clockMs = ZERO_DOUBLE;
+  level = 0;
+  /** Null: the request does not ask what its scripts read. */
+  readKeys: ReadKeys | null = null;
+  /** The first request sets these three. */
+  store: StoreState | null = null;
+  runner: ScriptRunner | null = null;
+  wholeGroup: DraftGroup | null = null;
+  readonly payload = new Payload();
+  readonly rows = new Rows();
+  readonly out = new RespWriter();
+  readonly messages = new DraftMessages();
+  readonly databases = DATABASES;
+  targetDatabase = 0;
+  needsRows = false;
+  wantedType: number | null = null;
+  /** Counts reads, to seed their randomness. It is not replicated. */
+  reads = 0;
+  /** The random numbers that the request has drawn. */
+  draws = 0;
+  #random = 0;
+  /** A sequence of its own for `below`, so that a script's seed does not shift it. */
+  #choice = 0;
+  /** That of `sample`. */
+  #sample = 0;
+  /** Where the running command replies, from which mark on, and up to which that is counted. */
+  #reply = this.out;
+  #replyFrom = 0;
+  #replyCounted = 0;
+  /** The first `allocate` of each request gets it. A new array would cost more than filling it. */
+  #spare = NONE;
+  #isSpareFree = false;
+  #ring: KeyOwners | null = null;
+  readonly #draft: Draft;
+
+  constructor(args: Arguments, draft: Draft) {
+    this.args = args;
+    this.#draft = draft;
+  }
+
+  get database(): number {
+    return this.#draft.database;
+  }
+
+  get state(): StoreState {
+    return this.store!;
+  }
+
+  get scripts(): ScriptRunner {
+    return this.runner!;
+  }
+
+  get group(): WholeGroup {
+    return this.wholeGroup!;
+  }
+
+  get ordered(): OrderedKeys {
+    return this.#draft.ordered;
+  }
+
+  get search(): SearchSpace {
+    return this.#draft.searchSpace;
+  }
+
+  get vectors(): StoredVectors {
+    return this.state.search.vectors;
+  }
+
+  get isLoneRead(): boolean {
+    const { progress, list } = this.state.scratch.transaction;
+    return progress.isRead && !this.isInScript && list.commands === 1;
+  }
+
+  /** The command has begun a long scan of vectors, and must not be resumed. */
+  get isPostponed(): boolean {
+    return (this.state.search.vectors.postponed.running?.unfinished ?? null) !== null;
+  }
+
+  get isOnlyGroup(): boolean {
+    return this.state.settings!.groupCount === 1;
+  }
+
+  /** The settings that shape the ring never change. */
+  get ring(): KeyOwners {
+    this.#ring ??= this.state.config.scripts.ringOf(this.state.settings!);
+    return this.#ring;
+  }
+
+  get isHome(): boolean {
+    if (this.isOnlyGroup) return true;
+    const { settings, config } = this.state;
+    return settings!.named.spreadPrefixes !== '' && config.group === HOME_GROUP;
+  }
+
+  get spreadPrefixes(): string {
+    return this.isOnlyGroup ? '' : this.state.settings!.named.spreadPrefixes;
+  }
+
+  holdsKey(key: Uint8Array): boolean {
+    return this.isOnlyGroup || this.ring.ownerOf(key, 0, key.length) === this.state.config.group;
+  }
+
+  holdsPrefix(bytes: Uint8Array): boolean {
+    return this.isOnlyGroup || this.ring.groupOfPrefix(bytes) === this.state.config.group;
+  }
+
+  get isFollowing(): boolean {
+    return this.state.fence.holdsExpiry;
+  }
+
+  get mayReadAll(): boolean {
+    return this.mayReadPrefix('');
+  }
+
+  mayReadPrefix(prefix: string): boolean {
+    const { rights } = this.state.scratch.transaction.list;
+    return rights.allowsKeys(ACCESS.READ, this.database, prefix);
+  }
+
+  mayRead(key: string): boolean {
+    const { rights } = this.state.scratch.transaction.list;
+    if (rights.isAll) return true;
+    this.spend(WORK.STEP * (key.length + rights.keys.length));
+    return rights.allowsKey(ACCESS.READ, this.database, latin1Bytes(key), 0, key.length);
+  }
+
+  select(database: number): void {
+    this.#draft.database = database;
+  }
+
+  /** `place` tells apart the requests that have the same seed. */
+  begin(seed: number, place: number): void {
+    this.#sample = mixed(mixed(seed | 0) ^ place) | 0;
+    this.#random = seed | 0;
+    this.#choice = seed | 0;
+    this.draws = 0;
+    this.skipsRest = false;
+    this.#isSpareFree = true;
+  }
+
+  /** Runs a command with the words in `args`, or returns its job. */
+  start(run: Run, out: RespWriter): Job | null {
+    this.#reply = out;
+    this.#replyFrom = out === this.out ? 0 : out.mark;
+    this.#replyCounted = out.mark;
+    return run(this.args, this, out) ?? null;
+  }
+
+  get isTooLarge(): boolean {
+    const isLong = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
+    return isLong || this.#draft.workBytes > TX_WORK_BYTES_MAX;
+  }
+
+  get isDue(): boolean {
+    const { budget } = this.#draft;
+    const { mark } = this.#reply;
+    budget.spent += mark - this.#replyCounted;
+    this.#replyCounted = mark;
+    return budget.isSpent || this.isTooLarge;
+  }
+
+  hasRoom(share: number): boolean {
+    const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
+    const workRoom = TX_WORK_BYTES_MAX - this.#draft.workBytes;
+    return replyRoom * share >= TX_RESULT_BYTES_MAX && workRoom * share >= TX_WORK_BYTES_MAX;
+  }
+
+  get spareBytes(): number {
+    return spareBytes(this.state, this.#draft, true);
+  }
+
+  /** Frees what a large request has left. */
+  end(): void {
+    this.payload.clear();
+    this.readKeys = null;
+    this.scripts.end();
+    this.messages.clear();
+    this.out.arena.rewind();
+    this.rows.beginRows(NONE, 0);
+  }
+
+  random(): number {
+    this.draws++;
+    this.#random = (this.#random + WEYL_STEP) | 0;
+    return mixed(this.#random);
+  }
+
+  below(bound: number): number {
+    this.draws++;
+    this.#choice = (this.#choice + WEYL_STEP) | 0;
+    return Math.floor((mixed(this.#choice) / 2 ** 32) * bound);
+  }
+
+  sample(bound: number): number {
+    if (this.level < SINCE.uniformSamples) return this.below(bound);
+    this.draws++;
+    this.#sample = (this.#sample + WEYL_STEP) | 0;
+    return Math.floor((mixed(this.#sample) / 2 ** 32) * bound);
+  }
+
+  string(args: Arguments, word: number): StringKey | null {
+    const key = this.anyKey(args, word);
+    return key.type === TYPE.STRING ? key : null;
+  }
+
+  anyKey(args: Arguments, word: number): DraftKey {
+    const key = this.#find(args, word);
+    this.#draft.countLookup(key);
+    return key;
+  }
+
+  named(name: Uint8Array): StringKey {
+    return this.#draft.find(name, 0, name.length, this.database);
+  }
+
+  collection(args: Arguments, word: number, type: CollectionType): Collection | null {
+    return this.#draft.collections.ofType(this.anyKey(args, word), type);
+  }
+
+  sourceCollection(args: Arguments, word: number, type: CollectionType): Collection | null {
+    return this.#draft.collections.sourceOfType(this.anyKey(args, word), type);
+  }
+
+  collectionAt(word: number): Collection | null {
+    const key = this.#find(this.args, word);
+    return key.type === TYPE.STRING ? null : this.#draft.collections.of(key);
+  }
+
+  digestAt(word: number): string | null {
+    return digestOf(this.#find(this.args, word), this);
+  }
+
+  typeOf(args: Arguments, word: number): number | null {
+    const key = this.#find(args, word);
+    return key.exists ? key.type : null;
+  }
+
+  fresh(type: CollectionType): Collection {
+    return this.#draft.collections.fresh(type, this.database);
+  }
+
+  assign(args: Arguments, word: number, fresh: Collection): void {
+    const key = this.#find(args, word);
+    if (fresh.cells.count === 0 && !fresh.type.staysEmpty) this.remove(key);
+    else this.#draft.setCollection(key, fresh as OpenCollection, NO_DEADLINE);
+  }
+
+  hashOf({ source, at, bytes }: Span): number {
+    const { hash, budget } = this.#draft.collections;
+    hash.hash(source, at, at + bytes);
+    budget.spent += WORK.KEY / 2 + bytes;
+    return hash.low | 0;
+  }
+
+  #find({ source, at, bytes }: Arguments, word: number): DraftKey {
+    return this.#draft.find(source, at[word]!, bytes[word]!, this.#draft.database);
+  }
+
+  catalog(name: Uint8Array): StringKey {
+    return this.#draft.find(name, 0, name.length, CATALOG);
+  }
+
+  get revision(): number {
+    return this.#draft.revision;
+  }
+
+  length(key: StringKey): number {
+    return lengthOf(key as DraftKey);
+  }
+
+  bytes(key: StringKey): Uint8Array {
+    // Once, so that asking again costs nothing.
+    if (key.exists && (key as DraftKey).edits !== null) copyValue(this.#draft, key as DraftKey);
+    return this.range(key, 0, this.length(key));
+  }
+
+  range(key: StringKey, from: number, to: number): Uint8Array {
+    return readRange(key as DraftKey, from, to);
+  }
+
+  byteAt(key: StringKey, offset: number): number {
+    const { edits, value, valueAt } = key as DraftKey;
+    return edits === null ? value[valueAt + offset]! : edits.read(offset, offset + 1)[0]!;
+  }
+
+  edit(key: StringKey, length: number): void {
+    beginEdit(this.#draft, key as DraftKey, length, 0);
+  }
+
+  write(key: StringKey, offset: number, bytes: Uint8Array): void {
+    writeAt(key as DraftKey, offset, bytes);
+  }
+
+  replace(key: StringKey, value: Uint8Array): void {
+    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+    (key as DraftKey).deadline = NO_DEADLINE;
+  }
+
+  allocate(length: number): Uint8Array {
+    if (!this.#isSpareFree || length > SPARE_BYTES) return new Uint8Array(length);
+    if (this.#spare === NONE) this.#spare = new Uint8Array(SPARE_BYTES);
+    this.#isSpareFree = false;
+    return this.#spare.subarray(0, length);
+  }
+
+  update(key: StringKey, value: Uint8Array): void {
+    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+  }
+
+  swap(one: number, other: number): Generator<void, boolean, void> {
+    return swapDatabases(this.#draft, this, one, other);
+  }
+
+  remove(key: StringKey): void {
+    if (key.exists) this.#draft.remove(key as DraftKey);
+  }
+
+  touch(key: StringKey): void {
+    if (key.exists) this.#draft.setDeadline(key as DraftKey, (key as DraftKey).deadline);
+  }
+
+  noteAttached(): void {
+    this.state.eviction?.leased.add(this.revision);
+  }
+
+  useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone' {
+    const { eviction } = this.state;
+    if (eviction === null) return 'untracked';
+    if (!this.isLoneRead) return 'not-alone';
+    const id = idOf(this.database, (key as DraftKey).hashHigh | 0);
+    const { counts } = eviction;
+    return { idleSeconds: counts.idleSecondsOf(id), frequency: counts.frequencyOf(id) };
+  }
+
+  timeToLive(key: StringKey): number {
+    const { deadline } = key as DraftKey;
+    return deadline === NO_DEADLINE ? -1 : Math.max(1, deadline - this.#draft.now);
+  }
+
+  expireIn(key: StringKey, ms: number): void {
+    const deadline = Math.min(this.#draft.now + ms, Number.MAX_SAFE_INTEGER);
+    this.#draft.setDeadline(key as DraftKey, deadline);
+  }
+
+  nameEvents(events: readonly KeyEvent[] | null): void {
+    this.#draft.notifier?.nameEvents(events);
+  }
+
+  skipRest(): void {
+    this.skipsRest ||= !this.isInScript;
+  }
+
+  publish(args: Arguments, isShard: boolean): void {
+    this.#draft.isChanged = true;
+    this.messages.add(args, isShard);
+  }
+
+  receivers(args: Arguments, isShard: boolean): number | null {
+    return this.isInScript ? receiversOf(this.state, args.view(1), isShard) : 0;
+  }
+
+  spend(work: number): void {
+    this.#draft.budget.spent += work;
+  }
+
+  charge(bytes: number): boolean {
+    const draft = this.#draft;
+    draft.workBytes += bytes;
+    if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
+    draft.budget.spent += bytes;
+    // At level 4 the budget is the script's fuel, and the script ends when that is spent.
+    return !this.isInScript || this.level >= SINCE.longScripts || !draft.budget.isSpent;
+  }
+}

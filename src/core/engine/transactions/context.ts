@@ -1,0 +1,85 @@
+/** What the commands of a running transaction work with. One per store, reused. */
+
+import type { Budget } from '../../budget/budget.ts';
+import { ListReader } from '../../commands/payload-reader.ts';
+import type { Action } from '../../features/audit/actions.ts';
+import { TxReader } from '../../transaction-reader.ts';
+import { StoreCall } from './call.ts';
+import { Draft } from './draft.ts';
+import type { DraftKey } from './draft-key.ts';
+import type { Listing } from './listing.ts';
+import { PHASE, Progress } from './progress.ts';
+import { TxRows } from './rows.ts';
+
+const NONE: Uint8Array = new Uint8Array(0);
+
+export interface TxContext {
+  readonly budget: Budget;
+  /** Stands at the running command. */
+  readonly command: TxReader;
+  readonly progress: Progress;
+  readonly draft: Draft;
+  /** The key whose record has left the digest (shortcuts/held-key.ts). */
+  openKey: DraftKey | null;
+  readonly rows: TxRows;
+  /** Only for commands that run from their words. */
+  readonly list: ListReader;
+  readonly call: StoreCall;
+  /** Whether a FLUSH step can name all databases. */
+  hasDatabases: boolean;
+  /** Whether the steps come from a TRANSACTION, and not from a READ. */
+  isLogged: boolean;
+  /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
+  listing: Listing | null;
+  /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
+  readonly runaways: Set<string>;
+  /** The source of the batch's last EVALSHA, and the place of the value that it is a view of. */
+  readonly lastSource: { view: Uint8Array; value: Uint8Array; valueAt: number; valueBytes: number };
+  /** What the running command has done that the audit trail records (trail.ts). */
+  readonly actions: Action[];
+  /** The time that TTL counts from. Between entries it is later than log time. */
+  now: number;
+  /** As in ReadTimes. Both are 0 while the fence holds back expiry. */
+  logTime: number;
+  sentAt: number;
+}
+
+export function newTxContext(budget: Budget): TxContext {
+  const draft = new Draft(budget);
+  const list = new ListReader();
+  return {
+    budget,
+    command: new TxReader(),
+    progress: new Progress(),
+    draft,
+    openKey: null,
+    rows: new TxRows(),
+    list,
+    call: new StoreCall(list.args, draft),
+    hasDatabases: false,
+    isLogged: true,
+    listing: null,
+    runaways: new Set(),
+    lastSource: { view: NONE, value: NONE, valueAt: 0, valueBytes: 0 },
+    actions: [],
+    now: 0,
+    logTime: 0,
+    sentAt: 0,
+  };
+}
+
+/** Begins an entry: sets the times for its commands and the reads between them. */
+export function setEntryTime(context: TxContext, stamp: number): void {
+  context.now = stamp;
+  context.logTime = stamp;
+  context.sentAt = 0;
+  if (context.runaways.size > 0) context.runaways.clear();
+}
+
+/** Call it after a batch, so that no entry or region is kept alive. */
+export function endBatch({ rows, list, progress, lastSource }: TxContext): void {
+  lastSource.view = NONE;
+  lastSource.value = NONE;
+  rows.release();
+  if (progress.phase === PHASE.IDLE) list.end();
+}

@@ -1,0 +1,75 @@
+/** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
+
+import type { Job } from '../../commands/collection.ts';
+import type { Reply } from '../../commands/replies.ts';
+import type { Command } from '../../commands/row.ts';
+import type { Audit } from '../../features/audit/actions.ts';
+import type { SubscriberCounts } from '../../features/pubsub/subscriber-counts.ts';
+import type { DraftKey } from './draft-key.ts';
+
+export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
+
+/** How a run of steps or commands has ended. */
+export const RUN = {
+  DONE: 0,
+  PAUSED: 1,
+  TOO_LARGE: 2,
+  OUT_OF_FUEL: 3,
+  OUT_OF_MEMORY: 4,
+  POSTPONED: 5,
+  /** A step with the flag REQUIRED has failed. */
+  FAILED: 6,
+} as const;
+
+export class Progress {
+  phase: number = PHASE.IDLE;
+  /** The conditions that have held. */
+  conditions = 0;
+  stepsLeft = 0;
+  /** The steps that a failed CHECK still skips. */
+  skipped = 0;
+  /** The reader stands at a step that has not ended. */
+  isInStep = false;
+  /** The request is not in the log. */
+  isRead = false;
+  /** The rest is only for commands that run from their words. */
+  isWords = false;
+  /** COMMAND_FLAG.NO_GROWTH is set. */
+  mustNotGrow = false;
+  /** All commands so far that write have the flag FREES. */
+  onlyFrees = false;
+  commandsLeft = 0;
+  /** An error reply ends the request, and undoes it. */
+  isStrict = false;
+  /** Where the reply of the running command starts. */
+  replyAt = 0;
+  /** Writes the reply of the command whose steps are running. */
+  reply: Reply | null = null;
+  /** The command that has paused, if it has no steps. */
+  job: Job | null = null;
+  /** The command that was begun last. */
+  command: Command | null = null;
+  /** The running command's trait. */
+  audit: Audit | null = null;
+  /** The counts that the request has brought for its scripts. Null: nobody subscribes. */
+  subscribers: SubscriberCounts | null = null;
+  readonly observed: DraftKey[] = [];
+  /** Where the request's ticket starts, or 0, and whether the store holds its pop (held-pops.ts). */
+  ticketAt = 0;
+  isHeld = false;
+
+  begin(isWords: boolean): void {
+    this.phase = PHASE.DRAFT;
+    this.conditions = 0;
+    this.skipped = 0;
+    this.isWords = isWords;
+    this.mustNotGrow = false;
+    this.isStrict = false;
+    this.onlyFrees = isWords;
+    this.command = null;
+    this.subscribers = null;
+    this.audit = null;
+    this.ticketAt = 0;
+    this.isHeld = false;
+  }
+}

@@ -1,0 +1,254 @@
+/**
+ * Runs a transaction. docs/internals/protocol/transactions.md has the rules for each command.
+ *
+ *   validate → conditions → commands on a draft → search indexes → limits and quota → commit → one result row
+ *
+ * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
+ */
+
+import { equalBytes, putU32BE } from '../../../base/bytes.ts';
+import { WORK } from '../../budget/budget.ts';
+import { SINCE } from '../../capabilities.ts';
+import type { CommandView } from '../../command.ts';
+import type { Reply } from '../../commands/replies.ts';
+import { noteFlush } from '../../features/audit/trail.ts';
+import { DraftHeldPops } from '../../features/redelivery/draft-pops.ts';
+import { concernsIndexes } from '../../features/search/index/draft-search.ts';
+import type { ResultLane } from '../../results.ts';
+import {
+  ALL_DATABASES,
+  CONDITION,
+  isWriting,
+  TX,
+  TX_FLAG,
+  TX_WORK_BYTES_MAX,
+  usesKey,
+} from '../../transaction.ts';
+import type { TxReader } from '../../transaction-reader.ts';
+import { OPERATION, STATUS } from '../../types.ts';
+import { hasCapability } from '../databases.ts';
+import { noteRefusal } from '../quota/refusals.ts';
+import type { StoreState } from '../state.ts';
+import { hasRevision, reportedRevision } from './absence.ts';
+import type { StoreCall } from './call.ts';
+import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
+import type { TxContext } from './context.ts';
+import type { DraftKey } from './draft-key.ts';
+import { hasValue } from './draft-values.ts';
+import { readKey } from './key-reads.ts';
+import { writeKey } from './key-writes.ts';
+import { count, randomKey, scan } from './listing.ts';
+import { hasOversizedRecord } from './long-keys.ts';
+import { PHASE, RUN } from './progress.ts';
+
+const NONE = new Uint8Array(0);
+
+/**
+ * Starts the TRANSACTION or READ that `view` describes. The caller sets the times in
+ * `scratch.transaction`. Unless it pauses, its result is pushed.
+ */
+export function runTransaction(
+  state: StoreState,
+  bytes: Uint8Array,
+  { operation, valueAt, valueBytes }: CommandView,
+  lane: ResultLane,
+): void {
+  const context = state.scratch.transaction;
+  const { command, draft, progress } = context;
+  const end = valueAt + valueBytes;
+  const fault = command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION);
+  if (fault !== null || (command.hasRequired && !hasCapability(state, SINCE.requiredWrites))) {
+    lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
+    command.bytes = NONE;
+    return;
+  }
+  command.begin(bytes, valueAt, end);
+  draft.begin(state);
+  context.hasDatabases = hasCapability(state, SINCE.databases);
+  context.isLogged = operation === OPERATION.TRANSACTION;
+  context.call.targetDatabase = draft.database;
+  context.call.wantedType = null;
+  progress.begin(false);
+  progress.isRead = !context.isLogged;
+  draft.isUsing = true;
+  progress.stepsLeft = command.commands;
+  continueTransaction(state, lane);
+}
+
+export function continueTransaction(state: StoreState, lane: ResultLane): void {
+  const context = state.scratch.transaction;
+  if (!advance(state, context, lane)) return;
+  context.progress.phase = PHASE.IDLE;
+  endDraft(context, lane);
+}
+
+/** Returns true once the result is pushed. */
+function advance(state: StoreState, context: TxContext, lane: ResultLane): boolean {
+  const { command, draft, rows, progress, budget } = context;
+  for (; progress.conditions < command.conditions; progress.conditions++) {
+    if (budget.isSpent) return false;
+    command.next();
+    budget.spent += WORK.KEY;
+    const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
+    if (holds(context, key)) continue;
+    return pushFailedCondition(context, reportedRevision(state, key, command.second), lane);
+  }
+  if (progress.phase !== PHASE.COMMIT) {
+    let run = progress.phase === PHASE.INDEX ? RUN.DONE : runSteps(context);
+    if (run === RUN.DONE && state.search.isUsed) run = indexChanges(state);
+    if (run === RUN.PAUSED) return false;
+    if (!mayCommit(state, run, lane)) return true;
+  }
+  if (draft.isChanged && !commit(state, draft)) return false;
+  draft.notifier?.commit();
+  lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, rows.bytes, 0, rows.used);
+  return true;
+}
+
+export function pushFailedCondition(
+  { rows, progress }: TxContext,
+  revision: number,
+  lane: ResultLane,
+): true {
+  putU32BE(rows.bytes, 0, progress.conditions);
+  lane.push(STATUS.CONDITION_FAILED, revision, rows.bytes, 0, 4);
+  return true;
+}
+
+/** Updates the search indexes after the last command, and returns a RUN. After PAUSED, call it again. */
+export function indexChanges(state: StoreState): number {
+  const { draft, progress } = state.scratch.transaction;
+  if (progress.phase !== PHASE.INDEX && !concernsIndexes(state, draft)) return RUN.DONE;
+  progress.phase = PHASE.INDEX;
+  return draft.searchSpace.index();
+}
+
+/** Moves on to the commit, or pushes why the transaction does not fit. */
+export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
+  const { draft, progress, rows } = state.scratch.transaction;
+  if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else if (run === RUN.FAILED) lane.push(rows.status, 0, NONE, 0, 0);
+  else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
+  else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
+  else if (run === RUN.POSTPONED) lane.push(STATUS.POSTPONED, 1, NONE, 0, 0);
+  else if (progress.mustNotGrow && needsDiskSpace(draft))
+    lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
+  else if (exceedsQuota(state, draft)) {
+    noteRefusal(state, 'keys', draft.addedBytes);
+    lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
+  } else if (draft.mayBeOversized && hasOversizedRecord(draft))
+    lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else progress.phase = PHASE.COMMIT;
+  return progress.phase === PHASE.COMMIT;
+}
+
+/** Translates the words in `call.args`, and makes their steps the next ones. Returns the reply. */
+export function beginSteps(context: TxContext, translate: (call: StoreCall) => Reply): Reply {
+  const { call, draft, rows, progress, budget } = context;
+  const { payload } = call;
+  // The draft refers to the steps of earlier commands, so these are appended.
+  const { used, count } = payload;
+  call.targetDatabase = draft.database;
+  call.wantedType = null;
+  const reply = translate(call);
+  progress.stepsLeft = payload.count - count;
+  budget.spent += payload.used - used;
+  context.command.beginAt(payload.bytes, used, payload.used);
+  rows.used = 0;
+  return reply;
+}
+
+/** Runs the steps that are left. Stops as soon as the result or the work exceeds its limit. */
+export function runSteps(context: TxContext): number {
+  const { command, draft, rows, progress, budget } = context;
+  for (; progress.stepsLeft > 0; progress.stepsLeft--) {
+    if (budget.isSpent) return RUN.PAUSED;
+    if (!progress.isInStep) command.next();
+    const { used } = rows;
+    progress.isInStep = !runStep(context);
+    budget.spent += WORK.KEY + rows.used - used;
+    if (progress.isInStep) return RUN.PAUSED;
+    draft.notifier?.endStep(command);
+    if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
+    if (command.flags === TX_FLAG.REQUIRED && rows.status > STATUS.SKIPPED) return RUN.FAILED;
+  }
+  return RUN.DONE;
+}
+
+/** Returns false if the step has paused. */
+function runStep(context: TxContext): boolean {
+  const { command, rows, progress } = context;
+  if (progress.skipped > 0) {
+    progress.skipped--;
+    rows.push(STATUS.SKIPPED, 0);
+  } else if (!usesKey(command.operation)) return runOnGroup(context);
+  else if (context.listing === null && !runOnKey(context) && command.operation === TX.CHECK) {
+    progress.skipped = command.number;
+  }
+  return context.listing === null || continueCopy(context);
+}
+
+/** A copy that exceeds the limit on work ends here, and so does its request. */
+function continueCopy(context: TxContext): boolean {
+  const isDone = context.listing!.next().done === true;
+  if (isDone || context.draft.workBytes > TX_WORK_BYTES_MAX) context.listing = null;
+  return context.listing === null;
+}
+
+/** Returns false if the command's condition does not hold. */
+function runOnKey(context: TxContext): boolean {
+  const { command, draft, rows } = context;
+  const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
+  if (!holds(context, key)) {
+    rows.push(STATUS.CONDITION_FAILED, reportedRevision(draft.store, key, command.second));
+    return false;
+  }
+  if (command.operation === TX.CHECK) rows.push(STATUS.OK, key.revision);
+  else if (isWriting(command.operation)) writeKey(context, key);
+  else readKey(context, key);
+  return true;
+}
+
+function runOnGroup(context: TxContext): boolean {
+  const { command, draft, rows } = context;
+  switch (command.operation) {
+    case TX.COUNT:
+      return count(context);
+    case TX.SCAN:
+      return scan(context);
+    case TX.RANDOM_KEY:
+      return randomKey(context);
+    default: {
+      const isOfAll = context.hasDatabases && namesAllDatabases(command);
+      if (isOfAll) draft.flushAll();
+      else draft.flush(draft.database);
+      new DraftHeldPops(draft.store).flush(isOfAll ? null : draft.database);
+      noteFlush(context, isOfAll ? null : draft.database);
+      rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
+      return true;
+    }
+  }
+}
+
+const namesAllDatabases = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
+  equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
+
+function holds({ command, draft }: TxContext, key: DraftKey): boolean {
+  switch (command.condition) {
+    case CONDITION.ABSENT:
+      return !key.exists;
+    case CONDITION.PRESENT:
+      return key.exists;
+    case CONDITION.EQUALS:
+      return hasExpectedValue(command, key);
+    case CONDITION.DIFFERS:
+      return !hasExpectedValue(command, key);
+    case CONDITION.REVISION:
+      return hasRevision(draft.store, key, command.second);
+    default:
+      return true;
+  }
+}
+
+const hasExpectedValue = ({ bytes, expectedAt, expectedBytes }: TxReader, key: DraftKey): boolean =>
+  hasValue(key, bytes, expectedAt, expectedBytes);

@@ -1,0 +1,110 @@
+/** Arguments and parts of rows that the commands of several collections share. */
+import { I64_MIN } from '../../../base/text.ts';
+import { WORK } from '../../budget/budget.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import type { Cells, Collection, CollectionType, Job } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import { type Portion, portion, type Run } from '../../commands/row.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+
+export const NOT_POSITIVE = 'ERR value is out of range, must be positive';
+const NOT_NEGATABLE =
+  'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807';
+
+/** A command whose first step is to get the collection in word 1. */
+export const onKey =
+  (
+    type: CollectionType,
+    run: (cells: Cells, args: Arguments, keys: KeySpace, out: RespWriter) => ReturnType<Run>,
+  ): Run =>
+  (args, keys, out) => {
+    const collection = keys.collection(args, 1, type);
+    return collection === null
+      ? out.error(WRONG_TYPE_TEXT)
+      : run(collection.cells, args, keys, out);
+  };
+
+/** The collections in the words [from, to), for reading. Null: one has another type. */
+export function* collectionsIn(
+  { args, keys }: { readonly args: Arguments; readonly keys: KeySpace },
+  type: CollectionType,
+  from: number,
+  to: number,
+): Generator<void, Collection[] | null, void> {
+  const found: Collection[] = [];
+  for (let word = from; word < to; word++) {
+    const collection = keys.sourceCollection(args, word, type);
+    if (collection === null) return null;
+    found.push(collection);
+    if (keys.isDue) yield;
+  }
+  return found;
+}
+
+/** Null: the word is no integer, or is below `least`. */
+export function readAtLeast(args: Arguments, word: number, least: number): number | null {
+  const value = args.integer(word);
+  return value !== null && value >= least ? value : null;
+}
+
+/** An integer whose sign is a direction, or the text of an error. */
+export function readSigned(args: Arguments, word: number): number | string {
+  const value = args.integer(word);
+  if (value === null) return NOT_AN_INTEGER_TEXT;
+  return value === Number.MIN_SAFE_INTEGER && args.bigint(word) === I64_MIN ? NOT_NEGATABLE : value;
+}
+
+/** The ranks [from, to) from `first` through `last`. Negative ones count from the end. */
+export function rankRange(first: number, last: number, count: number) {
+  const from = Math.min(count, Math.max(0, first < 0 ? count + first : first));
+  return { from, to: Math.max(from, Math.min(count, (last < 0 ? count + last : last) + 1)) };
+}
+
+/** Runs `write` at `count` cells, from `rank` up or down. They must exist. */
+export function* eachCell(
+  cells: Cells,
+  keys: KeySpace,
+  {
+    rank,
+    count,
+    isDown,
+  }: { readonly rank: number; readonly count: number; readonly isDown?: boolean },
+  write: () => void,
+): Job {
+  for (let n = 0; n < count; n++) {
+    if (n === 0) cells.seek(rank);
+    else if (isDown === true) cells.previous();
+    else cells.next();
+    write();
+    if (keys.isDue) yield;
+  }
+}
+
+/** For commands that search, add or remove another cell for each that they visit, or sort them. */
+export const costly = ({ cells }: Portion): Portion => portion(cells, 4 * WORK.KEY);
+export const ALL_CELLS_COSTLY = costly(portion((_, count) => count));
+/** It reads one cell. */
+export const ONE_CELL = portion(() => 1);
+/** It reads a cell for each word. */
+export const CELL_PER_WORD = portion((args) => args.count - 2);
+/** Word 2, if there is one, is the number of cells. It may be negative, for repeats. */
+export const COUNTED_CELLS = portion((args, count) => {
+  const wanted = args.count > 2 ? (args.integer(2) ?? 0) : 1;
+  return wanted < 0 ? -wanted : Math.min(wanted, count);
+});
+/** Words 2 and 3 are the first and the last rank. */
+export const RANGE_OF_CELLS = portion((args, count) => {
+  const { from, to } = rankRange(args.integer(2) ?? 0, args.integer(3) ?? 0, count);
+  return to - from;
+});
+/** The word after COUNT is the number of cells. */
+export const countOption = (usual: number) =>
+  portion((args, count) => {
+    const last = args.count - 1;
+    let wanted = usual;
+    for (let word = Math.max(2, last - 8); word < last; word++) {
+      if (args.is(word, 'COUNT')) wanted = args.integer(word + 1) ?? 0;
+    }
+    return Math.min(Math.max(0, wanted), count);
+  });

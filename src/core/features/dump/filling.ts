@@ -1,0 +1,111 @@
+/** Builds a fresh collection from the parts of an RDB value. A name that occurs twice is damage. */
+
+import { Arguments } from '../../commands/arguments.ts';
+import { type Collection, EMPTY, spanOf, TYPE } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { BLOOM, HASH, LIST, SET, STREAM, ZSET } from '../../commands/value-types.ts';
+import { expect } from '../../rdb/format.ts';
+import { BLOOM_TYPE, type Field, type Part, type Sink } from '../../rdb/parts.ts';
+import { loadChunk, readChunk } from '../bloom/chunks.ts';
+import { isSameShape, type Shape } from '../bloom/layers.ts';
+import { Group, NEVER } from '../streams/groups.ts';
+import { MESSAGE_WORK } from '../streams/idempotence.ts';
+import { putIdInView } from '../streams/ids.ts';
+import { PENDING_WORK } from '../streams/pending.ts';
+import { Producers } from '../streams/producers.ts';
+import { encodeFields, entryKey, META } from '../streams/stream.ts';
+import { addMember } from '../zsets/sorted-set.ts';
+
+const TYPES = {
+  list: LIST,
+  set: SET,
+  zset: ZSET,
+  hash: HASH,
+  stream: STREAM,
+  [BLOOM_TYPE]: BLOOM,
+} as const;
+const TWICE = 'a name occurs twice';
+
+export class Filling {
+  readonly collection: Collection;
+  readonly #keys: KeySpace;
+  /** The latest group of a stream. */
+  #group: Group | null = null;
+  /** The owner of its latest pending entry. */
+  #owner: { readonly name: Uint8Array; readonly number: number } | null = null;
+  /** The shape in a Bloom filter's first chunk. */
+  #shape: Shape | null = null;
+
+  constructor(keys: KeySpace, type: keyof typeof TYPES) {
+    this.#keys = keys;
+    this.collection = keys.fresh(TYPES[type]);
+  }
+
+  readonly add: Sink = (part) => {
+    const { collection } = this;
+    const { cells } = collection;
+    if (part.kind === 'element') {
+      if (collection.type.code === TYPE.LIST) cells.insert(cells.count, spanOf(part.value));
+      else if (collection.type.code === TYPE.BLOOM) this.#addChunk(part.value);
+      else expect(cells.add(spanOf(part.value), EMPTY), TWICE);
+    } else if (part.kind === 'scored') {
+      expect(addMember(collection, spanOf(part.member), part.score), TWICE);
+    } else if (part.kind === 'field') this.#addField(part);
+    else this.#addToStream(part);
+  };
+
+  #addChunk(bytes: Uint8Array): void {
+    const chunk = readChunk(bytes, this.#keys);
+    expect(chunk !== null, 'a Bloom filter has a damaged chunk');
+    this.#shape ??= chunk.layers;
+    expect(isSameShape(this.#shape, chunk.layers), 'the chunks are of several Bloom filters');
+    loadChunk(this.collection, chunk);
+  }
+
+  #addField({ name, value, expiresAtMs }: Field): void {
+    const keys = this.#keys;
+    if (expiresAtMs !== null && expiresAtMs <= keys.clockMs && !keys.isFollowing) return;
+    expect(this.collection.cells.add(spanOf(name), spanOf(value)), TWICE);
+    if (expiresAtMs !== null) this.collection.withDeadlines().expireAt(spanOf(name), expiresAtMs);
+  }
+
+  #addToStream(part: Part): void {
+    const stream = this.collection;
+    const { cells, meta } = stream;
+    const group = this.#group!;
+    this.#keys.spend(PENDING_WORK);
+    if (part.kind === 'entry') {
+      cells.append(entryKey(part.id), encodeFields(Arguments.of(part.words), 0, this.#keys));
+    } else if (part.kind === 'counters') {
+      stream.touch();
+      putIdInView(meta, META.LAST_ID, part.lastId);
+      putIdInView(meta, META.DELETED_ID, part.deletedId);
+      meta.setBigInt64(META.ADDED, part.added);
+    } else if (part.kind === 'group') {
+      expect(Group.find(stream, spanOf(part.name)) === null, TWICE);
+      this.#group = Group.create(stream, spanOf(part.name));
+      this.#group.lastId = part.lastId;
+      this.#group.entriesRead = part.entriesRead;
+      this.#group.save();
+      this.#owner = null;
+    } else if (part.kind === 'consumer') {
+      expect(group.findConsumer(spanOf(part.name)) === null, TWICE);
+      const consumer = group.meet(spanOf(part.name), part.seenMs);
+      group.saveConsumer({ ...consumer, activeMs: part.activeMs ?? NEVER });
+    } else if (part.kind === 'produced') {
+      this.#keys.spend(MESSAGE_WORK);
+      new Producers(stream).set(part, part.id);
+    } else if (part.kind === 'window') new Producers(stream).save(part);
+    else if (part.kind === 'pending') {
+      const { id, consumer: name, timeMs, deliveries: count } = part;
+      if (name === null) {
+        group.release(id, count);
+        return;
+      }
+      if (this.#owner?.name !== name) {
+        this.#owner = { name, number: group.findConsumer(spanOf(name))!.number };
+      }
+      group.deliver(id, { consumer: this.#owner.number, timeMs, count });
+    }
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * DUMP and RESTORE, which exchange a key's value with Redis and Valkey
+ * (docs/internals/formats/rdb.md).
+ */
+
+import { SINCE } from '../../capabilities.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import { TYPE } from '../../commands/collection.ts';
+import { keyEvent } from '../../commands/events.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import {
+  BLIND,
+  commands,
+  EXPANDS,
+  GROWS,
+  ONE_KEY,
+  READS,
+  type Reach,
+  type Traits,
+} from '../../commands/row.ts';
+import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+import type { Job } from '../../rdb/format.ts';
+import { replyWithPayload } from '../../rdb/payload.ts';
+import { type Value, writeBody } from '../../rdb/writer.ts';
+import { meterOf } from './meter.ts';
+import { restore } from './restore.ts';
+import { hasRedis8State, storedValueOf } from './stored-value.ts';
+
+function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const type = keys.typeOf(args, 1) ?? TYPE.STRING;
+  if (type === TYPE.LEASE) return out.error(WRONG_TYPE_TEXT);
+  let value: Value;
+  if (type === TYPE.STRING) {
+    const key = keys.string(args, 1)!;
+    if (!key.exists) return out.null();
+    value = { type: 'string', value: keys.bytes(key) };
+  } else {
+    const collection = keys.collection(args, 1, COLLECTION_TYPES[type]!)!;
+    const hasState = keys.level >= SINCE.redis8 && (yield* hasRedis8State(collection, keys));
+    value = storedValueOf(collection, hasState ? 'kept' : 'none');
+  }
+  yield* replyWithPayload(out, meterOf(keys), (output) => writeBody(output, value));
+}
+
+/** A payload may be compressed, and a few of its bytes may make a cell. */
+const expanded: Reach = (args) => 128 * args.bytes[3]!;
+
+const RESTORED = [{ ...keyEvent('g', 'restore', true), isAlwaysNew: true }];
+const RESTORING: Partial<Traits> = { events: () => RESTORED, reach: expanded };
+const SYNTAX = 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]';
+
+// biome-ignore format: a table
+export const DUMP_COMMANDS = commands('generic', SINCE.dumps, [
+  ['DUMP key', 2, READS, ONE_KEY, dump, "Returns a key's value in Redis' binary format", { cost: 'copy' }],
+  [`RESTORE ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'Creates a key from what DUMP has returned', RESTORING],
+  [`RESTORE-ASKING ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'The same as RESTORE', RESTORING],
+]);

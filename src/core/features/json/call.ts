@@ -1,0 +1,103 @@
+/** What a running JSON command has: its words, its keys and its reply. Its methods refuse what is invalid. */
+import { WORK } from '../../budget/budget.ts';
+import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
+import type { Collection } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
+import { JSON_DOCUMENT } from '../../commands/value-types.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+import type { Job, Meter } from '../../rdb/format.ts';
+import { meterOf } from '../dump/meter.ts';
+import { storeText, textOf } from './document.ts';
+import type { Edits } from './edits.ts';
+import { PATH_BYTES_MAX, refuse, replyOf } from './limits.ts';
+import { type Parsed, parse } from './parse.ts';
+import { type JsonPath, LEGACY_ROOT, PATH_BYTE_WORK, parsePath } from './path.ts';
+import { type JsonTree, treeOf } from './tree.ts';
+
+/** Redis' JSON commands do not say WRONGTYPE. */
+export const OTHER_TYPE = 'Existing key has wrong Redis type';
+export const NO_SUCH_KEY = "ERR could not perform this operation on a key that doesn't exist";
+/** The work of throwing and catching a refusal. */
+export const REFUSAL_WORK = 32 * WORK.KEY;
+
+export const noSuchPath = (path: string): string =>
+  `ERR Path '${path.slice(0, QUOTED_BYTES_MAX)}' does not exist`;
+
+export class JsonCall {
+  readonly args: Arguments;
+  readonly keys: KeySpace;
+  readonly out: RespWriter;
+  readonly meter: Meter;
+
+  constructor(args: Arguments, keys: KeySpace, out: RespWriter) {
+    this.args = args;
+    this.keys = keys;
+    this.out = out;
+    this.meter = meterOf(keys);
+  }
+
+  /** It may be missing. */
+  document(word = 1): Collection {
+    return this.keys.collection(this.args, word, JSON_DOCUMENT) ?? refuse(OTHER_TYPE);
+  }
+
+  /** Without that word, it is the legacy path of the root. */
+  path(word: number): JsonPath {
+    const { args } = this;
+    if (word >= args.count) return LEGACY_ROOT;
+    this.meter.spend(PATH_BYTE_WORK * Math.min(args.bytes[word]!, PATH_BYTES_MAX));
+    const path = parsePath(args.span(word));
+    return typeof path === 'string' ? refuse(path) : path;
+  }
+
+  value(word: number): Job<Parsed> {
+    this.meter.spend(WORK.KEY);
+    return parse(this.args.span(word), this.meter);
+  }
+
+  /** Without that word, it is `usual`. */
+  integer(word: number, usual = 0): number {
+    if (word >= this.args.count) return usual;
+    return this.args.integer(word) ?? refuse(NOT_AN_INTEGER_TEXT);
+  }
+
+  /** For a command whose last words are optional. */
+  allowWords(count: number): void {
+    if (this.args.count <= count) return;
+    refuse(`ERR wrong number of arguments for '${this.args.text(0).toLowerCase()}' command`);
+  }
+
+  tree(document: Collection): Job<JsonTree> {
+    return treeOf(textOf(document), this.meter);
+  }
+
+  /** It must be the command's last step, because a later refusal would not undo it. */
+  *apply(document: Collection, edits: Edits): Job {
+    if (!edits.isEmpty) storeText(document, yield* edits.result(), this.keys);
+  }
+
+  /** Makes a bulk string of all that was written since `mark`. */
+  endBulk(mark: number): void {
+    const { out } = this;
+    const end = out.mark;
+    out.raw(`$${end - mark}\r\n`);
+    out.moveBefore(mark, end);
+    out.raw('\r\n');
+  }
+}
+
+/** Makes a row's function of `run`. A refusal replaces whatever `run` has replied so far. */
+export const jsonCommand = (run: (call: JsonCall) => Job) =>
+  function* (args: Arguments, keys: KeySpace, out: RespWriter): Job {
+    const { mark } = out;
+    keys.spend(2 * WORK.KEY);
+    try {
+      yield* run(new JsonCall(args, keys, out));
+    } catch (error) {
+      const reply = replyOf(error);
+      keys.spend(REFUSAL_WORK + out.mark - mark);
+      out.cut(mark);
+      out.error(reply);
+    }
+  };

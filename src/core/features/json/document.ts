@@ -1,0 +1,18 @@
+/** A JSON key is a collection with one cell, whose value is the document's compact text (ADR 0118). */
+import type { Collection, Span } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+
+/** The document must exist. Its text is valid until the document changes or its request ends. */
+export function textOf({ cells }: Collection): Span {
+  cells.seek(0);
+  const { source, at, bytes } = cells.value;
+  return { source, at, bytes };
+}
+
+/** Creates the document or replaces its text, which must be compact. The key keeps its expiry. */
+export function storeText({ cells }: Collection, text: Span, keys: KeySpace): void {
+  // Beyond the request's limit the request fails as a whole, so the copy can be left out.
+  if (!keys.charge(text.bytes)) return;
+  if (cells.seek(0)) cells.setValue(text);
+  else cells.insert(0, text);
+}

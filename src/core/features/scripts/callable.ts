@@ -1,0 +1,106 @@
+/** The commands that a script can call. Scripts see these texts, so they are replicated behaviour. */
+
+import { STORE_COMMANDS } from '../../apply/table.ts';
+import { SINCE } from '../../capabilities.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import { readDatabase } from '../../commands/databases.ts';
+import { hasArity, indexByLevel } from '../../commands/lookup.ts';
+import { literal, OK, type Reply, wrongArity } from '../../commands/replies.ts';
+import {
+  COMMAND,
+  type Command,
+  hasFlag,
+  LOCAL,
+  NO_KEY,
+  type Translation,
+  translated,
+} from '../../commands/row.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { NODE_COMMANDS } from './about-nodes.ts';
+
+export const UNKNOWN = 'ERR Unknown Redis command called from script';
+const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
+const WRONG_ARITY = 'ERR Wrong number of args calling Redis command from script';
+
+export interface ScriptCall extends Translation {
+  /** The time by the clocks in milliseconds. It does not advance while a script runs. */
+  readonly clockMs: number;
+  readonly state: StoreState;
+  select(database: number): void;
+}
+
+type Translate = (call: ScriptCall) => Reply;
+export type Callable = Command<Translate>;
+
+const PONG = literal('+PONG\r\n');
+
+const echo: Translate =
+  ({ args }) =>
+  (out) =>
+    out.bulk(args.source, args.at[1]!, args.bytes[1]!);
+
+const ping: Translate = (call) => {
+  if (call.args.count > 2) return wrongArity('ping');
+  return call.args.count === 1 ? PONG : echo(call);
+};
+
+const time: Translate =
+  ({ clockMs }) =>
+  (out) => {
+    out.array(2);
+    out.string(`${Math.floor(clockMs / 1000)}`);
+    out.string(`${Math.floor(clockMs % 1000) * 1000}`);
+  };
+
+const select: Translate = (call) => {
+  const database = readDatabase(call, 1);
+  if (typeof database !== 'number') return database;
+  call.select(database);
+  return OK;
+};
+
+const isCallable = (command: Command): boolean =>
+  command.group !== 'scripting' && !hasFlag(command, COMMAND.ADMIN | COMMAND.CATALOG);
+
+/** Where a later option has changed a row, a script at a released level is checked as the release checks it. */
+function releasedRows(rows: readonly Callable[]): Callable[] {
+  const level = Math.max(...rows.map((row) => row.level));
+  return rows.flatMap((row) => {
+    const { keysBeforePatterns, beforeRedis8 } = row;
+    if (level === SINCE.scripts && keysBeforePatterns !== null)
+      return [{ ...row, keys: keysBeforePatterns }];
+    return level < SINCE.redis8 && beforeRedis8 !== null ? [{ ...row, ...beforeRedis8 }] : [];
+  });
+}
+
+const CALLABLE: readonly Callable[] = [
+  ...STORE_COMMANDS.filter(isCallable),
+  ...NODE_COMMANDS,
+  ...translated<Translate>('connection', 0, [
+    ['PING', -1, LOCAL, NO_KEY, ping, ''],
+    ['ECHO', 2, LOCAL, NO_KEY, echo, ''],
+    ['SELECT', 2, LOCAL, NO_KEY, select, ''],
+  ]),
+  ...translated<Translate>('server', 0, [['TIME', 1, LOCAL, NO_KEY, time, '']]),
+];
+
+const indexAt = indexByLevel(CALLABLE, releasedRows);
+
+/** Redis' commands about a connection, a node or scripts. A level's own rows come first. */
+const OUTSIDE = (
+  'ACL AUTH CLIENT CLUSTER COMMAND CONFIG DISCARD EVAL EVALSHA EVALSHA_RO EVAL_RO EXEC FUNCTION ' +
+  'HELLO INFO MODULE MONITOR MULTI PSUBSCRIBE PUBSUB PUNSUBSCRIBE QUIT RESET SCRIPT SLOWLOG ' +
+  'SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE UNSUBSCRIBE UNWATCH WAIT WATCH'
+).split(' ');
+const MORE_OUTSIDE = [...OUTSIDE, 'FCALL', 'FCALL_RO', 'LATENCY', 'ROLE', 'WAITAOF'];
+
+/** The command at that feature level, or the text of an error. */
+export function findCallable(args: Arguments, level: number): Callable | string {
+  const index = indexAt(level);
+  const command = index.find(args);
+  if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
+  const isParent = index.entry(args, 0) !== null;
+  const outside = level < SINCE.moreInScripts ? OUTSIDE : MORE_OUTSIDE;
+  if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
+  return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
+}

@@ -1,0 +1,142 @@
+/**
+ * Reads the values of a document's attributes from its key. Stored indexes depend on these rules, so
+ * they never change.
+ *
+ * 1. A hash has at most one value for an attribute: its field.
+ * 2. In JSON, every match of the path is a value. If the only match is an array, its elements are.
+ *    A null is skipped, but the attribute is not missing then.
+ * 3. A value of the wrong type keeps the whole key out of the index.
+ */
+import { parseDouble } from '../../../../base/double.ts';
+import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
+import type { Job, Meter } from '../../../rdb/format.ts';
+import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/grid.ts';
+import { type JsonPath, parsePath } from '../../json/path.ts';
+import { selectNodes } from '../../json/select.ts';
+import { type JsonTree, NO_NODE, type Node } from '../../json/tree.ts';
+import { readingWork } from '../../zsets/scores.ts';
+import { withoutBlanks } from '../text/tags.ts';
+import { packNumbers, vectorBytes } from '../vectors/elements.ts';
+import type { Attribute } from './definition.ts';
+
+/** A string for TEXT and TAG, a number for NUMERIC, a place's score for GEO, or a packed vector. */
+export type Value = string | number | Uint8Array;
+
+/** Null: the attribute is missing. A string says why the document cannot be indexed. */
+export type Values = readonly Value[] | null | string;
+
+const PLACE_BYTES_MAX = 128;
+
+const EXPECTED = {
+  TEXT: 'a string',
+  TAG: 'a string or a boolean',
+  NUMERIC: 'a number',
+  GEO: 'a place, written as longitude,latitude',
+};
+
+function wrongType({ name, type, vector }: Attribute): string {
+  const expected =
+    type === 'VECTOR'
+      ? `a vector of ${vector!.dimensions} ${vector!.type} elements`
+      : EXPECTED[type];
+  return `The value of the attribute '${name}' is not ${expected}`;
+}
+
+/** Only a cache. */
+const PATHS = new WeakMap<Attribute, JsonPath>();
+
+export function pathFault(identifier: string): string | null {
+  const path = parsePath(spanOf(latin1Bytes(identifier)));
+  return typeof path === 'string' ? path : null;
+}
+
+/** For an attribute of an index of JSON. */
+export function pathOf(attribute: Attribute): JsonPath {
+  let path = PATHS.get(attribute);
+  if (path === undefined) {
+    path = parsePath(spanOf(latin1Bytes(attribute.identifier))) as JsonPath;
+    PATHS.set(attribute, path);
+  }
+  return path;
+}
+
+function numberIn({ source, at, bytes }: Span, meter: Meter): number | null {
+  meter.spend(readingWork(bytes));
+  const number = parseDouble(source, at, at + bytes, 'round');
+  return Number.isNaN(number) ? null : number;
+}
+
+/** A comma or a space stands between the longitude and the latitude. */
+function placeIn(text: Span, meter: Meter): number | null {
+  if (text.bytes > PLACE_BYTES_MAX) return null;
+  const trimmed = withoutBlanks(latin1(viewOf(text)));
+  const parts = trimmed.split(trimmed.includes(',') ? ',' : ' ');
+  if (parts.length !== 2) return null;
+  const position = new Position();
+  const degrees = parts.map((part) => numberIn(spanOf(latin1Bytes(withoutBlanks(part))), meter));
+  position.longitude = degrees[0] ?? Number.NaN;
+  position.latitude = degrees[1] ?? Number.NaN;
+  const { longitude, latitude } = position;
+  const isOnMap = Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX;
+  return isOnMap ? scoreOf(position) : null;
+}
+
+/** The value of a hash's field, or of a string in JSON. Null: it has the wrong type. */
+function valueInText({ type, vector }: Attribute, text: Span, meter: Meter): Value | null {
+  if (type === 'NUMERIC') return numberIn(text, meter);
+  if (type === 'GEO') return placeIn(text, meter);
+  if (type === 'VECTOR' && text.bytes !== vectorBytes(vector!)) return null;
+  meter.spend(text.bytes);
+  return type === 'VECTOR' ? new Uint8Array(viewOf(text)) : latin1(viewOf(text));
+}
+
+export function valuesInField(attribute: Attribute, field: Span | null, meter: Meter): Values {
+  if (field === null) return null;
+  const value = valueInText(attribute, field, meter);
+  return value === null ? wrongType(attribute) : [value];
+}
+
+export function* valuesInJson(attribute: Attribute, tree: JsonTree): Job<Values> {
+  const matches = yield* selectNodes(tree, pathOf(attribute));
+  if (typeof matches === 'string') return matches;
+  if (matches.length === 0) return null;
+  const values: Value[] = [];
+  for (const node of isList(attribute, tree, matches) ? elementsOf(tree, matches[0]!) : matches) {
+    if (tree.meter.isDue) yield;
+    if (tree.kind(node) === 'null') continue;
+    const value = yield* valueInNode(attribute, tree, node);
+    if (value === null) return wrongType(attribute);
+    values.push(value);
+  }
+  return values;
+}
+
+/** Whether the only match is an array of values. An array of numbers is one vector. */
+function isList({ type }: Attribute, tree: JsonTree, matches: readonly Node[]): boolean {
+  if (matches.length > 1 || !tree.isArray(matches[0]!)) return false;
+  const first = tree.first(matches[0]!);
+  return type !== 'VECTOR' || first === NO_NODE || !tree.isNumber(first);
+}
+
+function* elementsOf(tree: JsonTree, array: Node): Iterable<Node> {
+  for (let node = tree.first(array); node !== NO_NODE; node = tree.next(array, node)) yield node;
+}
+
+function* valueInNode(attribute: Attribute, tree: JsonTree, node: Node): Job<Value | null> {
+  const { type } = attribute;
+  const kind = tree.kind(node);
+  if (type === 'VECTOR') return kind === 'array' ? yield* vectorIn(attribute, tree, node) : null;
+  if (type === 'NUMERIC') return tree.isNumber(node) ? tree.double(node) : null;
+  if (type === 'TAG' && kind === 'boolean') return `${tree.isTrue(node)}`;
+  return kind === 'string' ? valueInText(attribute, yield* tree.content(node), tree.meter) : null;
+}
+
+function* vectorIn({ vector }: Attribute, tree: JsonTree, array: Node): Job<Uint8Array | null> {
+  const numbers: number[] = [];
+  for (let node = tree.first(array); node !== NO_NODE; node = tree.next(array, node)) {
+    if (!tree.isNumber(node) || numbers.push(tree.double(node)) > vector!.dimensions) return null;
+    if (tree.meter.isDue) yield;
+  }
+  return packNumbers(vector!, numbers);
+}

@@ -1,0 +1,287 @@
+/**
+ * Turns a key into the terms under which an index lists it. The result depends only on the definition
+ * and the key's content. Stored indexes depend on these rules, so they never change.
+ */
+import { WORK } from '../../../budget/budget.ts';
+import { spanOf } from '../../../commands/collection.ts';
+import type { Job, Meter } from '../../../rdb/format.ts';
+import { treeOf } from '../../json/tree.ts';
+import type { Attribute, Definition } from '../definitions/definition.ts';
+import type { Source, Vectors } from '../definitions/reader.ts';
+import { type Value, valuesInField, valuesInJson } from '../definitions/values.ts';
+import { SOUND_WORK, soundOf } from '../text/sounds.ts';
+import { indexedStemOf } from '../text/stemmer.ts';
+import { tagsOf } from '../text/tags.ts';
+import { TEXT_BYTE_WORK, wordEnd, wordsOf } from '../text/words.ts';
+import { vectorQuotaBytes } from '../vectors/elements.ts';
+import {
+  type DocumentSizes,
+  escaped,
+  KIND,
+  missingTerm,
+  numberTerm,
+  Positions,
+  tagsStart,
+  textTerm,
+} from './cells.ts';
+
+/** A document beyond one of these limits is left out of the index, and counts as a failure. */
+export const DOCUMENT_MAX = {
+  TERMS: 65_536,
+  TERM_BYTES: 4 * 1024 * 1024,
+  /** One word or tag as it is written. Folding its case cannot pause. */
+  WORD_BYTES: 256 * 1024,
+  /** Words with their repetitions, and 100 for each text. */
+  POSITIONS: 1_000_000,
+  VECTOR_BYTES: 64 * 1024 * 1024,
+  /** What parsing it, following the paths and splitting the values count. That count never changes. */
+  WORK: 512 * 1024 * 1024,
+} as const;
+
+/** The positions between two texts of one attribute, so that no phrase matches across them. */
+const TEXT_GAP = 100;
+const U32_MAX = 0xffff_ffff;
+/** The work of one word or tag, beside that of its bytes. */
+const TERM_WORK = 2 * WORK.CELL;
+/** The work of looking for an attribute's value. */
+const ATTRIBUTE_WORK = WORK.KEY;
+const TOO_MUCH_WORK =
+  'Reading the attributes of the document takes too much work. Index fewer or simpler paths, or less text';
+const NO_VECTORS: readonly Uint8Array[] = [];
+
+export interface Analysis extends DocumentSizes {
+  /** From each term to the value of its cell. Words, stems and sounds come last. */
+  readonly terms: ReadonlyMap<string, string>;
+  readonly vectors: Vectors;
+}
+
+/** A string says why the key cannot be indexed. Null: the key is missing, or of another type. */
+export type Outcome = Analysis | string | null;
+
+/** Passes the work on, and is also due once the document has exceeded its limit. */
+class DocumentMeter implements Meter {
+  isExceeded = false;
+  #work = 0;
+  readonly #outer: Meter;
+
+  constructor(outer: Meter) {
+    this.#outer = outer;
+  }
+
+  spend(work: number): void {
+    this.#work += work;
+    this.isExceeded = this.#work > DOCUMENT_MAX.WORK;
+    this.#outer.spend(work);
+  }
+
+  get isDue(): boolean {
+    return this.isExceeded || this.#outer.isDue;
+  }
+}
+
+/** What it spends on the meter depends only on the definition and the content, like its result. */
+export function* analyze(
+  definition: Definition,
+  source: Source | null,
+  outer: Meter,
+): Job<Outcome> {
+  if (source === null) return null;
+  const meter = new DocumentMeter(outer);
+  const job = collect(definition, source, meter);
+  for (let step = job.next(); !meter.isExceeded; step = job.next()) {
+    if (step.done === true) return step.value;
+    yield;
+  }
+  return TOO_MUCH_WORK;
+}
+
+function* collect(definition: Definition, source: Source, meter: Meter): Job<Outcome> {
+  const tree = definition.keyType === 'JSON' ? yield* treeOf(spanOf(source.json()), meter) : null;
+  const collector = new Collector(definition, meter);
+  for (const attribute of definition.attributes) {
+    if (attribute.flags.has('NOINDEX')) continue;
+    meter.spend(ATTRIBUTE_WORK);
+    if (meter.isDue) yield;
+    const values =
+      tree === null
+        ? valuesInField(attribute, source.field(attribute.identifier), meter)
+        : yield* valuesInJson(attribute, tree);
+    if (typeof values === 'string') return values;
+    yield* collector.add(attribute, values);
+    if (collector.excess !== null) return `The document has more than ${collector.excess}`;
+  }
+  return collector.analysis();
+}
+
+function hasLongWord(text: string): boolean {
+  for (let at = 0; text.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
+    const end = wordEnd(text, at);
+    if (end - at > DOCUMENT_MAX.WORD_BYTES) return true;
+    at = end;
+  }
+  return false;
+}
+
+function hasLongTag(value: string, separator: string): boolean {
+  for (let at = 0; value.length - at > DOCUMENT_MAX.WORD_BYTES; at++) {
+    const end = separator === '' ? -1 : value.lastIndexOf(separator, at + DOCUMENT_MAX.WORD_BYTES);
+    if (end < at) return true;
+    at = end;
+  }
+  return false;
+}
+
+const hasLongTerm = ({ type, separator }: Attribute, value: string): boolean =>
+  type === 'TAG' ? hasLongTag(value, separator) : hasLongWord(value);
+
+interface Word {
+  readonly positions: Positions;
+  /** These two are undefined until an attribute asks for them. */
+  stem: string | null | undefined;
+  sound: string | null | undefined;
+}
+
+class Collector {
+  /** The limit that the document exceeds. Nothing more is added then. */
+  excess: string | null = null;
+  readonly #definition: Definition;
+  readonly #meter: Meter;
+  readonly #terms = new Map<string, string>();
+  readonly #words = new Map<string, Word>();
+  readonly #stems = new Map<string, Positions>();
+  readonly #sounds = new Map<string, Positions>();
+  readonly #vectors: (readonly Uint8Array[])[];
+  #termCount = 0;
+  #termBytes = 0;
+  #vectorBytes = 0;
+  #position = 0;
+  #length = 0;
+
+  constructor(definition: Definition, meter: Meter) {
+    this.#definition = definition;
+    this.#meter = meter;
+    this.#vectors = definition.attributes.map(() => NO_VECTORS);
+  }
+
+  *add(attribute: Attribute, values: readonly Value[] | null): Job {
+    const meter = this.#meter;
+    if (values === null && attribute.flags.has('INDEXMISSING'))
+      this.#addTerm(missingTerm(attribute));
+    if (values === null) return;
+    if (attribute.vector !== null) return this.#addVectors(attribute, values as Uint8Array[]);
+    let gap = 0;
+    for (const value of values) {
+      this.#position += gap;
+      if (attribute.type === 'TEXT') gap = TEXT_GAP;
+      if (typeof value === 'number') this.#addTerm(numberTerm(attribute, value));
+      else if (hasLongTerm(attribute, value as string)) {
+        this.excess = `${DOCUMENT_MAX.WORD_BYTES} bytes in one word or tag`;
+      } else if (attribute.type === 'TAG') yield* this.#addTags(attribute, value as string);
+      else yield* this.#addText(attribute, value as string);
+      if (this.excess !== null) return;
+      meter.spend(TERM_WORK);
+      if (meter.isDue) yield;
+    }
+  }
+
+  analysis(): Analysis {
+    const terms = this.#terms;
+    let frequencyMax = 0;
+    for (const [word, { positions }] of this.#words) {
+      terms.set(textTerm(KIND.WORD, word), positions.text);
+      if (word !== '') frequencyMax = Math.max(frequencyMax, positions.frequency);
+    }
+    for (const [stem, { text }] of this.#stems) terms.set(textTerm(KIND.STEM, stem), text);
+    for (const [sound, { text }] of this.#sounds) terms.set(textTerm(KIND.SOUND, sound), text);
+    return {
+      terms,
+      vectors: this.#vectors,
+      length: Math.min(Math.round(this.#length), U32_MAX),
+      frequencyMax: Math.min(Math.round(frequencyMax), U32_MAX),
+      vectorBytes: this.#vectorBytes,
+    };
+  }
+
+  #addVectors({ position, vector }: Attribute, vectors: readonly Uint8Array[]): void {
+    this.#vectors[position] = vectors;
+    this.#vectorBytes += vectors.length * vectorQuotaBytes(vector!);
+    if (this.#vectorBytes > DOCUMENT_MAX.VECTOR_BYTES) {
+      this.excess = `${DOCUMENT_MAX.VECTOR_BYTES} bytes of vectors`;
+    }
+  }
+
+  *#addTags(attribute: Attribute, value: string): Job {
+    const { separator, flags } = attribute;
+    const meter = this.#meter;
+    const start = tagsStart(attribute);
+    for (const tag of tagsOf(value, separator, flags.has('CASESENSITIVE'))) {
+      if (tag !== '' || flags.has('INDEXEMPTY')) this.#addTerm(textTerm(start, tag));
+      if (this.excess !== null) return;
+      meter.spend(TERM_WORK + WORK.STEP * tag.length);
+      if (meter.isDue) yield;
+    }
+  }
+
+  *#addText(attribute: Attribute, text: string): Job {
+    const meter = this.#meter;
+    if (text === '' && attribute.flags.has('INDEXEMPTY')) this.#addWord(attribute, '');
+    meter.spend(WORK.STEP * text.length);
+    for (const word of wordsOf(text)) {
+      if (!this.#definition.stopWords.has(word)) this.#addWord(attribute, word);
+      if (this.excess !== null) return;
+      meter.spend(TERM_WORK + TEXT_BYTE_WORK * word.length);
+      if (meter.isDue) yield;
+    }
+  }
+
+  #addWord(attribute: Attribute, text: string): void {
+    const position = this.#position++;
+    if (position >= DOCUMENT_MAX.POSITIONS) this.excess = `${DOCUMENT_MAX.POSITIONS} words`;
+    let word = this.#words.get(text);
+    if (word === undefined) {
+      word = { positions: new Positions(), stem: undefined, sound: undefined };
+      this.#words.set(text, word);
+      this.#countTerm(escaped(text));
+    }
+    word.positions.add(attribute, position);
+    if (text === '') return;
+    this.#length += attribute.weight;
+    if (attribute.phonetic !== null) this.#addSound(attribute, word, text, position);
+    if (attribute.flags.has('NOSTEM')) return;
+    if (word.stem === undefined) word.stem = indexedStemOf(text);
+    if (word.stem !== null) this.#positionsIn(this.#stems, word.stem).add(attribute, position);
+  }
+
+  #addSound(attribute: Attribute, word: Word, text: string, position: number): void {
+    if (word.sound === undefined) {
+      word.sound = soundOf(text);
+      this.#meter.spend(SOUND_WORK);
+    }
+    if (word.sound !== null) this.#positionsIn(this.#sounds, word.sound).add(attribute, position);
+  }
+
+  #positionsIn(terms: Map<string, Positions>, text: string): Positions {
+    let positions = terms.get(text);
+    if (positions === undefined) {
+      positions = new Positions();
+      terms.set(text, positions);
+      this.#countTerm(escaped(text));
+    }
+    return positions;
+  }
+
+  #addTerm(term: string): void {
+    if (this.#terms.has(term)) return;
+    this.#terms.set(term, '');
+    this.#countTerm(term);
+  }
+
+  #countTerm(text: string): void {
+    this.#termBytes += text.length;
+    if (++this.#termCount > DOCUMENT_MAX.TERMS) {
+      this.excess = `${DOCUMENT_MAX.TERMS} different words, stems, tags and numbers`;
+    } else if (this.#termBytes > DOCUMENT_MAX.TERM_BYTES) {
+      this.excess = `${DOCUMENT_MAX.TERM_BYTES} bytes of different words and tags`;
+    }
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * The work that each entry does for search indexes after its commands. It is replicated, and bounded by
+ * the number of keys that an entry may expire. An idle leader proposes empty entries for it.
+ *
+ * 1. The build goes through database 0 in the order of the keys' hashes. It waits while the quota is full.
+ * 2. The keys of a large index that FT.DROPINDEX DD has dropped go a few at a time. A key that a request
+ *    changes meanwhile, even only its expiry, leaves that index and so stays.
+ *    This waits while the group refuses writes.
+ */
+import { assert } from '../../../../base/assert.ts';
+import { WORK } from '../../../budget/budget.ts';
+import { latin1Bytes } from '../../../commands/arguments.ts';
+import type { Job } from '../../../commands/collection.ts';
+import { writeCatalog } from '../../../engine/catalog-writes.ts';
+import { CHANGE } from '../../../engine/change-lane.ts';
+import { dropStoredTrees, nextRevision, removeRecord } from '../../../engine/changes.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import { TableIterator } from '../../../engine/table/iterator.ts';
+import { hasPassed, readRecord } from '../../../engine/table/record.ts';
+import { countedBytes } from '../../etcd/share.ts';
+import { isEvictionHeld } from '../../eviction/evict.ts';
+import { COMPLETE } from '../../ranges/declared.ts';
+import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
+import type { Definition } from '../definitions/definition.ts';
+import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';
+import { IndexTree } from './index-tree.ts';
+import { analyzeStored, coveredName } from './stored-keys.ts';
+import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
+
+/**
+ * A step of the build has 16 points for each key that an entry may expire. A key costs 1 point. A
+ * covered one costs 16 more, 2 for each term, and 1 for each 128 bytes of its value.
+ */
+const POINTS = { STEP: 16, COVERED: 16, TERM: 2, BYTES: 128 } as const;
+
+/** An entry deletes so many keys of a dropped index for each key that it may expire. */
+const DELETED_SHARE = 4;
+
+/** Whether the build must wait for room. */
+export const isQuotaFull = (state: StoreState): boolean =>
+  countedBytes(state, state.limitBytes) >= state.limitBytes;
+
+const mayBuild = (state: StoreState): boolean =>
+  state.search.unbuilt.size > 0 && !isQuotaFull(state);
+
+const mayDelete = (state: StoreState): boolean =>
+  state.search.catalog.dropping.length > 0 && !isEvictionHeld(state);
+
+/** Whether the next entry would do some of this work. Ask `search.isBusy` first, which costs no call. */
+export const hasSearchWork = (state: StoreState): boolean => mayBuild(state) || mayDelete(state);
+
+export function* doSearchWork(state: StoreState): Job {
+  const { search } = state;
+  if (mayDelete(state)) yield* deleteSome(state, search.catalog.dropping[0]!);
+  if (mayBuild(state)) yield* buildSome(state, search.unbuilt.keys().next().value!);
+}
+
+/** Keys that share a hash are indexed in the same step. */
+function* buildSome(state: StoreState, definition: Definition): Job {
+  const { search, budget, config } = state;
+  const table = state.tables[0]!;
+  const update = new IndexUpdate(state, search.catalog);
+  const walk = new TableIterator(table);
+  let pointsLeft = POINTS.STEP * config.expiredPerEntryMax;
+  let hash = -1;
+  for (walk.seek(search.builtOf(definition), 0); walk.address !== 0; walk.next()) {
+    const hashBefore = hash;
+    table.hashRecord(walk.address);
+    hash = table.hashHigh;
+    const isFull = pointsLeft <= 0 || update.work >= STEP_WORK_MAX;
+    if (isFull && hash !== hashBefore) break;
+    const name = coveredName(state, walk.address, definition);
+    pointsLeft--;
+    if (name !== null) {
+      const { outcome, bytes } = yield* analyzeStored(state, definition, name, update);
+      yield* update.put(definition, name, outcome);
+      // The next key's draft would undo these pages when it ends.
+      state.pages.commit();
+      const terms = outcome === null || typeof outcome === 'string' ? 0 : outcome.terms.size;
+      pointsLeft -= POINTS.COVERED + POINTS.TERM * terms + Math.floor(bytes / POINTS.BYTES);
+    }
+    budget.spent += WORK.KEY / 2;
+    if (budget.isSpent) yield;
+  }
+  update.setBuilt(definition, walk.address === 0 ? COMPLETE : hash);
+  update.finish();
+  search.settle(update);
+}
+
+/** Each deletion takes its key out of the index. The index goes when it has no keys left. */
+function* deleteSome(state: StoreState, definition: Definition): Job {
+  const { search, config } = state;
+  const head = headOf(definition);
+  const revision = nextRevision(state);
+  search.beginStep();
+  for (
+    let left = DELETED_SHARE * config.expiredPerEntryMax;
+    left > 0 && !search.isStepFull;
+    left--
+  ) {
+    const tree = new IndexTree(state);
+    const { from, to } = tree.ranksOf(head + KIND.NAME, head + KIND.FAILURE);
+    if (from === to) return endDropping(state, definition, revision);
+    deleteKey(state, latin1Bytes(textIn(tree.key).slice(HEAD_BYTES + KIND.NAME.length)));
+    while (!search.catchUp()) yield;
+  }
+}
+
+function deleteKey(state: StoreState, name: Uint8Array): void {
+  const { table, slab, scratch, logTime } = state;
+  assert(table.locate(name, 0, name.length), 'internal', 'an index has a key that its table lacks');
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
+  const hasExpired = hasPassed(state.leaseClock.deadlineOf(scratch.record), logTime);
+  if (!hasExpired) dropStoredTrees(state);
+  removeRecord(state, hasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);
+}
+
+function endDropping(state: StoreState, definition: Definition, revision: number): void {
+  const { search } = state;
+  const dropping = search.catalog.dropping.filter((index) => index !== definition);
+  const update = new IndexUpdate(state, { ...search.catalog, dropping });
+  update.drop(definition);
+  search.settle(update);
+  writeCatalog(state, SEARCH_RECORD, writeSearchCatalog(update.catalog), revision);
+}

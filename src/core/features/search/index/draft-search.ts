@@ -1,0 +1,219 @@
+/**
+ * The search indexes of one request: its view of the definitions, and the update that it commits.
+ *
+ * A request updates the tree once, between its last command and the check of the quota. A search inside
+ * it changes no page (overlay.ts). So a follower that replays a script without its reads gets the same tree.
+ */
+import { WORK } from '../../../budget/budget.ts';
+import { TYPE } from '../../../commands/collection.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import { readRecord } from '../../../engine/table/record.ts';
+import type { Draft } from '../../../engine/transactions/draft.ts';
+import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
+import { RUN } from '../../../engine/transactions/progress.ts';
+import type { Job } from '../../../rdb/format.ts';
+import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
+import { CATALOG } from '../../../types.ts';
+import {
+  isEmptyCatalog,
+  NO_INDEXES,
+  SEARCH_RECORD,
+  SEARCH_RECORD_BYTES_MAX,
+  type SearchCatalog,
+  writeSearchCatalog,
+} from '../definitions/catalog.ts';
+import type { Definition } from '../definitions/definition.ts';
+import type { IndexReader } from '../definitions/reader.ts';
+import type { IndexStatus, SearchSpace } from '../definitions/search-space.ts';
+import { analyze } from './analysis.ts';
+import { nameIn } from './cells.ts';
+import { DraftIndex } from './draft-index.ts';
+import { sourceOf } from './key-source.ts';
+import { Overlay } from './overlay.ts';
+import { covering } from './search-indexes.ts';
+import { statusOf } from './status.ts';
+import { IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
+
+/** The work of writing one byte of the catalog's record. */
+const RECORD_BYTE_WORK = 2 * WORK.STEP;
+
+/** A request may delete so many documents for each key that an entry may expire. */
+const DELETED_SHARE = 400;
+
+const isIndexable = (type: number): boolean => type === TYPE.HASH || type === TYPE.JSON;
+
+const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
+  new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));
+
+/** The key's name, if an index may have to follow its change. */
+function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: SearchCatalog) {
+  if (key.database !== 0 || (key.hasOnlyNewDeadline && catalog.dropping.length === 0)) return null;
+  if (!(key.exists && isIndexable(key.type))) {
+    const { record } = scratch;
+    if (key.address === 0) return null;
+    readRecord(slab.bytesAt(key.address), slab.offsetAt(key.address), record);
+    if (!record.isTyped || !isIndexable(record.bytes[record.valueAt]!)) return null;
+  }
+  return nameIn(key.key, key);
+}
+
+/** False: the draft can be committed without an update of the indexes. */
+export function concernsIndexes(state: StoreState, draft: Draft): boolean {
+  const { search } = state;
+  const { catalog } = search;
+  if (!draft.isChanged) return false;
+  if (draft.search !== null && draft.search.catalog !== catalog) return true;
+  if (draft.changedCount !== 1) return search.isUsed;
+  const name = changedName(state, draft.changed[0]!, catalog);
+  if (name === null) return false;
+  return catalog.dropping.length > 0 || covering(catalog.indexes, name, search).length > 0;
+}
+
+export class DraftSearch implements SearchSpace {
+  catalog: SearchCatalog;
+  readonly #state: StoreState;
+  readonly #draft: Draft;
+  #job: Job<boolean> | null = null;
+  /** The update that waits for the commit. */
+  #update: IndexUpdate | null = null;
+
+  constructor(state: StoreState, draft: Draft) {
+    this.#state = state;
+    this.#draft = draft;
+    this.catalog = state.search.catalog;
+  }
+
+  /** The cells of an index that the request has dropped are still in the tree. */
+  get freeId(): number {
+    const used = [byId(this.catalog), byId(this.#state.search.catalog)];
+    let id = 0;
+    while (used.some((ids) => ids.has(id))) id++;
+    return id;
+  }
+
+  get deletedAtOnceMax(): number {
+    return DELETED_SHARE * this.#state.config.expiredPerEntryMax;
+  }
+
+  change(catalog: SearchCatalog): boolean {
+    const draft = this.#draft;
+    const value = writeSearchCatalog(catalog);
+    draft.budget.spent += RECORD_BYTE_WORK * value.length;
+    const key = draft.find(SEARCH_RECORD, 0, SEARCH_RECORD.length, CATALOG);
+    const isGrowing = !key.exists || value.length > key.valueBytes;
+    const isDropping = catalog.indexes.length < this.catalog.indexes.length;
+    if (value.length > SEARCH_RECORD_BYTES_MAX && isGrowing && !isDropping) return false;
+    if (isEmptyCatalog(catalog)) draft.remove(key);
+    else draft.setValue(key, value, 0, value.length);
+    this.catalog = catalog;
+    return true;
+  }
+
+  /** As in Redis, a flush of database 0 drops all indexes. */
+  dropAll(): void {
+    if (!isEmptyCatalog(this.catalog)) this.change(NO_INDEXES);
+  }
+
+  *open(definition: Definition): Job<IndexReader | number> {
+    const overlay = new Overlay(this.#state, this.#draft, definition);
+    if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
+    yield* overlay.addChanges();
+    return new DraftIndex(this.#state, this.#draft, overlay);
+  }
+
+  *status(definition: Definition): Job<IndexStatus> {
+    const overlay = new Overlay(this.#state, this.#draft, definition);
+    yield* overlay.addChanges();
+    return statusOf(this.#state, overlay);
+  }
+
+  allows(access: number, prefix: string): boolean {
+    return this.#state.scratch.transaction.list.rights.allowsKeys(access, 0, prefix);
+  }
+
+  /** Updates the tree for the request's changes, and returns a RUN. After PAUSED, call it again. */
+  index(): number {
+    this.#job ??= this.#indexAll();
+    const step = this.#job.next();
+    if (step.done !== true) return RUN.PAUSED;
+    return step.value ? RUN.DONE : RUN.TOO_LARGE;
+  }
+
+  /** Call it when the commit begins. */
+  settle(): void {
+    if (this.#update !== null) this.#state.search.settle(this.#update);
+    this.#update = null;
+  }
+
+  /**
+   * False: its work, or the pages that it must be able to undo, exceed the limits of a request. The removal
+   * of one key never does. The commands' own work does not count here, because it is less where a script is replayed.
+   */
+  *#indexAll(): Job<boolean> {
+    const state = this.#state;
+    const draft = this.#draft;
+    const { search } = state;
+    const { indexes, dropping } = this.catalog;
+    const update = new IndexUpdate(state, this.catalog);
+    if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
+    let pageBytes = 0;
+    for (let row = 0; row < draft.changedCount; row++) {
+      const key = draft.changed[row]!;
+      const name = changedName(state, key, this.catalog);
+      search.spend(WORK.CELL + (name?.length ?? 0));
+      if (search.isDue) yield;
+      if (name === null) continue;
+      const isOver =
+        pageBytes + update.heldBytes > TX_WORK_BYTES_MAX || update.work > REQUEST_WORK_MAX;
+      if (isOver) return false;
+      for (const definition of covering(dropping, name, update))
+        update.deleteName(definition, name);
+      if (key.hasOnlyNewDeadline) continue;
+      const isPassed = (index: Definition): boolean => key.hashHigh < search.builtOf(index);
+      const passed = covering(indexes, name, update).filter(isPassed);
+      const bytes = passed.length === 0 ? 0 : yield* this.#indexKey(update, passed, key, name);
+      if (bytes === null) return false;
+      pageBytes += bytes;
+    }
+    update.finish();
+    draft.addedBytes += update.addedBytes;
+    this.#update = update;
+    return true;
+  }
+
+  /** Returns the bytes of the pages that it has saved or created. Null: the request's work is used up. */
+  *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
+    const draft = this.#draft;
+    const { search, budget } = this.#state;
+    const { spent } = budget;
+    let pageBytes = 0;
+    for (const definition of indexes) {
+      const source = sourceOf(draft, key, definition, 'stored');
+      if (source !== null && update.work > REQUEST_WORK_MAX) return null;
+      const outcome = yield* analyze(definition, source, update);
+      const { workBytes } = draft;
+      yield* update.put(definition, name, outcome);
+      pageBytes += draft.workBytes - workBytes;
+    }
+    // A pause begins the count again. The key has then taken a large part of a turn.
+    search.noteWork(budget.spent >= spent ? budget.spent - spent : budget.limit);
+    return pageBytes;
+  }
+
+  /** Removes the cells of dropped indexes, and starts the build of new ones. */
+  *#followCatalog(update: IndexUpdate): Job {
+    const { search } = this.#state;
+    const before = byId(search.catalog);
+    const after = byId(this.catalog);
+    const begun = new Set(this.catalog.dropping);
+    for (const definition of search.catalog.dropping) begun.delete(definition);
+    for (const [id, definition] of before) {
+      if (!after.has(id)) update.drop(definition);
+      else if (begun.has(definition)) update.dropAllButNames(definition);
+      if (search.isDue) yield;
+    }
+    for (const definition of this.catalog.indexes) {
+      if (!before.has(definition.id)) update.setBuilt(definition, 0);
+    }
+  }
+}

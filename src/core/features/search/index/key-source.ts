@@ -1,0 +1,49 @@
+/** The content of a draft's key, for indexing it and for the replies of searches. */
+import { latin1Bytes } from '../../../commands/arguments.ts';
+import { type Collection, type Span, spanOf, TYPE, viewOf } from '../../../commands/collection.ts';
+import type { Draft } from '../../../engine/transactions/draft.ts';
+import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
+import type { ExpiringFields } from '../../collections/expiring-fields.ts';
+import { textOf } from '../../json/document.ts';
+import type { Definition } from '../definitions/definition.ts';
+import type { Source } from '../definitions/reader.ts';
+
+/** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */
+export type View = 'stored' | 'live';
+
+export class KeySource implements Source {
+  readonly #collection: Collection;
+  /** Null: no field is left out. */
+  readonly #expiring: ExpiringFields | null;
+
+  constructor(collection: Collection, view: View) {
+    this.#collection = collection;
+    this.#expiring = view === 'live' ? collection.expiring : null;
+  }
+
+  json(): Uint8Array {
+    return viewOf(textOf(this.#collection));
+  }
+
+  field(name: string): Span | null {
+    const fields = this.#expiring ?? this.#collection.cells;
+    return fields.find(spanOf(latin1Bytes(name))) ? fields.value : null;
+  }
+
+  *fields(): Iterable<readonly [Span, Span]> {
+    const { cells } = this.#collection;
+    for (let has = cells.seek(0); has; has = cells.next()) {
+      if (this.#expiring?.isExpired(cells.key) !== true) yield [cells.key, cells.value];
+    }
+  }
+}
+
+/** Null: the key is missing, or has another type than the index's. */
+export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, view: View) {
+  if (!key.exists || key.type !== TYPE[keyType]) return null;
+  return new KeySource(draft.collections.of(key), view);
+}
+
+/** Only database 0 has indexes. */
+export const findKey = (draft: Draft, name: string): DraftKey =>
+  draft.find(latin1Bytes(name), 0, name.length, 0);

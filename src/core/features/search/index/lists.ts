@@ -1,0 +1,233 @@
+/** Cursors that merge a range of the tree with the same range of an overlay. */
+import { WORK } from '../../../budget/budget.ts';
+import { latin1Bytes } from '../../../commands/arguments.ts';
+import { type Span, spanOf } from '../../../commands/collection.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import {
+  type Entries,
+  FIRST_UNSTORED,
+  NO_DOCUMENT,
+  type NumberEntries,
+  type Occurrences,
+  type Postings,
+  type Terms,
+} from '../definitions/reader.ts';
+import {
+  DocumentCell,
+  documentIn,
+  escaped,
+  frequencyIn,
+  KIND,
+  numberIn,
+  occurrencesIn,
+  TEXT_END,
+  textIn,
+  u32,
+  unescaped,
+} from './cells.ts';
+import { IndexTree } from './index-tree.ts';
+import type { Overlay } from './overlay.ts';
+
+/** No rank is next to it. */
+const NOWHERE = -2;
+/** Passing so many cells costs less than a search of the tree. */
+const NEAR_CELLS = 12;
+
+/** The place of the first of the sorted keys that is at least `key`. */
+function placeOf(keys: readonly string[], key: string): number {
+  let low = 0;
+  for (let high = keys.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle]! < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+const spanOfText = (text: string): Span => spanOf(latin1Bytes(text));
+
+/** The keys from `low` on, and before `high`. */
+export interface KeyRange {
+  readonly low: string;
+  readonly high: string;
+}
+
+/** The cells of a range whose keys end with their document. `seek` needs a range of one term. */
+export class CellList implements Postings, NumberEntries {
+  readonly size: number;
+  readonly #overlay: Overlay;
+  readonly #tree: IndexTree;
+  readonly #low: string;
+  readonly #step: number;
+  /** The stored cells are the ranks [from, to), and the overlay's are these places of its keys. */
+  readonly #from: number;
+  readonly #to: number;
+  readonly #addedFrom: number;
+  readonly #addedTo: number;
+  /** The next of each that has not been returned, and the rank at which the tree's cursor stands. */
+  #rank: number;
+  #addedAt: number;
+  #treeRank = NOWHERE;
+  /** The key of the current cell, if that is the overlay's. */
+  #added: string | null = null;
+  #document = -1;
+  /** The list has no document from this one up to the current one. */
+  #gapFrom = 0;
+
+  constructor(state: StoreState, overlay: Overlay, { low, high }: KeyRange, isDescending = false) {
+    this.#overlay = overlay;
+    this.#tree = new IndexTree(state);
+    this.#low = low;
+    this.#step = isDescending ? -1 : 1;
+    const { from, to } = this.#tree.ranksOf(low, high);
+    if (from < to) this.#treeRank = from;
+    this.#from = from;
+    this.#to = to;
+    this.#addedFrom = placeOf(overlay.keys, low);
+    this.#addedTo = Math.max(this.#addedFrom, placeOf(overlay.keys, high));
+    this.#rank = isDescending ? to - 1 : from;
+    this.#addedAt = isDescending ? this.#addedTo - 1 : this.#addedFrom;
+    this.size = to - from + this.#addedTo - this.#addedFrom;
+  }
+
+  get number(): number {
+    return numberIn(this.#added === null ? this.#tree.key : spanOfText(this.#added));
+  }
+
+  next(): number {
+    const { hidden } = this.#overlay;
+    this.#gapFrom = this.#document + 1;
+    do this.#document = this.#nextCell();
+    while (hidden.size > 0 && hidden.has(this.#document));
+    return this.#document;
+  }
+
+  seek(document: number): number {
+    const distance = document - this.#document;
+    if (distance > 0 && distance * this.size <= NEAR_CELLS * this.#overlay.storedCount) {
+      for (let left = 2 * NEAR_CELLS; left > 0 && this.#document < document; left--) this.next();
+    }
+    if (document >= this.#gapFrom && document <= this.#document) return this.#document;
+    const key = this.#low + u32(document);
+    if (this.#from < this.#to) {
+      this.#rank = this.#tree.rankOf(key);
+      this.#treeRank = this.#rank < this.#to ? this.#rank : NOWHERE;
+    }
+    this.#addedAt = placeOf(this.#overlay.keys, key);
+    this.#document = document - 1;
+    return this.next();
+  }
+
+  occurrences(): Occurrences[] {
+    const value = this.#value();
+    this.#overlay.spend(4 * WORK.STEP * value.bytes);
+    return occurrencesIn(value);
+  }
+
+  frequency(weights: readonly number[]): number {
+    const value = this.#value();
+    this.#overlay.spend(WORK.STEP * value.bytes);
+    return frequencyIn(value, weights);
+  }
+
+  /** For the list of all documents: the cell of the current one. */
+  content(): DocumentCell {
+    return new DocumentCell(this.#value());
+  }
+
+  #value(): Span {
+    const added = this.#added;
+    if (added === null) return this.#tree.value;
+    const text = this.#overlay.values.get(added) ?? '';
+    this.#overlay.spend(text.length);
+    return spanOfText(text);
+  }
+
+  #nextCell(): number {
+    const hasStored = this.#moveTree();
+    const hasAdded = this.#addedAt >= this.#addedFrom && this.#addedAt < this.#addedTo;
+    const added = hasAdded ? this.#overlay.keys[this.#addedAt]! : null;
+    if (added !== null && (!hasStored || this.#comesFirst(added))) {
+      this.#added = added;
+      this.#addedAt += this.#step;
+      this.#tree.space.visit(1);
+      return documentIn(spanOfText(added.slice(-4)));
+    }
+    this.#added = null;
+    if (!hasStored) return NO_DOCUMENT;
+    this.#rank += this.#step;
+    return documentIn(this.#tree.key);
+  }
+
+  #comesFirst(added: string): boolean {
+    const isLower = added < textIn(this.#tree.key);
+    return this.#step > 0 ? isLower : !isLower;
+  }
+
+  /** Brings the tree's cursor to the next stored cell. False: there is none. */
+  #moveTree(): boolean {
+    const tree = this.#tree;
+    const rank = this.#rank;
+    if (rank < this.#from || rank >= this.#to) return false;
+    if (rank === this.#treeRank + 1) tree.next();
+    else if (rank === this.#treeRank - 1) tree.previous();
+    else if (rank !== this.#treeRank) tree.seek(rank);
+    this.#treeRank = rank;
+    return true;
+  }
+}
+
+/** The overlay's documents, and then the stored ones in the order of their keys. */
+export class DocumentsByKey implements Entries {
+  readonly size: number;
+  readonly #overlay: Overlay;
+  readonly #tree: IndexTree;
+  #added = 0;
+  #storedLeft: number;
+
+  constructor(state: StoreState, overlay: Overlay) {
+    this.#overlay = overlay;
+    this.#tree = new IndexTree(state);
+    const { from, to } = this.#tree.ranksOf(overlay.head + KIND.NAME, overlay.head + KIND.FAILURE);
+    this.#storedLeft = to - from;
+    this.size = to - from + overlay.vectors.length;
+  }
+
+  next(): number {
+    const { vectors, hidden } = this.#overlay;
+    if (this.#added < vectors.length) return FIRST_UNSTORED + this.#added++;
+    while (this.#storedLeft > 0) {
+      const document = documentIn(this.#tree.value);
+      if (--this.#storedLeft > 0) this.#tree.next();
+      if (!hidden.has(document)) return document;
+    }
+    return NO_DOCUMENT;
+  }
+}
+
+/** The different texts of the terms that begin with `start`, from a prefix on. */
+export class TermList implements Terms {
+  readonly #overlay: Overlay;
+  readonly #start: string;
+  readonly #prefix: string;
+  /** The next term is the first from this key on. */
+  #from: string;
+
+  constructor(overlay: Overlay, start: string, prefix: string) {
+    this.#overlay = overlay;
+    this.#start = overlay.head + start;
+    this.#prefix = this.#start + escaped(prefix);
+    this.#from = this.#prefix;
+  }
+
+  next(): string | null {
+    const { tree, keys } = this.#overlay;
+    const stored = tree.rankOf(this.#from) < tree.count ? textIn(tree.key) : null;
+    const added = keys[placeOf(keys, this.#from)] ?? null;
+    const key = stored === null || (added !== null && added < stored) ? added : stored;
+    if (key === null || !key.startsWith(this.#prefix)) return null;
+    const term = key.slice(0, key.indexOf(TEXT_END, this.#start.length));
+    this.#from = `${term}\x01`;
+    return unescaped(term.slice(this.#start.length));
+  }
+}

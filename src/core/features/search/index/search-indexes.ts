@@ -1,0 +1,209 @@
+/**
+ * Keeps the search indexes equal to the keys of database 0 (ADR 0120).
+ *
+ * 1. An index holds exactly the outcomes (analysis.ts) of the stored keys that it covers and that its
+ *    build has passed, also if a key or some of its fields have expired.
+ * 2. A request updates the tree before its commit (draft-search.ts), so the quota can refuse both.
+ * 3. Outside a request's draft, a key can be removed, become a string, or lose expired fields. Those places
+ *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
+ * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
+ */
+import { WORK } from '../../../budget/budget.ts';
+import { readCatalog } from '../../../engine/catalog.ts';
+import { tableOf } from '../../../engine/databases.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import type { Job, Meter } from '../../../rdb/format.ts';
+import { PAGES } from '../../../types.ts';
+import { COMPLETE } from '../../ranges/declared.ts';
+import {
+  isEmptyCatalog,
+  NO_INDEXES,
+  readSearchCatalog,
+  SEARCH_RECORD,
+  type SearchCatalog,
+} from '../definitions/catalog.ts';
+import { coversKey, type Definition } from '../definitions/definition.ts';
+import { IndexTree } from './index-tree.ts';
+import { Lengths } from './lengths.ts';
+import { analyzeStored } from './stored-keys.ts';
+import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
+import { VectorStore } from './vectors/vector-store.ts';
+
+/** `meanWork` follows about so many of the last keys. */
+const MEAN_KEYS = 8;
+const NOTED_WORK_MAX = 2 ** 28;
+
+/** Those of the definitions whose prefixes cover the key. */
+export function covering(definitions: readonly Definition[], key: string, meter: Meter) {
+  return definitions.filter((definition) => {
+    meter.spend(WORK.STEP * definition.prefixes.length);
+    return coversKey(definition, key);
+  });
+}
+
+interface StaleKey {
+  readonly name: string;
+  /** The upper half of its hash, if it has only lost fields. Null: it is no hash or JSON key any more. */
+  readonly hashHigh: number | null;
+}
+
+/** Runs a job to its end, where nothing can pause. */
+export function complete<Result>(job: Generator<void, Result, void>): Result {
+  for (;;) {
+    const step = job.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+export class SearchIndexes implements Meter {
+  catalog: SearchCatalog = NO_INDEXES;
+  isUsed = false;
+  /** The indexes whose build has not ended, in the order of the catalog, and their `Totals.built`. */
+  unbuilt: ReadonlyMap<Definition, number> = new Map();
+  /** An index is unbuilt, or its keys are being deleted (background.ts). */
+  isBusy = false;
+  /** The tree is out of date until `catchUp` has ended. */
+  isBehind = false;
+  /** What all indexes count towards the quota. The table of pages includes it in its logical bytes. */
+  bytes = 0;
+  /** A moving average of the work of indexing one written key. Only the node's estimates use it. */
+  meanWork = 32 * WORK.KEY;
+  /** This node's packed copy of the documents' vectors. */
+  readonly vectors: VectorStore;
+  /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
+  readonly lengths = new Map<Definition, Lengths>();
+  readonly #state: StoreState;
+  readonly #stale: StaleKey[] = [];
+  #catchingUp: Job | null = null;
+  #stepWork = 0;
+
+  constructor(state: StoreState) {
+    this.#state = state;
+    this.vectors = new VectorStore(state);
+  }
+
+  /** As a meter, it counts only for the turn's budget. */
+  spend(work: number): void {
+    this.#state.budget.spent += work;
+  }
+
+  get isDue(): boolean {
+    return this.#state.budget.isSpent;
+  }
+
+  /** Call it after the tables were replaced. */
+  load(): void {
+    const state = this.#state;
+    this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
+    this.lengths.clear();
+    this.vectors.reset(this.catalog.indexes);
+    this.bytes = 0;
+    if (!this.isUsed) return;
+    const tree = new IndexTree(state);
+    this.#addBytes(tree.quotaBytes);
+    for (const index of this.catalog.indexes) this.#addBytes(tree.totalsOf(index).vectorBytes);
+  }
+
+  /** How far an index is built. One that only the running request has defined is not built at all. */
+  builtOf(definition: Definition): number {
+    return (
+      this.unbuilt.get(definition) ?? (this.catalog.indexes.includes(definition) ? COMPLETE : 0)
+    );
+  }
+
+  lengthsOf(definition: Definition): Lengths {
+    const lengths = this.lengths.get(definition) ?? new Lengths(this.#state, definition);
+    // A definition that only the running request has may yet be undone.
+    if (this.catalog.indexes.includes(definition)) this.lengths.set(definition, lengths);
+    return lengths;
+  }
+
+  noteWork(work: number): void {
+    this.meanWork += Math.ceil((Math.min(work, NOTED_WORK_MAX) - this.meanWork) / MEAN_KEYS);
+  }
+
+  /** Rule 3. The key is being removed, or replaced by a string. */
+  noteRemoved(name: string): void {
+    this.#stale.push({ name, hashHigh: null });
+    this.isBehind = true;
+  }
+
+  /** Rule 3. The hash has lost expired fields, and has others left. */
+  noteExpiredFields(name: string, hashHigh: number): void {
+    this.#stale.push({ name, hashHigh });
+    this.isBehind = true;
+  }
+
+  /** Updates the tree for the noted keys. No request may be running. False: it has paused, so call it again. */
+  catchUp(): boolean {
+    this.#catchingUp ??= this.#followStale();
+    if (this.#catchingUp.next().done !== true) return false;
+    this.#catchingUp = null;
+    return true;
+  }
+
+  /** Call it before the first key that an entry's expiry, or its deletion for FT.DROPINDEX, removes. */
+  beginStep(): void {
+    this.#stepWork = 0;
+  }
+
+  /** Whether that step has caused so much work that it must leave further keys to the next entry. */
+  get isStepFull(): boolean {
+    return this.#stepWork >= STEP_WORK_MAX;
+  }
+
+  *#followStale(): Job {
+    for (const key of this.#stale) {
+      const work = yield* this.#follow(key);
+      this.#stepWork += work;
+      if (this.isDue) yield;
+    }
+    this.#stale.length = 0;
+    this.isBehind = false;
+  }
+
+  /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */
+  *#follow({ name, hashHigh }: StaleKey): Job<number> {
+    const state = this.#state;
+    const indexes = covering(this.catalog.indexes, name, this);
+    const dropping = hashHigh === null ? covering(this.catalog.dropping, name, this) : [];
+    if (indexes.length + dropping.length === 0) return 0;
+    const update = new IndexUpdate(state, this.catalog);
+    for (const definition of dropping) update.deleteName(definition, name);
+    for (const definition of indexes) {
+      if (hashHigh !== null && hashHigh >= this.builtOf(definition)) continue;
+      const stored =
+        hashHigh === null ? null : yield* analyzeStored(state, definition, name, update);
+      yield* update.put(definition, name, stored?.outcome ?? null);
+      // The draft of the next analysis would undo these pages when it ends.
+      state.pages.commit();
+    }
+    update.finish();
+    this.settle(update);
+    return update.work;
+  }
+
+  /** Makes a finished update final. */
+  settle(update: IndexUpdate): void {
+    this.#state.pages.commit();
+    this.#addBytes(update.addedBytes);
+    this.vectors.follow(update);
+    if (update.hasProgress || update.catalog !== this.catalog) this.#use(update.catalog);
+  }
+
+  #addBytes(bytes: number): void {
+    if (bytes === 0) return;
+    this.bytes += bytes;
+    tableOf(this.#state, PAGES).addCellBytes(bytes);
+  }
+
+  #use(catalog: SearchCatalog): void {
+    if (catalog !== this.catalog) this.lengths.clear();
+    this.catalog = catalog;
+    this.isUsed = !isEmptyCatalog(catalog);
+    const tree = this.isUsed ? new IndexTree(this.#state) : null;
+    const progress = catalog.indexes.map((index) => [index, tree!.totalsOf(index).built] as const);
+    this.unbuilt = new Map(progress.filter(([, built]) => built < COMPLETE));
+    this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0;
+  }
+}

@@ -1,0 +1,36 @@
+/** The figures of FT.INFO. Each is a difference of two ranks of the tree, so none visits the documents. */
+
+import type { StoreState } from '../../../engine/state.ts';
+import type { IndexStatus } from '../definitions/search-space.ts';
+import { isQuotaFull } from './background.ts';
+import { documentIn, HEAD_BYTES, KIND, textIn } from './cells.ts';
+import type { Overlay } from './overlay.ts';
+
+export function statusOf(state: StoreState, overlay: Overlay): IndexStatus {
+  const { tree, head, definition, builtShare } = overlay;
+  const entries = tree.ranksOf(head + KIND.TAG, head + KIND.END);
+  const documents = tree.ranksOf(head + KIND.DOCUMENT, head + KIND.TAG);
+  const hasDocuments = documents.from < documents.to && tree.seek(documents.to - 1);
+  const documentLimit = hasDocuments ? documentIn(tree.key) + 1 : 0;
+  const failures = tree.ranksOf(head + KIND.FAILURE, head + KIND.DOCUMENT);
+  const failure =
+    failures.from < failures.to
+      ? {
+          key: textIn(tree.key).slice(HEAD_BYTES + KIND.FAILURE.length),
+          reason: textIn(tree.value),
+        }
+      : null;
+  return {
+    documents: overlay.documentCount,
+    builtShare,
+    isStalled: builtShare < 1 && isQuotaFull(state),
+    documentLimit,
+    entries: entries.to - entries.from,
+    entryBytes: tree.bytesOf(head + KIND.TAG, head + KIND.END),
+    documentBytes: tree.bytesOf(head + KIND.DOCUMENT, head + KIND.TAG),
+    keyBytes: tree.bytesOf(head + KIND.TOTALS, head + KIND.DOCUMENT),
+    vectorBytes: tree.totalsOf(definition).vectorBytes,
+    failures: failures.to - failures.from,
+    failure,
+  };
+}

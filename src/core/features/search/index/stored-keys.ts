@@ -1,0 +1,40 @@
+/** Reads the stored keys of database 0 for an index. */
+import { TYPE } from '../../../commands/collection.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import { readRecord } from '../../../engine/table/record.ts';
+import type { Job, Meter } from '../../../rdb/format.ts';
+import { coversKey, type Definition } from '../definitions/definition.ts';
+import { analyze, type Outcome } from './analysis.ts';
+import { nameIn } from './cells.ts';
+import { findKey, sourceOf } from './key-source.ts';
+
+/** The name of the record at this address, if the index covers it and it has the index's type. */
+export function coveredName(state: StoreState, address: number, definition: Definition) {
+  const { slab, scratch, budget } = state;
+  const { record } = scratch;
+  readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+  if (!record.isTyped || record.bytes[record.valueAt] !== TYPE[definition.keyType]) return null;
+  budget.spent += record.keyBytes;
+  const name = nameIn(record.bytes, record);
+  return coversKey(definition, name) ? name : null;
+}
+
+/**
+ * Analyzes a key as it is stored, even if it has expired. `bytes` is what the key counts towards the quota.
+ * It uses the draft, so no request may be running, and no pages may be uncommitted.
+ */
+export function* analyzeStored(
+  state: StoreState,
+  definition: Definition,
+  name: string,
+  meter: Meter,
+): Job<{ readonly outcome: Outcome; readonly bytes: number }> {
+  const { draft } = state.scratch.transaction;
+  draft.begin(state);
+  draft.logTime = 0;
+  const key = findKey(draft, name);
+  const outcome = yield* analyze(definition, sourceOf(draft, key, definition, 'stored'), meter);
+  const bytes = key.logicalBytes;
+  draft.end();
+  return { outcome, bytes };
+}

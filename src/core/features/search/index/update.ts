@@ -1,0 +1,209 @@
+/**
+ * One set of changes to the tree of the search indexes: those of a request, or of a step of the build.
+ *
+ * Only pages change until `SearchIndexes.settle` takes the update. So a refused request undoes it with
+ * its other pages.
+ */
+import { assert } from '../../../../base/assert.ts';
+import { type Budget, WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../commands/collection.ts';
+import type { StoreState } from '../../../engine/state.ts';
+import type { Meter } from '../../../rdb/format.ts';
+import type { SearchCatalog } from '../definitions/catalog.ts';
+import type { Definition } from '../definitions/definition.ts';
+import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
+import type { Analysis, Outcome } from './analysis.ts';
+import {
+  AFTER_DOCUMENTS,
+  DocumentCell,
+  type DocumentSizes,
+  documentIn,
+  documentValue,
+  headOf,
+  KIND,
+  type Totals,
+  totalsValue,
+  u32,
+} from './cells.ts';
+import { IndexTree } from './index-tree.ts';
+import type { Lengths } from './lengths.ts';
+
+export interface DocumentChange {
+  readonly definition: Definition;
+  readonly document: number;
+  /** Null: the document is removed. */
+  readonly vectors: Vectors | null;
+}
+
+/** A request that has done so much `IndexUpdate.work` indexes no further key, and is refused if it has one. */
+export const REQUEST_WORK_MAX = 4 * 2 ** 30;
+
+/** After so much of it, an entry's expiry, its build or its deletion for FT.DROPINDEX takes no further key. */
+export const STEP_WORK_MAX = 16 * 2 ** 20;
+
+/** What a key in one index, and each of its terms, add to `IndexUpdate.work`. */
+const KEY_WORK = 8 * WORK.KEY;
+const TERM_WORK = 4 * WORK.KEY;
+
+const NO_SIZES: DocumentSizes = { length: 0, frequencyMax: 0, vectorBytes: 0 };
+const NO_TERMS: ReadonlyMap<string, string> = new Map();
+
+export class IndexUpdate implements Meter {
+  /** The catalog that the tree matches afterwards. */
+  readonly catalog: SearchCatalog;
+  /** The changes of documents that have or had vectors, in their order. */
+  readonly changes: DocumentChange[] = [];
+  readonly dropped: Definition[] = [];
+  readonly tree: IndexTree;
+  /** The update has changed how far an index is built. */
+  hasProgress = false;
+  /** The bytes of the vectors in `changes`. */
+  heldBytes = 0;
+  /**
+   * What it has spent as a meter, and an estimate for its changes. Limits use this count, because that
+   * of the turn's budget starts again after a pause, and includes work that only this node does.
+   */
+  work = 0;
+  readonly #budget: Budget;
+  readonly #lengths: ReadonlyMap<Definition, Lengths>;
+  readonly #treeBytesBefore: number;
+  readonly #totals = new Map<Definition, Totals>();
+  #addedVectorBytes = 0;
+
+  constructor(state: StoreState, catalog: SearchCatalog) {
+    this.catalog = catalog;
+    this.tree = new IndexTree(state);
+    this.#budget = state.budget;
+    this.#lengths = state.search.lengths;
+    this.#treeBytesBefore = this.tree.quotaBytes;
+  }
+
+  spend(work: number): void {
+    this.work += work;
+    this.#budget.spent += work;
+  }
+
+  get isDue(): boolean {
+    return this.#budget.isSpent;
+  }
+
+  /** What it adds to the quota, after `finish`. */
+  get addedBytes(): number {
+    return this.tree.quotaBytes - this.#treeBytesBefore + this.#addedVectorBytes;
+  }
+
+  /** Call it before any other change of that index. */
+  drop(definition: Definition): void {
+    this.#addedVectorBytes -= this.tree.totalsOf(definition).vectorBytes;
+    this.tree.deleteRange(headOf(definition), headOf(definition) + KIND.END);
+    this.dropped.push(definition);
+  }
+
+  /** Like `drop`, but the names of the documents stay, so that later entries can delete those keys. */
+  dropAllButNames(definition: Definition): void {
+    const { tree } = this;
+    const head = headOf(definition);
+    this.#addedVectorBytes -= tree.totalsOf(definition).vectorBytes;
+    tree.delete(head + KIND.TOTALS);
+    tree.deleteRange(head + KIND.FAILURE, head + KIND.END);
+    this.dropped.push(definition);
+  }
+
+  /** Takes a key off the names that `dropAllButNames` has left. */
+  deleteName(definition: Definition, key: string): void {
+    this.work += TERM_WORK + key.length;
+    this.tree.delete(headOf(definition) + KIND.NAME + key);
+  }
+
+  setBuilt(definition: Definition, built: number): void {
+    this.#totalsOf(definition).built = built;
+    this.hasProgress = true;
+  }
+
+  /** Makes the index hold this outcome for the key. It changes only the cells that differ. */
+  *put(definition: Definition, key: string, outcome: Outcome): Job {
+    const { tree } = this;
+    const head = headOf(definition);
+    this.work += KEY_WORK + WORK.STEP * key.length;
+    if (this.isDue) yield;
+    const name = tree.get(head + KIND.NAME + key);
+    const stored = name === null ? null : documentIn(name);
+    if (typeof outcome === 'string') tree.put(head + KIND.FAILURE + key, outcome);
+    else if (stored === null) tree.delete(head + KIND.FAILURE + key);
+    const analysis = typeof outcome === 'string' ? null : outcome;
+    if (stored === null && analysis === null) return;
+    const document = stored ?? this.#freeDocument(head);
+    const number = u32(document);
+    const old = stored === null ? null : new DocumentCell(tree.get(head + KIND.DOCUMENT + number)!);
+    const oldTerms = new Set(old?.terms());
+    this.work += TERM_WORK * Math.max(oldTerms.size, analysis?.terms.size ?? 0);
+    yield* this.#replaceTerms({ head, number }, oldTerms, analysis?.terms ?? NO_TERMS);
+    if (analysis === null) {
+      tree.delete(head + KIND.NAME + key);
+      tree.delete(head + KIND.DOCUMENT + number);
+    } else {
+      if (stored === null) tree.put(head + KIND.NAME + key, number);
+      tree.put(head + KIND.DOCUMENT + number, documentValue(key, analysis, analysis.terms.keys()));
+    }
+    this.#lengths.get(definition)?.forget(document);
+    this.#count(definition, document, old ?? NO_SIZES, analysis);
+  }
+
+  /** Writes the totals. Call it once, after the last change. */
+  finish(): void {
+    for (const [definition, totals] of this.#totals) {
+      this.tree.put(headOf(definition) + KIND.TOTALS, totalsValue(totals));
+    }
+  }
+
+  *#replaceTerms(
+    { head, number }: { readonly head: string; readonly number: string },
+    oldTerms: ReadonlySet<string>,
+    terms: ReadonlyMap<string, string>,
+  ): Job {
+    const { tree } = this;
+    const budget = this.#budget;
+    for (const term of oldTerms) {
+      if (!terms.has(term)) tree.delete(head + term + number);
+      if (budget.isSpent) yield;
+    }
+    for (const [term, value] of terms) {
+      if (value !== '' || !oldTerms.has(term)) tree.put(head + term + number, value);
+      if (budget.isSpent) yield;
+    }
+  }
+
+  #count(definition: Definition, document: number, old: DocumentSizes, now: Analysis | null): void {
+    const { length, vectorBytes } = now ?? NO_SIZES;
+    if (length !== old.length) this.#totalsOf(definition).length += length - old.length;
+    if (vectorBytes === 0 && old.vectorBytes === 0) return;
+    this.#totalsOf(definition).vectorBytes += vectorBytes - old.vectorBytes;
+    this.#addedVectorBytes += vectorBytes - old.vectorBytes;
+    this.heldBytes += vectorBytes;
+    this.changes.push({ definition, document, vectors: now?.vectors ?? null });
+  }
+
+  #totalsOf(definition: Definition): Totals {
+    const totals = this.#totals.get(definition) ?? this.tree.totalsOf(definition);
+    this.#totals.set(definition, totals);
+    return totals;
+  }
+
+  /** The lowest number that no document has. Before it, each document's number equals its rank. */
+  #freeDocument(head: string): number {
+    const { tree } = this;
+    const start = head + KIND.DOCUMENT;
+    const { from, to } = tree.ranksOf(start, start + AFTER_DOCUMENTS);
+    const isInPlace = (rank: number): boolean =>
+      tree.seek(from + rank) && documentIn(tree.key) === rank;
+    let high = to - from;
+    assert(high < FIRST_UNSTORED, 'internal', 'an index has too many documents');
+    if (high === 0 || isInPlace(high - 1)) return high;
+    for (let low = 0; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (isInPlace(middle)) low = middle + 1;
+      else high = middle;
+    }
+    return high;
+  }
+}

@@ -1,0 +1,53 @@
+/** Reads the vectors of stored documents from their keys. It counts its work, and may run inside a request. */
+import { assert } from '../../../../../base/assert.ts';
+import type { StoreState } from '../../../../engine/state.ts';
+import { Draft } from '../../../../engine/transactions/draft.ts';
+import type { Definition } from '../../definitions/definition.ts';
+import { NO_DOCUMENT, type Vectors } from '../../definitions/reader.ts';
+import { analyze } from '../analysis.ts';
+import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
+import { IndexTree } from '../index-tree.ts';
+import { findKey, sourceOf } from '../key-source.ts';
+
+export class StoredDocuments {
+  readonly #state: StoreState;
+  /** A draft of its own, so that the running request's keys, fuel and limits stay as they are. */
+  #draft: Draft | null = null;
+
+  constructor(state: StoreState) {
+    this.#state = state;
+  }
+
+  /** The first document that is at least this one, or NO_DOCUMENT. */
+  seek(definition: Definition, document: number): number {
+    const tree = new IndexTree(this.#state);
+    const start = headOf(definition) + KIND.DOCUMENT;
+    const { from, to } = tree.ranksOf(start + u32(document), start + AFTER_DOCUMENTS);
+    return from < to ? documentIn(tree.key) : NO_DOCUMENT;
+  }
+
+  /** Null: there is no such document. No running request may have changed its key. */
+  vectorsOf(definition: Definition, document: number): Vectors | null {
+    const state = this.#state;
+    const cell = new IndexTree(state).get(headOf(definition) + KIND.DOCUMENT + u32(document));
+    if (cell === null) return null;
+    const { key, vectorBytes } = new DocumentCell(cell);
+    if (vectorBytes === 0) return [];
+    const draft = this.#draft ?? new Draft(state.budget);
+    this.#draft = draft;
+    draft.begin(state);
+    // The index keeps the keys that have expired, until they are removed.
+    draft.logTime = 0;
+    const source = sourceOf(draft, findKey(draft, key), definition, 'stored');
+    const attributes = definition.attributes.filter(({ vector }) => vector !== null);
+    const meter = { spend: (work: number) => state.search.spend(work), isDue: false };
+    const outcome = analyze({ ...definition, attributes }, source, meter).next().value;
+    draft.endLookup();
+    assert(
+      typeof outcome === 'object' && outcome !== null,
+      'internal',
+      'a document has lost its vectors',
+    );
+    return outcome.vectors;
+  }
+}

@@ -1,0 +1,125 @@
+/** The packed vectors of all indexes of a store, and the searches in them (ADR 0121). */
+import { equalBytes } from '../../../../../base/bytes.ts';
+import type { Budget } from '../../../../budget/budget.ts';
+import type { KeySpace } from '../../../../commands/key-space.ts';
+import type { StoreState } from '../../../../engine/state.ts';
+import type { Attribute, Definition } from '../../definitions/definition.ts';
+import { type IndexReader, NO_DOCUMENT } from '../../definitions/reader.ts';
+import type { Measured, StoredVectors, VectorQuery } from '../../vectors/nearest.ts';
+import type { IndexUpdate } from '../update.ts';
+import type { Allocate } from './column.ts';
+import { IndexVectors, LOAD_WORK } from './index-vectors.ts';
+import { PostponedReads, SCANS_PER_READ_MAX, sliceOf } from './postponed-reads.ts';
+import { Scan } from './scan.ts';
+import { StoredDocuments } from './stored-documents.ts';
+
+export const hasVectors = ({ attributes }: Definition): boolean =>
+  attributes.some(({ vector }) => vector !== null);
+
+export class VectorStore implements StoredVectors {
+  readonly postponed = new PostponedReads();
+  readonly #indexes = new Map<Definition, IndexVectors>();
+  readonly #stored: StoredDocuments;
+  readonly #budget: Budget;
+  readonly #allocate: Allocate;
+
+  constructor(state: StoreState) {
+    this.#stored = new StoredDocuments(state);
+    this.#budget = state.budget;
+    this.#allocate = state.config.allocate;
+  }
+
+  get definitions(): Iterable<Definition> {
+    return this.#indexes.keys();
+  }
+
+  get heldBytes(): number {
+    return [...this.#indexes.values()].reduce((sum, { heldBytes }) => sum + heldBytes, 0);
+  }
+
+  /** The index must be in the store's catalog. If no snapshot has brought it, all its documents were put. */
+  of(definition: Definition): IndexVectors {
+    if (!this.#indexes.has(definition))
+      this.#indexes.set(definition, this.#newCopy(definition, true));
+    return this.#indexes.get(definition)!;
+  }
+
+  #newCopy(definition: Definition, isComplete: boolean): IndexVectors {
+    return new IndexVectors(definition, this.#stored, this.#allocate, isComplete);
+  }
+
+  /** The update has become final. */
+  follow({ dropped, changes }: IndexUpdate): void {
+    for (const definition of dropped) if (this.#indexes.delete(definition)) this.postponed.clear();
+    for (const { definition, document, vectors } of changes)
+      this.of(definition).put(document, vectors);
+  }
+
+  /** A snapshot with these indexes has replaced the state. */
+  reset(definitions: readonly Definition[]): void {
+    this.#indexes.clear();
+    this.postponed.clear();
+    for (const definition of definitions.filter(hasVectors)) {
+      this.#indexes.set(definition, this.#newCopy(definition, false));
+    }
+  }
+
+  /** One slice of background work. It loads about so many small documents, outside the turn's budget. */
+  doBackground(definitions: readonly Definition[], documents: number): void {
+    if (this.postponed.count > 0) this.postponed.forgetIdle();
+    const definition = definitions.find((each) => this.#indexes.get(each)?.isComplete === false);
+    if (definition === undefined) return;
+    const vectors = this.of(definition);
+    const budget = this.#budget;
+    const end = budget.spent + LOAD_WORK * documents;
+    budget.exempt(() => {
+      while (!vectors.isComplete && budget.spent < end) vectors.loadNext();
+    });
+  }
+
+  *measure(
+    keys: KeySpace,
+    index: IndexReader,
+    attribute: Attribute,
+    { vector, candidates }: VectorQuery,
+  ): Generator<void, Measured, void> {
+    const { isLoneRead } = keys;
+    const read = isLoneRead ? this.postponed.running : null;
+    const { definition } = index;
+    // A write may have created the index, and may yet be undone.
+    const vectors = isLoneRead
+      ? this.of(definition)
+      : (this.#indexes.get(definition) ?? this.#newCopy(definition, true));
+    const isSame = ({ column, target }: Scan) =>
+      column === vectors.columnOf(attribute) && equalBytes(target.query, vector);
+    const known = read?.scans.find(isSame);
+    const scan = known ?? new Scan({ attribute, vectors, query: new Uint8Array(vector) });
+    // Other requests go by the index's documents. Their work is then the same on every replica,
+    // and they load no document whose key they have changed.
+    scan.begin(candidates ?? (isLoneRead ? null : yield* allDocuments(keys, index)));
+    const mayPostpone =
+      read !== null && known === undefined && read.scans.length < SCANS_PER_READ_MAX;
+    if (mayPostpone && scan.estimate(index.documentCount) > sliceOf(this.#budget)) {
+      scan.remember();
+      read.scans.push(scan);
+      read.unfinished = scan;
+      // The store does not resume the command (transactions/words.ts).
+      yield;
+    }
+    while (!scan.isDone) {
+      keys.charge(scan.step(this.#budget, keys.isInScript));
+      if (keys.isDue) yield;
+    }
+    return scan.result;
+  }
+}
+
+function* allDocuments(keys: KeySpace, index: IndexReader): Generator<void, number[], void> {
+  const documents: number[] = [];
+  const all = index.all();
+  for (let document = all.next(); document !== NO_DOCUMENT; document = all.next()) {
+    documents.push(document);
+    if (keys.isDue) yield;
+  }
+  return documents;
+}

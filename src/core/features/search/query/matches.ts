@@ -1,0 +1,131 @@
+/** From an index's name and the text of a query to the documents that match and that the caller may read. */
+import type { Arguments } from '../../../commands/arguments.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
+import { findDefinition, noSuchIndex, openIndex } from '../definitions/open.ts';
+import type { IndexReader } from '../definitions/reader.ts';
+import { Evaluator } from './evaluator.ts';
+import { DROPPED, type Hits, rescored, scoresIn } from './hits.ts';
+import { NAME_BYTES_MAX, QUERY_BYTES_MAX, refusalOf, refuse } from './limits.ts';
+import { LOOKUP_STEPS, Meter, type Task } from './meter.ts';
+import type { QueryOptions } from './options.ts';
+import { parseQuery } from './parser.ts';
+import type { Plan } from './plan.ts';
+import { Planner } from './planner.ts';
+import { isTfIdf, Scorer } from './scores.ts';
+import type { Query } from './syntax.ts';
+
+/** The work of parsing one byte of a query. */
+const QUERY_BYTE_WORK = 32;
+
+/** A query that is checked against its index, and ready to run. */
+export class Search {
+  readonly index: IndexReader;
+  readonly meter: Meter;
+  /** The names under which results have a distance. */
+  readonly distanceNames: readonly string[];
+  readonly #options: QueryOptions;
+  readonly #planner: Planner;
+  readonly #query: Query;
+  readonly #seesAll: boolean;
+  #plan: Plan | null = null;
+  #evaluator: Evaluator | null = null;
+
+  constructor(keys: KeySpace, index: IndexReader, query: Query, options: QueryOptions) {
+    this.index = index;
+    this.meter = new Meter(keys);
+    this.#options = options;
+    this.#query = query;
+    this.#planner = new Planner(index, options, this.meter);
+    this.distanceNames = this.#planner.distanceNames;
+    this.#seesAll = index.definition.prefixes.every((prefix) => keys.mayReadPrefix(prefix));
+  }
+
+  /** The name of KNN's distance, or null. */
+  get nearestName(): string | null {
+    return this.#query.nearest?.distanceName ?? null;
+  }
+
+  /** Every document of the index matches, with the same score. */
+  get isEverything(): boolean {
+    const isAll = this.#plan!.kind === 'all' && this.#query.nearest === null;
+    return isAll && this.#seesAll && !isTfIdf(this.#options.scorer);
+  }
+
+  *prepare(): Task<void> {
+    this.#plan = yield* this.#planner.plan(this.#query.filter);
+    const { nearest } = this.#query;
+    if (nearest !== null) this.#planner.noteVectorClause(nearest);
+  }
+
+  /** The matches among `candidates`, or among all documents. Without `wantsScores` each has the score 0. */
+  *run(wantsScores: boolean, candidates: Hits | null = null): Task<Hits> {
+    const { index, meter } = this;
+    const { scorer: name, tanhFactor } = this.#options;
+    const scorer = wantsScores ? new Scorer(name, index, meter, this.#seesAll) : null;
+    this.#evaluator = new Evaluator(index, meter, scorer);
+    const hits = yield* this.#readableMatches(this.#evaluator, candidates);
+    return scorer === null ? hits : yield* scorer.finished(hits, tanhFactor);
+  }
+
+  /** After `run`: the matches of KNN, by distance and then by key. Null: the query has no KNN. */
+  get nearestFirst(): Int32Array | null {
+    return this.#query.nearest === null ? null : this.#evaluator!.nearestFirst;
+  }
+
+  /** Null: the document has not matched the vector clause with this name. */
+  distanceOf(name: string, document: number): number | null {
+    return this.#evaluator?.distances.get(name)?.get(document) ?? null;
+  }
+
+  *#readableMatches(evaluator: Evaluator, candidates: Hits | null): Task<Hits> {
+    const { index, meter } = this;
+    const plan = this.#plan!;
+    const { nearest } = this.#query;
+    if (nearest === null) {
+      const hits = yield* evaluator.matches(plan, candidates);
+      if (this.#seesAll) return hits;
+      return yield* rescored(meter, hits, LOOKUP_STEPS, (document, score) =>
+        meter.keys.mayRead(index.keyOf(document)) ? score : DROPPED,
+      );
+    }
+    const attribute = this.#planner.vectorAttribute(nearest);
+    const bounds = { count: nearest.count, radius: Number.POSITIVE_INFINITY };
+    // The search for vectors checks rights itself, so that forbidden keys take no place among the nearest.
+    if (plan.kind === 'all') {
+      return yield* evaluator.matches(
+        plan,
+        yield* evaluator.nearest(attribute, nearest, null, bounds),
+      );
+    }
+    const filtered = yield* evaluator.matches(plan, candidates);
+    const chosen = yield* evaluator.nearest(attribute, nearest, filtered, bounds);
+    return yield* rescored(meter, chosen, 1, scoresIn(filtered));
+  }
+}
+
+/** Word 1 names the index, and word 2 is the query. It throws a QueryError. */
+export function* prepareSearch(
+  args: Arguments,
+  keys: KeySpace,
+  options: QueryOptions,
+): Task<Search> {
+  const definition = args.bytes[1]! > NAME_BYTES_MAX ? null : findDefinition(keys, args.text(1));
+  if (definition === null) refuse(noSuchIndex(keys, `No such index ${args.quoted(1)}`));
+  if (args.bytes[2]! > QUERY_BYTES_MAX) refuse(`ERR A query has at most ${QUERY_BYTES_MAX} bytes`);
+  keys.spend(QUERY_BYTE_WORK * args.bytes[2]!);
+  const query = parseQuery(args.text(2), options.dialect, options.parameters);
+  const index = yield* openIndex(keys, definition);
+  if (typeof index === 'string') refuse(index);
+  const search = new Search(keys, index, query, options);
+  yield* search.prepare();
+  return search;
+}
+
+/** The result of a task of this folder, or the text of its error. */
+export function* orRefusal<Result>(task: Task<Result>): Task<Result | string> {
+  try {
+    return yield* task;
+  } catch (error) {
+    return refusalOf(error);
+  }
+}

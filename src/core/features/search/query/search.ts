@@ -1,0 +1,171 @@
+/** FT.SEARCH, and its reply in RESP2 and RESP3. */
+import { formatDouble } from '../../../../base/double.ts';
+import { SINCE } from '../../../capabilities.ts';
+import { type Arguments, latin1 } from '../../../commands/arguments.ts';
+import { type Job, spanOf, viewOf } from '../../../commands/collection.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
+import { commands, NO_KEY } from '../../../commands/row.ts';
+import type { RespWriter } from '../../../commands/writer.ts';
+import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
+import { DocumentFields, type Field, fieldNamed } from './fields.ts';
+import { refuse, shown } from './limits.ts';
+import { orRefusal, prepareSearch, type Search } from './matches.ts';
+import { LOOKUP_STEPS, Meter, type Task } from './meter.ts';
+import { type Result, rank, type Sorting } from './ranking.ts';
+import { readRequest, type SearchRequest } from './request.ts';
+
+function sortingOf(search: Search, request: SearchRequest): Sorting | null {
+  const { sortBy, isDescending, returned } = request;
+  if (sortBy === null) return null;
+  const field = fieldNamed(search, returned?.get(sortBy) ?? sortBy);
+  if (field.attribute === null && field.kind !== 'distance' && !returned?.has(sortBy)) {
+    refuse(`Property \`${shown(sortBy)}\` not loaded nor in schema`);
+  }
+  return { field, isDescending };
+}
+
+/** The fields of RETURN. Without it, the distances and the sort field, which precede the whole document. */
+function* namedFields(
+  search: Search,
+  { returned, sortBy }: SearchRequest,
+): Task<Map<string, Field>> {
+  const leading = sortBy === null ? search.distanceNames : [...search.distanceNames, sortBy];
+  const fields = new Map<string, Field>();
+  for (const [name, field] of returned ?? leading.map((it) => [it, it] as const)) {
+    fields.set(name, fieldNamed(search, field));
+    if (search.meter.isDue) yield;
+  }
+  return fields;
+}
+
+class ResultWriter {
+  readonly #search: Search;
+  readonly #request: SearchRequest;
+  readonly #fields: ReadonlyMap<string, Field>;
+  readonly #out: RespWriter;
+
+  constructor(
+    search: Search,
+    request: SearchRequest,
+    fields: ReadonlyMap<string, Field>,
+    out: RespWriter,
+  ) {
+    this.#search = search;
+    this.#request = request;
+    this.#fields = fields;
+    this.#out = out;
+  }
+
+  *write(total: number, results: readonly Result[]): Job {
+    const out = this.#out;
+    const { withScores, withPayloads, withSortKeys, hasContent } = this.#request;
+    const parts = 1 + [withScores, withPayloads, withSortKeys, hasContent].filter(Boolean).length;
+    if (out.isResp3) {
+      out.raw('%5\r\n+attributes\r\n*0\r\n+format\r\n+STRING\r\n+results\r\n');
+      out.array(results.length);
+    } else {
+      out.array(1 + parts * results.length);
+      out.integer(total);
+    }
+    for (const result of results) {
+      if (out.isResp3) out.map(parts + 1);
+      yield* this.#result(result);
+      if (out.isResp3) out.raw('+values\r\n*0\r\n');
+      if (this.#search.meter.isDueAfter(LOOKUP_STEPS)) yield;
+    }
+    if (out.isResp3) out.raw(`+total_results\r\n:${total}\r\n+warning\r\n*0\r\n`);
+  }
+
+  /** Only RESP3 names the parts of a result. */
+  #label(name: string): RespWriter {
+    if (this.#out.isResp3) this.#out.raw(`+${name}\r\n`);
+    return this.#out;
+  }
+
+  *#result({ document, key, score, sortValue }: Result): Job {
+    const { withScores, withPayloads, withSortKeys, hasContent } = this.#request;
+    this.#label('id').string(key ?? this.#search.index.keyOf(document));
+    if (withScores) this.#label('score').double(formatDouble(score));
+    if (withPayloads) this.#label('payload').null();
+    if (withSortKeys) {
+      const out = this.#label('sortkey');
+      if (sortValue === null) out.null();
+      else
+        out.string(typeof sortValue === 'number' ? `#${formatDouble(sortValue)}` : `$${sortValue}`);
+    }
+    if (!hasContent) return;
+    const out = this.#label('extra_attributes');
+    const { mark } = out;
+    const content = new DocumentFields(this.#search, document, 'use');
+    const named = yield* this.#namedValues(content);
+    const others = this.#request.returned === null ? yield* this.#wholeDocument(content) : 0;
+    out.insertHeader(mark, 'map', named + others);
+  }
+
+  /** These two return the number of fields that they have written. */
+  *#namedValues(content: DocumentFields): Task<number> {
+    const out = this.#out;
+    let count = 0;
+    for (const [name, field] of this.#fields) {
+      const value = yield* content.value(field);
+      if (value.kind === 'missing') continue;
+      out.string(name);
+      if ('text' in value) out.span(value.text);
+      else out.null();
+      count++;
+    }
+    return count;
+  }
+
+  *#wholeDocument({ source }: DocumentFields): Task<number> {
+    const out = this.#out;
+    const { index, meter } = this.#search;
+    if (index.definition.keyType === 'JSON') {
+      out.string('$');
+      out.span(spanOf(source.json()));
+      return 1;
+    }
+    let count = 0;
+    for (const [name, value] of source.fields()) {
+      if (this.#fields.size === 0 || !this.#fields.has(latin1(viewOf(name)))) {
+        out.span(name);
+        out.span(value);
+        count++;
+      }
+      if (meter.isDueAfter(2 + (name.bytes >>> 3))) yield;
+    }
+    return count;
+  }
+}
+
+function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const request = yield* readRequest(args, new Meter(keys));
+  const search = yield* prepareSearch(args, keys, request.query);
+  const sorting = sortingOf(search, request);
+  const fields = yield* namedFields(search, request);
+  const { offset, count, withScores } = request;
+  const { total, results } = yield* rank(search, sorting, count && offset + count, withScores);
+  yield* new ResultWriter(search, request, fields, out).write(total, results.slice(offset));
+}
+
+function* search(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const { mark } = out;
+  const refusal = yield* orRefusal(answer(args, keys, out));
+  if (typeof refusal !== 'string') return;
+  out.cut(mark);
+  out.error(refusal);
+}
+
+const OPTIONS =
+  '[NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] ' +
+  '[WITHSCORES] [WITHSORTKEYS] [SCORER scorer] [VERBATIM] [NOSTOPWORDS] [SLOP slop] [INORDER] ' +
+  '[INFIELDS count field [field ...]] [INKEYS count name [name ...]] [FILTER field min max] ' +
+  '[GEOFILTER field longitude latitude radius unit] [TIMEOUT milliseconds] ' +
+  '[PARAMS count name value [name value ...]] [DIALECT dialect]';
+
+// biome-ignore format: a table
+export const QUERY_COMMANDS = commands('search', SINCE.search, [
+  [`FT.SEARCH index query ${OPTIONS}`, -3, READS_INDEX, NO_KEY, search,
+    'Returns the documents of an index that match a query, by words, tags, numbers, places and vectors',
+    { ...BY_INDEX, isPostponable: true }],
+]);

@@ -1,0 +1,178 @@
+/** The commands that read values, change parts of them, count, or delete by value. */
+
+import { asciiBytes, formatI64, I64_MIN } from '../../../base/text.ts';
+import { SINCE } from '../../capabilities.ts';
+import { failureText, statusCode } from '../../commands/failures.ts';
+import {
+  COUNT,
+  error,
+  NOT_AN_INTEGER,
+  NUMBER,
+  type Reply,
+  SYNTAX_ERROR,
+  VALUE,
+  WRONG_TYPE,
+} from '../../commands/replies.ts';
+import {
+  ALL_KEYS,
+  EXPANDS,
+  FREES,
+  GROWS,
+  holdsCollection,
+  NATIVE,
+  ONE_KEY,
+  READS,
+  SHALLOW,
+  type Translate,
+  translated,
+} from '../../commands/row.ts';
+import { CONDITION, TX } from '../../transaction.ts';
+import { STATUS } from '../../types.ts';
+import { BAD_DIGEST, DIGEST_OPTIONS, digestCondition } from './digests.ts';
+import { CONDITIONS } from './whole-values.ts';
+
+/** A command that runs one operation on each of its words. */
+export const forEachKey =
+  (operation: number, reply: Reply): Translate =>
+  ({ args, payload }) => {
+    payload.expect(args);
+    for (let word = 1; word < args.count; word++) payload.add(operation, args, word);
+    return reply;
+  };
+
+/** A command with a key and a value. */
+const withValue =
+  (operation: number, reply: Reply): Translate =>
+  ({ args, payload }) => {
+    payload.add(operation, args, 1).value(args, 2);
+    return reply;
+  };
+
+const VALUES: Reply = (out, rows) => {
+  const { at } = rows;
+  let count = 0;
+  for (; rows.hasMore; rows.next()) count++;
+  rows.at = at;
+  out.array(count);
+  for (let row = 0; row < count; row++) {
+    if (rows.next() === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+    else out.null();
+  }
+};
+
+const readEach = forEachKey(TX.GET, VALUES);
+
+const mget: Translate = (call) => {
+  call.needsRows = true;
+  return readEach(call);
+};
+
+const getdel: Translate = (call) => {
+  const { args, payload } = call;
+  if (holdsCollection(call)) return WRONG_TYPE;
+  payload.add(TX.GET, args, 1).add(TX.DELETE, args, 1);
+  return VALUE;
+};
+
+const VALUE_OR_EMPTY: Reply = (out, rows) => {
+  if (rows.next() === STATUS.WRONG_TYPE) WRONG_TYPE(out, rows);
+  else out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+};
+
+const getrange: Translate = ({ args, payload }) => {
+  const first = args.integer(2);
+  const last = args.integer(3);
+  if (first === null || last === null) return NOT_AN_INTEGER;
+  payload.add(TX.GET_RANGE, args, 1).number(first).second(last);
+  return VALUE_OR_EMPTY;
+};
+
+const setrange: Translate = ({ args, payload }) => {
+  const offset = args.integer(2);
+  if (offset === null) return NOT_AN_INTEGER;
+  if (offset < 0) return error('ERR offset is out of range');
+  payload.add(TX.SET_RANGE, args, 1).value(args, 3).number(offset);
+  return NUMBER;
+};
+
+function step(amount: string): Translate {
+  const bytes = asciiBytes(amount);
+  return ({ args, payload }) => {
+    payload.add(TX.INCREMENT, args, 1).valueBytes(bytes);
+    return NUMBER;
+  };
+}
+
+const incrby: Translate = ({ args, payload }) => {
+  if (args.integer(2) === null) return NOT_AN_INTEGER;
+  payload.add(TX.INCREMENT, args, 1).value(args, 2);
+  return NUMBER;
+};
+
+const decrby: Translate = ({ args, payload }) => {
+  const amount = args.bigint(2);
+  if (amount === null) return NOT_AN_INTEGER;
+  if (amount === I64_MIN) return error('ERR decrement would overflow');
+  payload.add(TX.INCREMENT, args, 1).valueBytes(formatI64(-amount));
+  return NUMBER;
+};
+
+const FLOAT: Reply = (out, rows) => {
+  const status = rows.next();
+  if (status === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+  else if (status === STATUS.OUT_OF_RANGE) out.error('ERR increment would produce NaN or Infinity');
+  else out.error(failureText(statusCode(status)));
+};
+
+const delifeq: Translate = (call) => {
+  const { args, payload } = call;
+  if (holdsCollection(call)) return WRONG_TYPE;
+  payload.add(TX.DELETE, args, 1).condition(CONDITION.EQUALS).expected(args, 2);
+  return COUNT;
+};
+
+const DELEX_OPTIONS = ['IFEQ', 'IFNE'] as const;
+
+const deleteByDigest: Translate = (call) => {
+  if (holdsCollection(call)) return WRONG_TYPE;
+  const condition = digestCondition(call, 3);
+  if (condition === null) return BAD_DIGEST;
+  call.payload.add(TX.DELETE, call.args, 1).condition(condition);
+  return COUNT;
+};
+
+const delex: Translate = (call) => {
+  const { args, payload } = call;
+  const hasDigest = args.count === 4 && args.oneOf(2, DIGEST_OPTIONS) !== null;
+  if (hasDigest && (call.level ?? 0) >= SINCE.redis8) return deleteByDigest(call);
+  const option = args.oneOf(2, DELEX_OPTIONS);
+  if (args.count !== (option === null ? 2 : 4)) return SYNTAX_ERROR;
+  if (option !== null && holdsCollection(call)) return WRONG_TYPE;
+  payload.add(TX.DELETE, args, 1);
+  if (option !== null) payload.condition(CONDITIONS[option]).expected(args, 3);
+  return COUNT;
+};
+
+// biome-ignore format: a table
+export const STRING_COMMANDS = translated('string', SINCE.transactions, [
+  ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value"],
+  ['MGET key [key ...]', -2, READS, ALL_KEYS, mget,
+    'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],
+  ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
+  ['STRLEN key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
+  ['GETRANGE key start end', 4, READS, ONE_KEY, getrange, 'Returns a part of a value', { readsRange: true }],
+  ['SUBSTR key start end', 4, READS, ONE_KEY, getrange, 'The same as GETRANGE', { readsRange: true }],
+  ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
+    'Overwrites a part of a value', { reach: (args) => (args.integer(2) ?? 0) + args.bytes[3]! }],
+  ['APPEND key value', 3, GROWS | NATIVE | SHALLOW, ONE_KEY, withValue(TX.APPEND, NUMBER),
+    "Appends to a key's string"],
+  ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), "Adds 1 to a key's integer"],
+  ['DECR key', 2, GROWS | NATIVE, ONE_KEY, step('-1'), "Subtracts 1 from a key's integer"],
+  ['INCRBY key increment', 3, GROWS | NATIVE, ONE_KEY, incrby, "Adds an amount to a key's integer"],
+  ['DECRBY key decrement', 3, GROWS | NATIVE, ONE_KEY, decrby, "Subtracts an amount from a key's integer"],
+  ['INCRBYFLOAT key increment', 3, GROWS, ONE_KEY, withValue(TX.INCREMENT_FLOAT, FLOAT),
+    "Adds a floating-point amount to a key's number"],
+  ['DELIFEQ key value', 3, FREES, ONE_KEY, delifeq, 'Deletes a key if it has a given value'],
+  ['DELEX key [IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest]', -2, FREES, ONE_KEY, delex,
+    'Deletes a key if its value meets a condition'],
+]);

@@ -4,6 +4,7 @@
  * 1. The committed log is the order of all writes. A write's reply is what the reference answered
  *    at its place in the log. A write runs at most once, and never if it was refused.
  * 2. A read's reply is what the reference would have answered at some point since the read was sent.
+ *    No log tells which subscribers its node has counted, so a script may list any of the channels.
  *
  * A payload identifies its request. The reference may learn of a commit after the client does, so a
  * reply without a match stays open until the run ends.
@@ -14,6 +15,7 @@ import type { Answer } from '../reference/answer.ts';
 import { REPLIES_AT, withoutCounts } from '../reference/command-list.ts';
 import type { TextCommand } from '../reference/commands.ts';
 import type { ReferenceStore } from '../reference/store.ts';
+import { POSSIBLE_COUNTS } from '../reference/subscribers.ts';
 
 interface Sent {
   readonly name: string;
@@ -35,8 +37,12 @@ const isSame = (left: Answer, right: Answer): boolean =>
 const repliesOf = (answer: Answer): Answer =>
   answer.status === STATUS.VALUE ? { ...answer, value: answer.value!.slice(REPLIES_AT) } : answer;
 
-const readIn = (store: ReferenceStore, payload: string, { database }: Sent): Answer =>
-  database === null ? repliesOf(store.readCommands(payload)) : store.read(payload, { database });
+/** What the store could answer to a read in its present state. */
+function readIn(store: ReferenceStore, payload: string, { database }: Sent): Answer[] {
+  if (database !== null) return [store.read(payload, { database })];
+  const counts = payload.includes('CHANNELS') ? POSSIBLE_COUNTS : [[]];
+  return counts.map((subscribers) => repliesOf(store.readCommands(payload, subscribers)));
+}
 
 export class TransactionResults {
   readonly #writes = new Map<string, Request>();
@@ -45,7 +51,7 @@ export class TransactionResults {
 
   sent(payload: string, sent: Sent): void {
     const { isWrite } = sent;
-    const answers = isWrite || this.#store === null ? [] : [readIn(this.#store, payload, sent)];
+    const answers = isWrite || this.#store === null ? [] : readIn(this.#store, payload, sent);
     (isWrite ? this.#writes : this.#reads).set(payload, { ...sent, answers, reply: null });
   }
 
@@ -79,7 +85,7 @@ export class TransactionResults {
   changed(store: ReferenceStore): void {
     this.#store = store;
     for (const [payload, read] of this.#reads) {
-      read.answers.push(readIn(store, payload, read));
+      read.answers.push(...readIn(store, payload, read));
       this.#closeIfMatched(payload);
     }
   }

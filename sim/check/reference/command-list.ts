@@ -149,7 +149,7 @@ export function runCommandList(
   const { commands } = list;
   // A node puts the counts after all other conditions.
   const conditions = list.conditions.filter(({ kind }) => kind !== SUBSCRIBERS);
-  draft.request.subscribers = countedIn(list.conditions[conditions.length]?.key ?? '');
+  draft.request.subscribers.push(...countedIn(list.conditions[conditions.length]?.key ?? ''));
   const asksForKeys = commands.some(({ asks }) => asks % 2 === 1);
   const mayAsk =
     draft.level >= SINCE.moreInScripts &&

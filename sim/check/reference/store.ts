@@ -35,6 +35,7 @@ import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
 import { ReferenceSearch } from './search.ts';
 import { ReferenceSessions } from './sessions.ts';
+import type { Counted } from './subscribers.ts';
 import { record } from './trail.ts';
 import { runTransaction } from './transaction.ts';
 import { isRequired, transactionOf } from './transaction-payload.ts';
@@ -213,11 +214,12 @@ export class ReferenceStore {
   }
 
   /** The result of READ_COMMANDS, with 0 for its hits and misses. */
-  readCommands(payload: string): Answer {
+  readCommands(payload: string, subscribers: readonly Counted[] = []): Answer {
     const list = commandListOf(payload, this.settings.featureLevel);
     if (list === null || list.commands.some(({ words }) => mayWrite(words))) return MALFORMED;
     if (this.isRestoring) return RESTORING;
     const draft = new Draft(this);
+    draft.request.subscribers = [...subscribers];
     return this.#withinLimits(draft, () => runCommandList(draft, list));
   }
 

@@ -12,6 +12,14 @@ export interface Counted {
   readonly count: number;
 }
 
+/** The only channels that clients subscribe to by name, apart from a shard channel. */
+export const NAMED_CHANNELS = ['{m0}', '{m1}'] as const;
+
+/** Each subset of NAMED_CHANNELS, as a node could have counted it. */
+export const POSSIBLE_COUNTS = Array.from({ length: 2 ** NAMED_CHANNELS.length }, (_, bits) =>
+  NAMED_CHANNELS.flatMap((name, at) => ((bits >> at) & 1 ? [{ kind: 0, name, count: 1 }] : [])),
+);
+
 const numberOf = (text: string): number =>
   [...text].reduce((value, byte) => 256 * value + byte.charCodeAt(0), 0);
 

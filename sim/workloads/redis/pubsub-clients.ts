@@ -6,6 +6,7 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { DeliveryCheck, type Message, type Subscription } from '../../check/deliveries.ts';
 import { violate } from '../../check/online/violate.ts';
+import { NAMED_CHANNELS } from '../../check/reference/subscribers.ts';
 import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
@@ -20,11 +21,10 @@ const PUBLISHERS = 2;
 const SUBSCRIBERS = 4;
 
 const SHARD_CHANNEL = '{s}';
-const CHANNELS = ['{m0}', '{m1}', SHARD_CHANNEL];
+const CHANNELS = [...NAMED_CHANNELS, SHARD_CHANNEL];
 /** The prefix of the command, the name, and the channels that it stands for. */
 const TOPICS: readonly (readonly [string, string, readonly string[]])[] = [
-  ['', '{m0}', ['{m0}']],
-  ['', '{m1}', ['{m1}']],
+  ...NAMED_CHANNELS.map((name) => ['', name, [name]] as const),
   ['P', '{m?}', ['{m0}', '{m1}']],
   ['P', '*m1}*', ['{m1}']],
   ['S', SHARD_CHANNEL, [SHARD_CHANNEL]],

@@ -49,17 +49,13 @@ export class Leg {
     this.#importers = standbys.map(() => []);
     this.#known = [source];
     this.#hasPromotions = network.stream.permille(400) && standbys.length === 1;
-    const hasSetBacks = network.stream.permille(500) && standbys.length === 1 && cast.knowsStandbys;
+    const hasSetBacks = network.stream.permille(500) && standbys.length === 1;
     this.#setBacks = hasSetBacks ? new SetBacks(this.#pairs[0]!) : null;
   }
 
-  /** Returns the standby that has taken over. At level 6 the old site is then ready to follow it. */
+  /** Returns the standby that has taken over. The old site is then ready to follow it. */
   run(faults: readonly MoveFault[], chaosMs: number): Site {
-    const [network, oracle, { source, keys, knowsStandbys }] = [
-      this.#network,
-      this.#oracle,
-      this.#cast,
-    ];
+    const [network, oracle, { source, keys }] = [this.#network, this.#oracle, this.#cast];
     for (const key of keys) this.#write(source, key, false);
     network.enabled = faults;
     this.#chaos(chaosMs);
@@ -73,11 +69,8 @@ export class Leg {
     for (const key of keys) {
       assert(this.#write(pair.target, key, false), 'liveness', 'the new cluster refuses a write');
     }
-    network.probes.sometimes(
-      'went-back-after-promotion',
-      knowsStandbys && oracle.hasPromotionBegun,
-    );
-    if (knowsStandbys) this.#demand(swapped(pair), { kind: 'go-back' });
+    network.probes.sometimes('went-back-after-promotion', oracle.hasPromotionBegun);
+    this.#demand(swapped(pair), { kind: 'go-back' });
     return pair.target;
   }
 
@@ -104,9 +97,9 @@ export class Leg {
 
   /** The first key always exists, because an importer may close a cluster that is wholly empty. */
   #writeSomething(): void {
-    const [{ stream }, { keys, knowsStandbys }] = [this.#network, this.#cast];
+    const [{ stream }, { keys }] = [this.#network, this.#cast];
     const key = stream.pick(keys);
-    const mayRemove = knowsStandbys ? key !== keys[0] : isLock(key);
+    const mayRemove = key !== keys[0];
     this.#write(stream.pick(this.#known), key, stream.permille(300) && mayRemove);
   }
 

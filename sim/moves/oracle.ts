@@ -23,8 +23,6 @@ export interface Cast {
   readonly keys: readonly string[];
   /** The latest token of each lock. It outlasts a leg. */
   readonly tokens: Map<string, number>;
-  /** Without the capability `standby` a takeover has no condition, and ADR 0076 names what can go wrong then. */
-  readonly knowsStandbys: boolean;
 }
 
 export class Oracle {
@@ -117,7 +115,7 @@ export class Oracle {
   }
 
   #applied(site: Site, group: number, [, verb]: Words): void {
-    const { source, knowsStandbys } = this.#cast;
+    const { source } = this.#cast;
     const { phase, attempt } = site.recordOf(group);
     if (site === source) {
       this.hasClaim ||= verb === 'CLAIM';
@@ -127,12 +125,7 @@ export class Oracle {
         assert(isKept, 'moved-writes', `the old site has an unsaved write of ${key}`);
       }
     } else if (site === this.successor && this.#openGroups.has(group)) {
-      const mayClose = !knowsStandbys && this.keysIn(site, group).length === 0;
-      assert(
-        phase === 'ended' || mayClose,
-        'moved-writes',
-        `${verb} has closed group ${group} again`,
-      );
+      assert(phase === 'ended', 'moved-writes', `${verb} has closed group ${group} again`);
     } else {
       const isPromoting = attempt.startsWith('promotion_');
       this.hasPromotionBegun ||= isPromoting;
@@ -159,7 +152,7 @@ export class Oracle {
       this.#moved.set(key, held);
       const hash = marks.get(`${this.#cast.source.groupOf(key)}`)?.facts?.hash;
       if (hash !== undefined) this.#kept.add(this.versions.inState(key, hash));
-      if (this.#isUnsure(key) || this.isSplit) continue;
+      if (this.isSplit) continue;
       if (this.#isCutOver)
         assert(held === latest, 'moved-writes', `${key} is ${held}, not ${latest}`);
       else assert(!isLock(key) || held === null, 'fencing-tokens', `${key} outlives a promotion`);
@@ -170,14 +163,9 @@ export class Oracle {
     const marks = marksIn(site.recordOf(group).position);
     for (const key of this.keysIn(site, group)) {
       const mark = marks.get(`${this.#cast.source.groupOf(key)}`);
-      if (mark === undefined || (isLock(key) && isPromoting) || this.#isUnsure(key)) continue;
+      if (mark === undefined || (isLock(key) && isPromoting)) continue;
       const [held, due] = [site.heldAt(key), this.versions.inState(key, mark.facts!.hash!).value];
       assert(held === due, 'standby-prefix', `${key} is ${held}, but was ${due} at ${mark.offset}`);
     }
-  }
-
-  /** At level 5 an importer can take over from a promotion that has ended some leases. */
-  #isUnsure(key: string): boolean {
-    return !this.#cast.knowsStandbys && this.hasPromotionBegun && isLock(key);
   }
 }

@@ -17,7 +17,6 @@ import {
   term,
 } from '../../src/base/units.ts';
 import { store } from '../../src/core/apply/step.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { latin1Bytes } from '../../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
@@ -86,7 +85,6 @@ export class Site {
   onApplied: (group: number, first: Words) => void = () => {};
   readonly #clockMs: () => number;
   readonly #ring: Ring;
-  readonly #featureLevel: number;
   #stores: StoreState[];
   #logs: Logged[][];
   /** By group: the first index of which the log still tells the term and the stamp. */
@@ -102,7 +100,6 @@ export class Site {
     this.number = number;
     this.id = `${number}`.repeat(32);
     this.groups = Array.from({ length: groupCount }, (_, group) => group);
-    this.#featureLevel = featureLevel;
     this.#logs = this.groups.map(() => []);
     this.#bases = this.groups.map(() => 1);
     this.#undated = this.groups.map(() => 0);
@@ -141,12 +138,9 @@ export class Site {
     }
   }
 
-  /**
-   * A new leader appends its no-op. The first `undated` entries of its term repeat the previous stamp. Below
-   * level 7 only the no-op does, because nothing tells later ones apart there (ADR 0076).
-   */
+  /** A new leader appends its no-op. The first `undated` entries of its term repeat the previous stamp. */
   elect(group: number, undated: number): void {
-    this.#undated[group] = this.#featureLevel >= SINCE.lineage ? undated : Math.min(undated, 1);
+    this.#undated[group] = undated;
     const next = this.#stores[group]!.appliedTerm + 1;
     this.#append(group, ENTRY_KIND.COMMANDS, new Uint8Array(0), next);
   }

@@ -3,10 +3,10 @@
  * shapes. A move may go back and forth in up to three legs (leg.ts), which oracle.ts judges.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/switch-over/revisions.ts';
 import type { Happening } from '../run/chronicle.ts';
+import { drawLevel } from '../run/settings.ts';
 import { withPurityGuards } from '../world/purity.ts';
 import { Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
@@ -61,11 +61,8 @@ export function runMoves(seed: string, options: MoveOptions) {
 
 function runMove(network: Network, { faults, chaosMs }: MoveOptions): void {
   const { stream } = network;
-  const knowsStandbys = stream.permille(800);
-  const featureLevel = knowsStandbys
-    ? stream.pick([SINCE.standby, SINCE.lineage, SINCE.lineage])
-    : SINCE.following;
-  const sites = (knowsStandbys && stream.permille(200) ? [1, 2, 3] : [1, 2]).map((number) => {
+  const featureLevel = drawLevel(stream);
+  const sites = (stream.permille(200) ? [1, 2, 3] : [1, 2]).map((number) => {
     // Near the epoch, a promotion's revisions fit 31 bits. Larger ones would slow V8 for later seeds.
     const startMs = EPOCH_MS + stream.below(CLOCK_ERROR_MS / 2);
     const groupCount = groupCountFor(stream.pick([1, 1, 2, 3]));
@@ -73,9 +70,9 @@ function runMove(network: Network, { faults, chaosMs }: MoveOptions): void {
   });
   const shapes = sites.map(({ groups }) => groups.length).join(', ');
   network.tell(null, () => `new clusters at level ${featureLevel} have ${shapes} groups`);
-  const common = { keys: keysFor(sites), tokens: new Map<string, number>(), knowsStandbys };
+  const common = { keys: keysFor(sites), tokens: new Map<string, number>() };
   let [source, standbys] = [sites[0]!, sites.slice(1)];
-  for (let legs = knowsStandbys ? stream.between(1, 3) : 1; legs > 0; legs--) {
+  for (let legs = stream.between(1, 3); legs > 0; legs--) {
     const drawn = MOVE_FAULTS.filter((fault) => stream.permille(800) && faults.includes(fault));
     const successor = new Leg(network, { ...common, source, standbys }).run(drawn, chaosMs);
     [source, standbys] = [successor, [source]];

@@ -1,6 +1,5 @@
 /** What an episode acts on, and how it sends commands. */
 import type { NodeId } from '../../src/base/units.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
 import type { Stream } from '../world/streams.ts';
@@ -35,11 +34,9 @@ export function send(scenario: Scenario, node: NodeId, line: string, ms = 40): v
 }
 
 /**
- * Sets the user of the detours, who may read one key. From feature level 5 on, it may also send only
- * `reads`. The reference store needs those in alphabetical order.
+ * Sets the user of the detours, who may read one key. It may send only `reads`.
+ * The reference store needs those in alphabetical order.
  */
 export function setNarrowUser(scenario: Scenario, node: NodeId, reads: string): void {
-  const commands =
-    scenario.knobs.settings.featureLevel < SINCE.commandRights ? '+@read' : `${reads} +ping`;
-  send(scenario, node, `ACL SETUSER narrow reset on >secret ~brief -@all ${commands}`);
+  send(scenario, node, `ACL SETUSER narrow reset on >secret ~brief -@all ${reads} +ping`);
 }

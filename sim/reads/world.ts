@@ -9,6 +9,7 @@ import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { Chronicle } from '../run/chronicle.ts';
 import { drawRunConfig, type NodeKnobs, type RunConfig } from '../run/config.ts';
 import { NO_OVERRIDES } from '../run/run.ts';
+import { drawLevel } from '../run/settings.ts';
 import { awaitRecovery } from '../scenarios/final/recovery.ts';
 import { Scenario } from '../scenarios/scenario.ts';
 import { calmWorldConfig, type WorldConfig } from '../world/config.ts';
@@ -123,12 +124,11 @@ function drawConfig(streams: Streams): RunConfig {
 /** With the short timeouts, a new leader can serve before a permit or a mandate has run out. */
 function drawNode(stream: Stream): NodeKnobs {
   const electionTimeoutMs = stream.pick([150, 150, 200, 700]);
-  const { featureLevel } = DEFAULT_SETTINGS;
   return {
     ...NODE_DEFAULTS,
     settings: {
       ...DEFAULT_SETTINGS,
-      featureLevel: stream.pick([4, 5, featureLevel, featureLevel]),
+      featureLevel: drawLevel(stream),
       readLeases: stream.permille(400),
     },
     electionTimeoutMs,

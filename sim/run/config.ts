@@ -4,19 +4,14 @@
  */
 
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
-import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
-import { SCRIPT_BUDGETS } from '../workloads/draws/random-scripts.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
-import { withLoading } from './outage-reply.ts';
-import { withRingRules } from './ring-rules.ts';
 import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
+import { defaultSettings, drawTunedSettings, TUNED_PERMILLE } from './settings.ts';
 import { uniformWorld } from './uniform-world.ts';
 
 export type NodeKnobs = Omit<NodeConfig, 'id' | 'ids' | 'addresses' | 'server'>;
@@ -94,6 +89,8 @@ export interface RunConfig {
   readonly zones: number;
   /** Whether counters start where they would be after years. */
   readonly isOld: boolean;
+  /** Whether the settings differ from those of a new cluster, and change during the run (settings.ts). */
+  readonly isTuned: boolean;
   /** Faults end at this time. */
   readonly safetyMs: number;
   /** Faults also end soon after this many events. Null: only time counts. */
@@ -122,9 +119,13 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const groups = stream.pick([1, 1, 1, 2, 4]);
   const ring = streams.stream('ring');
   const isLarge = groups === 4 && !ring.permille(SMALL_RING_PERMILLE);
-  const drawn = drawNode(stream.fork(), groupCountFor(overrides.groups ?? (isLarge ? 12 : groups)));
+  const groupCount = groupCountFor(overrides.groups ?? (isLarge ? 12 : groups));
+  const tuning = streams.stream('tuning');
+  const isTuned = tuning.permille(TUNED_PERMILLE);
+  const settings = isTuned ? drawTunedSettings(tuning, groupCount) : defaultSettings(groupCount);
+  const drawn = drawNode(stream.fork(), settings);
   const node = withReads(drawn, streams.stream('reads'));
-  const isRing = node.settings.groupCount > 1;
+  const isRing = groupCount > 1;
   const workload = drawWorkload(stream.fork());
   const { schedule } = overrides;
   const nemesis = withoutKinds(drawNemesis(stream.fork()), schedule.off);
@@ -147,6 +148,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     founders: null,
     zones: 0,
     isOld: isOldSeed(streams),
+    isTuned,
     safetyMs: schedule.safetyMs ?? safetyMs,
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
     livenessMsMax: 60_000,
@@ -173,10 +175,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const hasOperator = members.permille(share) && size >= 3 && !isUniform;
   const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
   const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
-  const loading = withLoading(whole, streams);
-  const settings = withRingRules(loading.node.settings, streams);
-  const tagged = { ...loading, node: { ...loading.node, settings } };
-  const full = isUniform ? tagged : withSetBacks(tagged, streams.stream('disk-copy'), schedule.off);
+  const full = isUniform ? whole : withSetBacks(whole, streams.stream('disk-copy'), schedule.off);
   return overrides.faults === null ? full : restrict(full, overrides.faults);
 }
 
@@ -187,12 +186,6 @@ const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
 /** The other seeds that would have four groups get twelve. */
 const SMALL_RING_PERMILLE = 750;
-
-/** Groups and operators need level 4. Some of these runs start there, and are upgraded later. */
-const withCommands = (level: number): number =>
-  level === SINCE.transactions
-    ? DEFAULT_SETTINGS.featureLevel
-    : Math.max(level, SINCE.commandWords);
 
 /** Only in these runs do the nodes report how far their logs are synced. */
 function withSetBacks(config: RunConfig, stream: Stream, off: readonly string[]): RunConfig {
@@ -218,7 +211,6 @@ function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunCo
     node: {
       ...node,
       healAfterMs: stream.pick([1_000, 1_000, 4_000, node.healAfterMs]),
-      settings: { ...node.settings, featureLevel: withCommands(node.settings.featureLevel) },
     },
     nemesis: { ...config.nemesis, reconfigureMs },
   };
@@ -239,7 +231,6 @@ function withOperator(config: RunConfig, stream: Stream, off: readonly string[])
     node: {
       ...node,
       arePeersCertified: stream.permille(300),
-      settings: { ...node.settings, featureLevel: withCommands(node.settings.featureLevel) },
     },
     nemesis: withoutKinds({ ...nemesis, reconfigureMs: 0, memberMs }, off),
   };
@@ -251,12 +242,13 @@ function withOperator(config: RunConfig, stream: Stream, off: readonly string[])
  */
 const SAFETY_EVENTS = [30_000, 60_000];
 
-function drawNode(stream: Stream, groupCount: number): NodeKnobs {
+function drawNode(stream: Stream, settings: NodeKnobs['settings']): NodeKnobs {
   const electionTimeoutMs = stream.pick([300, 500, 1_000]);
   const segmentBytes = 4_096 * stream.pick([2, 8, 16, 16, 16, 32, 32, 64, 64]);
-  const knobs = {
+  return {
     ...NODE_DEFAULTS,
-    settings: { ...DEFAULT_SETTINGS, groupCount, durability: drawDurability(stream) },
+    settings,
+    saysLoadingAtStart: settings.named.outageReply === 'loading',
     electionTimeoutMs,
     heartbeatMs: Math.floor(electionTimeoutMs / stream.pick([4, 5, 6])),
     appendBytesMax: stream.pick([256, 4_096, 1_048_576]),
@@ -294,21 +286,15 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
     },
     hashMs: stream.pick([100, 1_000, 1_000]),
     diskReserveBytes: 1_048_576,
+    redeliverMs: stream.pick([500, 2_000, NODE_DEFAULTS.redeliverMs]),
   };
-  const quotaBytes = stream.pick([...QUOTAS_BYTES, ...DEFAULT_QUOTAS]);
-  const limits = drawSessionLimits(stream);
-  const scriptBudget =
-    limits.featureLevel < SINCE.scripts ? {} : { scriptBudget: SCRIPT_BUDGETS[0] };
-  return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits, ...scriptBudget } };
 }
 
-/** A cluster that forms below feature level 4 starts without leases. */
 function withReads(node: NodeKnobs, stream: Stream): NodeKnobs {
   return {
     ...node,
     readLeaseMs: Math.floor(node.electionTimeoutMs * stream.pick([1, 1, 1, 0.5])),
     followerReadsMax: stream.pick([0, 2, node.followerReadsMax, node.followerReadsMax]),
-    settings: { ...node.settings, readLeases: stream.permille(600) },
   };
 }
 
@@ -410,26 +396,6 @@ function drawBudgets(stream: Stream) {
     turnWorkMax: stream.pick([1_500, 6_000, 30_000, turnWorkMax, turnWorkMax]),
     openWorkMax: stream.pick([3_000, 30_000, limits.openWorkMax, limits.openWorkMax]),
   };
-}
-
-/** Usually all sessions fit. In some runs, sessions expire while their clients still use them. */
-function drawSessionLimits(stream: Stream) {
-  const { sessionsMax, sessionIdleMs, sessionResultBytesMax, featureLevel } = DEFAULT_SETTINGS;
-  return {
-    sessionsMax: stream.pick([...Array<number>(6).fill(sessionsMax), 2, 6]),
-    sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
-    sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
-    // Earlier versions formed clusters at lower levels. Some raise their level during the run.
-    featureLevel: stream.pick([1, 2, 3, 3, 4, 5, 6, featureLevel]),
-  };
-}
-
-/** A few keys fill the smallest of these. */
-const QUOTAS_BYTES = [800, 1_500, 6_000];
-const DEFAULT_QUOTAS = Array.from({ length: 9 }, () => DEFAULT_SETTINGS.quotaBytes);
-
-function drawDurability(stream: Stream): Durability {
-  return stream.pick(['durable', 'durable', 'durable', 'strict']);
 }
 
 function drawWorkload(stream: Stream): WorkloadConfig {

@@ -1,7 +1,6 @@
 /** Whether a healed cluster has converged. */
 
 import type { NodeId } from '../../src/base/units.ts';
-import { SINCE } from '../../src/core/capabilities.ts';
 import { hasPagesToTidy } from '../../src/core/engine/collections/garbage.ts';
 import { earliestDeadline } from '../../src/core/engine/state.ts';
 import { hasSearchWork } from '../../src/core/features/search/index/background.ts';
@@ -37,12 +36,12 @@ function isKeyDue(node: NodeState, group: Group): boolean {
   return earliestDeadline(group.store) < stamp + soonMs;
 }
 
-/** At feature level 4, log time must not wait longer than this for the clocks of a quorum. */
+/** Log time must not wait longer than this for the clocks of a quorum. */
 const STALL_MS_MAX = 5_000;
 
 function isTimeStalled(nodes: readonly NodeState[], group: Group): boolean {
   const { settings, logTime, clockOffset } = group.store;
-  if (!isLeading(group) || (settings?.featureLevel ?? 0) < SINCE.memberChanges) return false;
+  if (!isLeading(group) || settings === null) return false;
   const behind = nodes.filter(({ wall }) => wall + clockOffset < logTime - STALL_MS_MAX);
   return isQuorum(currentConfiguration(group.raft), ({ id }) =>
     behind.some(({ config }) => config.id === id),

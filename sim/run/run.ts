@@ -56,7 +56,6 @@ import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { hasConverged } from './liveness.ts';
 import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
-import { usesJson, withNewFeatures } from './new-features.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { restartMisread, type Stall, whyStalled } from './stall.ts';
 
@@ -100,8 +99,7 @@ export const NO_OVERRIDES: RunOverrides = {
 };
 
 export function runSeed(seed: string, options: RunOptions): RunResult {
-  const streams = new Streams(seed);
-  const config = withNewFeatures(drawRunConfig(streams, options.overrides), streams);
+  const config = drawRunConfig(new Streams(seed), options.overrides);
   return new Run(seed, config, options).run();
 }
 
@@ -192,14 +190,13 @@ class Run {
       new HeavyClients(world, this.#scenario.reachable),
       new PubSubClients(this.#scenario),
       new QueueClients(this.#scenario),
-      // The runs without edge cases keep their first settings.
-      ...(config.workload.roughMs > 0 ? [new SettingsClient(this.#scenario)] : []),
+      ...(config.isTuned ? [new SettingsClient(this.#scenario)] : []),
       new CacheClients(this.#scenario),
       new WatchClients(this.#scenario),
       new EtcdClients(this.#scenario),
       new SpanningClient(this.#scenario, 's0'),
       new UserClients(this.#scenario),
-      ...(usesJson(config, world.streams) ? [new SearchClient(this.#scenario, 'f0')] : []),
+      new SearchClient(this.#scenario, 'f0'),
     ];
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({

@@ -8,7 +8,6 @@
  * 4. client-oracle: after a turn, a node that would refuse, hold or report a read has no open loan.
  */
 
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { isRestoring } from '../../../src/core/features/follow/restore.ts';
 import { mayRun } from '../../../src/core/protocol/resp/table.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
@@ -83,10 +82,9 @@ export function checkNodeMayLend(node: NodeState): void {
 
 function objectionOf({ groups, connections, stopping, roster }: NodeState): string | null {
   const group = groups[0]!;
-  const { groupCount, featureLevel } = group.store.settings!;
+  const { groupCount } = group.store.settings!;
   const { monitors, slowLog, pause } = connections.out.call.activity;
   if (groupCount > 1) return 'its keys are in other groups';
-  if (featureLevel < SINCE.fastReads) return 'its level lacks some of the reader’s commands';
   if (isRestoring(group.store)) return 'it is being restored';
   if (group.rebuild !== null || isTied(group)) return 'its state may have diverged';
   if (roster.standing !== 'member') return `it is ${roster.standing}`;

@@ -35,12 +35,7 @@ const append = (term: number, entries: readonly Uint8Array[] = []): Uint8Array =
 const refusal = (term: number): Uint8Array =>
   frameOf({ type: 'vote-reply', term, granted: false, wall: 0 });
 
-function setup({
-  removedIds = [] as number[],
-  voter = 1,
-  featureLevel = 6,
-  arePeersCertified = true,
-} = {}) {
+function setup({ removedIds = [] as number[], voter = 1, arePeersCertified = true } = {}) {
   const configurations = [{ configuration: { voters: [{ id: voter }], outgoing: [] } }];
   const raft = {
     config: { self: { id: 1 } },
@@ -52,9 +47,8 @@ function setup({
     ...{ phase: 'serving', self: { store: TO }, cluster: CLUSTER, now: 100 },
     config: { arePeersCertified },
     roster: { removedIds },
-    memberWatch: { hasCaughtUp: true },
     setBack: { witness: 0 },
-    groups: [{ id: 0, raft, store: { settings: { featureLevel } } }],
+    groups: [{ id: 0, raft }],
     wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
   };
   const check = new DeliveryCheck();
@@ -73,15 +67,10 @@ test('a node adopts a higher term in the same turn', () => {
   expect(() => turn(120, refusal(4))).toThrow('received term 4, but is in 3');
 });
 
-test('only a removed id without a vote may be ignored, with certificates and from level 6 on', () => {
+test('only a removed id without a vote may be ignored, and only with certificates', () => {
   const ignore = (change: object) => setup({ removedIds: [2], ...change }).turn(110, refusal(4));
   expect(() => ignore({})).not.toThrow();
-  const changes = [
-    { removedIds: [3] },
-    { voter: 2 },
-    { featureLevel: 5 },
-    { arePeersCertified: false },
-  ];
+  const changes = [{ removedIds: [3] }, { voter: 2 }, { arePeersCertified: false }];
   for (const change of changes) expect(() => ignore(change)).toThrow('received term 4');
 });
 

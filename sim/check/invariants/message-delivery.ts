@@ -9,12 +9,10 @@
  *    The leader itself may have been paused.
  *
  * Where peers need certificates, a node may drop the messages of a removed id that has no vote in any
- * of its groups, unless the node knows that the feature level is below 6 (ADR 0027). A node that knows
- * that its store was set back drops all messages.
+ * of its groups (ADR 0027). A node that knows that its store was set back drops all messages.
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
 import { NOBODY } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import {
   CHANNEL,
@@ -62,9 +60,8 @@ export class DeliveryCheck {
   #received: Received[] = [];
   /** A node ignores messages until it serves. */
   #wasServing = false;
-  /** `removedWithoutVote` and `mayRefuse` at the end of the node's last turn. */
+  /** `removedWithoutVote` at the end of the node's last turn. */
   #removed: readonly number[] = [];
-  #couldRefuse = false;
   readonly #known = new WeakSet<RaftState>();
   /** The term of each group that the node led at the end of its last turn. */
   readonly #leaderships = new Map<number, number>();
@@ -112,10 +109,9 @@ export class DeliveryCheck {
 
   /** Each condition can change within a turn, so it counts if it held at the turn's start or end. */
   #withoutRefused(node: NodeState): Received[] {
-    const [before, couldRefuse] = [this.#removed, this.#couldRefuse];
+    const before = this.#removed;
     this.#removed = removedWithoutVote(node);
-    this.#couldRefuse = mayRefuse(node);
-    const exempt = couldRefuse || this.#couldRefuse ? [...before, ...this.#removed] : [];
+    const exempt = [...before, ...this.#removed];
     return this.#received.filter(({ from }) => !exempt.includes(from));
   }
 
@@ -149,12 +145,6 @@ const removedWithoutVote = ({ roster, groups }: NodeState): number[] =>
       return [...voters, ...outgoing].every((voter) => voter.id !== id);
     }),
   );
-
-function mayRefuse({ memberWatch, groups }: NodeState): boolean {
-  const level =
-    groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? SINCE.barredMembers;
-  return !memberWatch.hasCaughtUp || level >= SINCE.barredMembers;
-}
 
 /** Runs when the leader stepped down in this turn without a term change. */
 function checkStepDown(

@@ -1,7 +1,5 @@
 /**
  * linearizable: while a leader would answer a read under its lease, no later leader has been elected.
- *
- * Below feature level 6, leases are kept and checked even where reads do not use them.
  */
 import { holdsLease } from '../../../src/core/raft/lease.ts';
 import type { NodeState } from '../../../src/node/state.ts';

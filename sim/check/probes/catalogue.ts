@@ -153,7 +153,7 @@ const CLUSTER = {
   'record-awaited': 'A follower waited for the effects of an entry’s scripts.',
   'input-waited': 'A connection’s input waited for a later turn, because of the budget.',
   'settings-changed': 'The cluster settings changed.',
-  'level-raised': 'A group rose to feature level 5 or above while it had keys with a deadline.',
+  'level-raised': 'A group rose to a higher feature level while it had keys with a deadline.',
   'clock-offset': 'Log time got an offset, because the clocks were set back.',
   'key-evicted': 'A key was evicted to make room.',
   'cache-exhausted': 'A leader found nothing to evict.',

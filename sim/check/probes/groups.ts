@@ -4,7 +4,6 @@
  */
 
 import { NOBODY } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { earliestDeadline } from '../../../src/core/engine/state.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { isVoter } from '../../../src/core/members.ts';
@@ -222,8 +221,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
     const [before, after] = [seen.settings?.featureLevel, settings?.featureLevel];
-    const isRaised =
-      after !== undefined && after >= SINCE.leaseClock && (before ?? after) < SINCE.leaseClock;
+    const isRaised = before !== undefined && after !== undefined && after > before;
     probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }

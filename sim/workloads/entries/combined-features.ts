@@ -9,7 +9,6 @@
  * The entries get no replies. The comparison with the reference store checks them.
  */
 import type { GroupId } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import { Lease } from '../../check/reference/lease.ts';
@@ -70,8 +69,7 @@ export function startCombinedFeatures(cluster: Cluster, isOver: () => boolean): 
         return [encodeCommand({ operation: OPERATION.COMMANDS, value })];
       });
     const reference = cluster.reference(group);
-    if (reference === null || reference.settings.featureLevel < SINCE.expiringFields)
-      return 'again';
+    if (reference === null) return 'again';
     if (reference.revision === (revisions.get(group) ?? 0)) return 'again';
     if (!propose((setting) => drawOpening(stream, setting))) return 'again';
     revisions.set(group, reference.revision);

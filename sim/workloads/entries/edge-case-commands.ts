@@ -1,5 +1,5 @@
 /**
- * Edge-case commands, proposed directly at the leader: every operation at every feature level,
+ * Edge-case commands, proposed directly at the leader: every operation,
  * valid and invalid databases and settings, past deadlines, and numbers at the end of their range.
  * Sessions get sequences that are far ahead, repeated or below the floor, and some are closed.
  *
@@ -9,9 +9,7 @@
  */
 import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand, encodeSwap } from '../../../src/core/command.ts';
-import { hasCapability } from '../../../src/core/engine/databases.ts';
 import { EXPIRY, TX } from '../../../src/core/transaction.ts';
 import { encodeTransaction } from '../../../src/core/transaction-objects.ts';
 import { CATALOG_GROUP, OPERATION } from '../../../src/core/types.ts';
@@ -96,8 +94,7 @@ export class EdgeCaseCommands {
     let left = SCRIPT_CALLS_MAX;
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
-      proposeDrawn(this.#cluster, drawDataGroup(this.#cluster, stream), (led, wall) => {
-        if (!hasCapability(led.store, SINCE.commandWords)) return [];
+      proposeDrawn(this.#cluster, drawDataGroup(this.#cluster, stream), (_, wall) => {
         left--;
         const prefix = stream.pick(['{a}', '{a}', '{b}']);
         const setting = { ...CALLS, prefix, wall, scripts: { ...mix, permille: 900 } };
@@ -112,7 +109,8 @@ export class EdgeCaseCommands {
 
   #write(): void {
     const group = drawDataGroup(this.#cluster, this.#stream);
-    if (group !== CATALOG_GROUP && this.#stream.permille(SETTINGS_PERMILLE)) {
+    const { isTuned } = this.#cluster.config;
+    if (isTuned && group !== CATALOG_GROUP && this.#stream.permille(SETTINGS_PERMILLE)) {
       const value = this.#drawSettings(CATALOG_GROUP);
       proposeDrawn(this.#cluster, CATALOG_GROUP, () => [
         encodeCommand({ operation: OPERATION.SETTINGS, value }),
@@ -189,7 +187,8 @@ export class EdgeCaseCommands {
     const key = asciiBytes(`u${stream.below(KEYS)}`);
     const value = asciiBytes(stream.pick(VALUES));
     const expected = stream.permille(300) ? null : asciiBytes(stream.pick(VALUES));
-    switch (stream.weighted([3, 2, 3, 3, 2, 4, 2, 4, 4, 1])) {
+    const settingsWeight = Number(this.#cluster.config.isTuned);
+    switch (stream.weighted([3, 2, 3, 3, 2, 4, 2, 4, 4, settingsWeight])) {
       case 0:
         return { operation: OPERATION.PUT, key, value };
       case 1:

@@ -7,7 +7,6 @@
  * The entries get no replies. The reference store checks their results, and what the indexes count
  * towards the quota after each entry. At the end of a run each store compares its indexes with its keys.
  */
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
@@ -29,10 +28,8 @@ function encodeList(stream: Stream, templates: readonly string[]): Uint8Array {
   return encodeCommand({ operation: OPERATION.COMMANDS, value: encodeCommandList(commands) });
 }
 
-/** Only in clusters that form at the level of search indexes, so that other runs keep their course. */
 export function startSearchIndexes(cluster: Cluster, isOver: () => boolean): void {
   const { settings } = cluster.config.node;
-  if (settings.featureLevel < SINCE.search) return;
   const { scheduler, streams } = cluster.world;
   const stream = streams.stream('search');
   const group = ringOf(settings).groupOfPrefix(bytesOf(SEARCH_TAG));

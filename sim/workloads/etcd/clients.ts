@@ -3,7 +3,6 @@
  * check/etcd-replies.ts and check/etcd-watches.ts judge what arrives.
  */
 
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { CATALOG_GROUP } from '../../../src/core/types.ts';
 import { pauseOf } from '../../../src/node/replication/log-clock.ts';
 import { EtcdReplies } from '../../check/etcd-replies.ts';
@@ -34,7 +33,7 @@ export class EtcdClients {
   readonly counts = { replies: 0, events: 0, progress: 0 };
   readonly #scenario: Scenario;
   readonly #stream: Stream;
-  /** Null until the cluster is at level 5. */
+  /** Null until the cluster has formed. */
   #workload: EtcdWorkload | null = null;
   #clients: Client[] = [];
   #stepsLeft = STEPS_MAX;
@@ -91,7 +90,7 @@ export class EtcdClients {
 
   #step(): void {
     const reference = this.#scenario.cluster.reference(CATALOG_GROUP);
-    if (reference === null || reference.settings.featureLevel < SINCE.etcdKeys) return;
+    if (reference === null) return;
     this.#workload ??= this.#begin(reference.etcd);
     this.#stepsLeft--;
     const client = this.#stream.pick(this.#clients);

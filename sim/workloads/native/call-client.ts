@@ -7,7 +7,6 @@
  * 4. Now and then it sends a lone INDEX command or change of the libraries, which goes to every group.
  */
 import { asciiBytes } from '../../../src/base/text.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { newRequestView, type RequestView } from '../../../src/core/protocol/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { STATUS } from '../../../src/core/types.ts';
@@ -15,7 +14,6 @@ import type { TransactionResults } from '../../check/invariants/transaction-resu
 import { violate } from '../../check/online/violate.ts';
 import type { Answer } from '../../check/reference/answer.ts';
 import { textIn } from '../../check/reference/commands.ts';
-import { usesJson } from '../../run/new-features.ts';
 import type { Stream } from '../../world/streams.ts';
 import { BLOOM_CALLS } from '../draws/calls/bloom.ts';
 import { COMBINED_CALLS } from '../draws/calls/combined.ts';
@@ -43,11 +41,7 @@ import { Retries } from './retries.ts';
 const SESSION_PERMILLE = 800;
 const INDEX_PERMILLE = 60;
 const LIBRARY_PERMILLE = 80;
-const RANGING_PERMILLE = 300;
 const ACKNOWLEDGING_PERMILLE = 100;
-/** Of the clients that have no other favourite. */
-const FIELDS_PERMILLE = 700;
-const BLOOM_PERMILLE = 300;
 /** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
@@ -58,6 +52,7 @@ const BUSY_FAVOURITES: readonly (Favourite | null)[] = [
   COMBINED_CALLS,
   JSON_CALLS,
 ];
+const FAVOURITES = [...BUSY_FAVOURITES, ...BUSY_FAVOURITES, ...TYPE_CALLS, null];
 
 interface Call {
   readonly drawn: DrawnCall;
@@ -94,32 +89,9 @@ export class CallClient {
     const { name, cluster } = options;
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
-    const hasCommands = cluster.config.node.settings.featureLevel >= SINCE.commandWords;
-    const hasJson = usesJson(cluster.config, cluster.world.streams);
-    const mayGrow = hasCommands && !hasJson;
-    this.#isGrowing = mayGrow && this.#stream.permille(GROWING_PERMILLE);
-    this.#wantsIndex = mayGrow && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
-    if (hasJson) this.#favourite = JSON_CALLS;
-    else if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
-    else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
-    else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
-    const hasFields = cluster.config.node.settings.featureLevel >= SINCE.expiringFields;
-    if (
-      hasFields &&
-      this.#favourite === null &&
-      cluster.world.streams.stream('fields').permille(FIELDS_PERMILLE)
-    ) {
-      this.#favourite = this.#stream.pick([FIELD_CALLS, COMBINED_CALLS]);
-    }
-    const hasFilters = cluster.config.node.settings.featureLevel >= SINCE.bloomFilters;
-    const isFree = !hasJson && !this.#isGrowing && !this.#wantsIndex;
-    if (
-      hasFilters &&
-      isFree &&
-      cluster.world.streams.stream('bloom-filters').permille(BLOOM_PERMILLE)
-    ) {
-      this.#favourite = BLOOM_CALLS;
-    }
+    this.#isGrowing = this.#stream.permille(GROWING_PERMILLE);
+    this.#favourite = this.#stream.pick(this.#isGrowing ? GROWING_CALLS : FAVOURITES);
+    this.#wantsIndex = this.#favourite === RANGE_CALLS;
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
   }
@@ -148,8 +120,7 @@ export class CallClient {
       return this.#indexing(change, drawDatabase(stream));
     }
     const { settings } = this.#options.cluster.config.node;
-    const hasFunctions =
-      settings.featureLevel >= SINCE.functions && scriptMixOf(settings) !== NO_SCRIPTS;
+    const hasFunctions = scriptMixOf(settings) !== NO_SCRIPTS;
     if (hasFunctions && stream.permille(LIBRARY_PERMILLE)) return this.#changingLibraries();
     if (this.#due.length === 0) this.#due.push(...this.#retries.take());
     const call = this.#due.shift() ?? this.#draw();
@@ -184,14 +155,13 @@ export class CallClient {
   #indexing(change: readonly string[], database: number): Attempt {
     const commands = [{ database, protocol: 2, words: ['INDEX', ...change] } as const];
     const value = encodeCall({ commands, conditions: [] });
-    const needs = { level: SINCE.commandWords, hasSeveralGroups: false };
     return {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: ({ value }) => {
         this.#wantsIndex = false;
         if (!/^(\+OK|:[01])\r\n$/.test(value!)) violate('client-oracle', `INDEX replied ${value}`);
       },
-      refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),
+      refused: (refusal) => checkRefusalOf(false, refusal, this.#options.cluster),
       lost: () => {},
     };
   }
@@ -201,14 +171,13 @@ export class CallClient {
       { database: 0, protocol: 2, words: drawLibraryChange(this.#stream) } as const,
     ];
     const value = encodeCall({ commands, conditions: [] });
-    const needs = { level: SINCE.functions, hasSeveralGroups: false };
     return {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: ({ value }) => {
         const isOneReply = /^(\+OK|\$4\r\n(main|side)|-ERR .*)\r\n$/.test(value!);
         if (!isOneReply) violate('client-oracle', `FUNCTION replied ${value}`);
       },
-      refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),
+      refused: (refusal) => checkRefusalOf(false, refusal, this.#options.cluster),
       lost: () => {},
     };
   }
@@ -228,7 +197,6 @@ export class CallClient {
       isOneGroup,
       favourite: this.#favourite,
       isGrowing: this.#isGrowing,
-      level: Math.max(SINCE.commandWords, cluster.config.node.settings.featureLevel),
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);
@@ -280,8 +248,7 @@ export class CallClient {
   }
 
   #refused(call: Call, refusal: Refusal, answer: Answer | null): void {
-    const { hasSeveralGroups } = call;
-    checkRefusalOf({ level: SINCE.commandWords, hasSeveralGroups }, refusal, this.#options.cluster);
+    checkRefusalOf(call.hasSeveralGroups, refusal, this.#options.cluster);
     this.#options.cluster.probes.sometimes('script-stopped', refusal.code === 'SCRIPT_WORK_LIMIT');
     if (refusal.code === 'SESSION_EXPIRED') this.#session.expired(call.view.session);
     if (answer === null) this.#failed(call, refusal.code, refusal.outcome !== 'not-applied');

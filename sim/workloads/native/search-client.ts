@@ -4,7 +4,6 @@
  * transaction-results.ts compares each reply with the reference's scan of the keys. Those keys and their
  * indexes also change through entries/search-indexes.ts and other workloads. The client retries nothing.
  */
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { newRequestView } from '../../../src/core/protocol/client.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
@@ -26,7 +25,6 @@ const PAUSE_MS = 250;
 const CALLS_MAX = 300;
 const FINAL_CALLS = 40;
 const FINAL_MS_MAX = 5_000;
-const NEEDS = { level: SINCE.search, hasSeveralGroups: false };
 
 export class SearchClient {
   readonly #scenario: Scenario;
@@ -106,7 +104,7 @@ export class SearchClient {
       },
       refused: (refusal, answer) => {
         this.#isRefused = true;
-        checkRefusalOf(NEEDS, refusal, cluster);
+        checkRefusalOf(false, refusal, cluster);
         if (answer === null && refusal.outcome !== 'not-applied') results.abandoned(payload);
         else results.replied(payload, answer ?? 'refused');
       },

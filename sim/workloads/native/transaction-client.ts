@@ -5,7 +5,6 @@
  * Its keys are not in the history. transaction-results.ts checks each reply.
  */
 import { asciiBytes } from '../../../src/base/text.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { newRequestView } from '../../../src/core/protocol/client.ts';
 import { DATABASE_SHIFT, REQUEST } from '../../../src/core/protocol/wire.ts';
 import { TX, usesKey } from '../../../src/core/transaction.ts';
@@ -74,7 +73,6 @@ export class TransactionClient {
     const keyed = [...conditions, ...commands].filter((it) => isSplit || usesKey(it.operation));
     const groups = keyed.map(({ key }) => this.#keys.groupOf(key!));
     const hasSeveralGroups = new Set(groups).size > 1;
-    const level = database === 0 ? SINCE.transactions : SINCE.databases;
     const value = encodeTransaction(commands, conditions);
     const payload = textIn(value, 0, value.length);
     const results = cluster.transactionResults(groups[0]!);
@@ -88,8 +86,7 @@ export class TransactionClient {
         this.#learn(commands, answer);
       },
       refused: (refusal, answer) => {
-        checkRefusalOf({ level, hasSeveralGroups }, refusal, cluster);
-        if (refusal.code === 'FEATURE_LEVEL_TOO_LOW') this.#database = 0;
+        checkRefusalOf(hasSeveralGroups, refusal, cluster);
         if (answer === null && refusal.outcome !== 'not-applied') results.abandoned(payload);
         else results.replied(payload, answer ?? 'refused');
       },

@@ -7,7 +7,6 @@
  * (check/reference/eviction.ts).
  */
 
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { logicalBytes } from '../../../src/core/engine/state.ts';
 import type { NamedChange } from '../../../src/core/named-settings.ts';
@@ -61,8 +60,8 @@ export class CacheClients {
   }
 
   start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
-    const { world, cluster } = this.#scenario;
-    if (meanMs === 0 || cluster.config.node.settings.featureLevel < SINCE.eviction) return;
+    const { world } = this.#scenario;
+    if (meanMs === 0) return;
     const timing = { scheduler: world.scheduler, kind: CACHE_EVENT, stream: this.#stream };
     recur({ ...timing, meanMs }, () => {
       if (this.#isOver || this.#requests >= REQUESTS_MAX) return 'over';

@@ -15,8 +15,8 @@ import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.t
 import type { NodeState } from '../../../src/node/state.ts';
 import { ElementCheck } from '../../check/elements.ts';
 import { TAKE_DUE } from '../../check/reference/scripts/family.ts';
-import { QUEUE_PREFIX } from '../../run/new-features.ts';
 import { recur } from '../../run/recur.ts';
+import { QUEUE_PREFIX } from '../../run/settings.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
 import { eventKind } from '../../world/trace.ts';
@@ -152,7 +152,7 @@ export class QueueClients {
     return this.#redelivers || Math.max(...levels) >= SINCE.defaultRedelivery;
   }
 
-  /** Null: nothing was pushed, or the read has failed, as it does below feature level 4. */
+  /** Null: nothing was pushed, or the read has failed. */
   #contents(): Map<string, number[]> | null {
     if (this.check.pushed === 0) return null;
     const scenario = this.#scenario;

@@ -4,7 +4,6 @@
  *
  * No value closes another client's connection or loses a write, because other checks forbid both.
  */
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { recur } from '../../run/recur.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { Stream } from '../../world/streams.ts';
@@ -14,7 +13,7 @@ import { Caller } from './caller.ts';
 
 const SETTINGS_EVENT = eventKind('settings');
 /** Mean intervals between the requests. 0: the run has no such operator. */
-const INTERVALS_MS = [0, 0, 100, 300];
+const INTERVALS_MS = [0, 100, 300];
 const REQUESTS_MAX = 100;
 const INVALID_PERMILLE = 100;
 
@@ -57,8 +56,7 @@ export class SettingsClient {
   }
 
   start(meanMs = this.#stream.pick(INTERVALS_MS)): void {
-    const { world, cluster } = this.#scenario;
-    if (cluster.config.node.settings.featureLevel < SINCE.allSettings) return;
+    const { world } = this.#scenario;
     recur(
       { scheduler: world.scheduler, kind: SETTINGS_EVENT, stream: this.#stream, meanMs },
       () => {

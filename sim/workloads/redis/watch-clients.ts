@@ -23,7 +23,7 @@ const WATCH_EVENT = eventKind('watch');
 /** Mean intervals between the steps of these clients. 0: the run has none. */
 const INTERVALS_MS = [0, 60, 150, 150];
 const CLIENTS = 3;
-const RESUMED = /^(UNAVAILABLE|NO_LEADER|FEATURE_LEVEL_TOO_LOW)$/;
+const RESUMED = /^(UNAVAILABLE|NO_LEADER)$/;
 
 /** Each client has the first, so that they share batches, and one more. */
 const SCOPES = [
@@ -145,7 +145,6 @@ export class WatchClients {
       }
     };
     caller!.send(['HELLO', '3']);
-    // Below feature level 4 there is one database.
     caller!.send(['SELECT', `${scope.database}`], ({ kind }) => {
       if (kind !== '+') return;
       caller!.send(watchWords(`${id}`, { ...scope, after: cursor }) as string[], begin);

@@ -44,16 +44,13 @@ export class CheckedKeys {
   }
 }
 
-export interface Needs {
-  /** The feature level. */
-  readonly level: number;
-  readonly hasSeveralGroups: boolean;
-}
-
-export function checkRefusalOf(needs: Needs, { code, outcome }: Refusal, cluster: Cluster): void {
+export function checkRefusalOf(
+  hasSeveralGroups: boolean,
+  { code, outcome }: Refusal,
+  cluster: Cluster,
+): void {
   cluster.probes.sometimes('transaction-across-groups', code === 'CROSSSLOT');
-  if (code !== 'CROSSSLOT' || !needs.hasSeveralGroups) checkRefusal(code, outcome);
-  const { featureLevel } = cluster.config.node.settings;
-  if (code !== 'FEATURE_LEVEL_TOO_LOW' || featureLevel < needs.level) return;
-  violate('availability', `a cluster formed at level ${featureLevel} says that it is too low`);
+  if (code !== 'CROSSSLOT' || !hasSeveralGroups) checkRefusal(code, outcome);
+  if (code !== 'FEATURE_LEVEL_TOO_LOW') return;
+  violate('availability', 'a cluster that serves says that its feature level is too low');
 }

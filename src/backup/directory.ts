@@ -7,16 +7,18 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, type Millis } from '../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
 import type { SnapshotHead } from '../core/engine/snapshot/format.ts';
-import { entryStamp } from '../core/entry.ts';
+import { entryStamp, isControlEntry } from '../core/entry.ts';
 import { decodeIdentity } from '../core/identity/format.ts';
 import { IDENTITY_FILE, type Identity } from '../core/identity/state.ts';
 import { HEADER_BYTES_MAX, readHeader } from '../core/snapshots/file-format.ts';
-import { indexOf, snapshotFile } from '../core/snapshots/names.ts';
+import { indexOf, isSnapshotFile, snapshotFile } from '../core/snapshots/names.ts';
 import type { GroupLedger } from '../core/wal/ledger.ts';
 import { defaultWalConfig, newWalOut } from '../core/wal/state.ts';
 import { wal } from '../core/wal/step.ts';
+import { levelSetBy } from '../node/replication/feature-level.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { replayEntry } from './entries/guard.ts';
 import type { Omissions } from './entries/omissions.ts';
@@ -62,12 +64,17 @@ function namesIn(path: string): string[] | null {
   return fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ? fs.readdirSync(path) : null;
 }
 
-export function readDirectory(path: string): Directory {
-  const { nodeId: node, storeId, clusterId: cluster, hasLog, isSetBack } = identityIn(path);
+/** Runs the log's recovery until it has finished, or until `isDone`. */
+function recoverLog(
+  path: string,
+  { storeId, hasLog }: Identity,
+  keepsEntry: (entry: Uint8Array) => boolean = () => true,
+  isDone = () => false,
+) {
   const state = wal.init({ ...defaultWalConfig(storeId), hasBegun: hasLog });
   const out = newWalOut();
-  wal.step(state, { kind: 'open' }, 0 as Millis, out);
-  while (out.recovered === null) {
+  wal.step(state, { kind: 'open', keepsEntry }, 0 as Millis, out);
+  while (out.recovered === null && !isDone()) {
     if (out.failed !== null)
       throw new BackupError(out.failed.code, `${path}: ${out.failed.detail}`);
     const { ticket, operation } = out.submissions.shift()!;
@@ -78,10 +85,38 @@ export function readDirectory(path: string): Directory {
     } as const;
     wal.step(state, { kind: 'disk', completion }, 0 as Millis, out);
   }
+  return { ledger: state.ledger, isDamaged: (out.recovered?.damage ?? null) !== null };
+}
+
+/**
+ * The highest feature level in the directory's snapshots and log, if a node does not serve at it.
+ * Null also if the directory is empty or damaged. It reads no further than to the first served level.
+ */
+export function oldLevelIn(path: string): number | null {
+  let level = 0;
+  const isServed = (): boolean => level >= SERVED_LEVEL_MIN;
+  for (const name of fs.readdirSync(path).filter(isSnapshotFile)) {
+    const file = join(path, name);
+    const head = headOf(readPart(file, 0, READ_BYTES), fs.statSync(file).size);
+    if (typeof head === 'string') return null;
+    level = Math.max(level, head.settings.featureLevel);
+    if (isServed()) return null;
+  }
+  const noteLevel = (entry: Uint8Array): boolean => {
+    level = Math.max(level, levelSetBy(entry));
+    return isControlEntry(entry);
+  };
+  const { isDamaged } = recoverLog(path, identityIn(path), noteLevel, isServed);
+  return isDamaged || level === 0 || isServed() ? null : level;
+}
+
+export function readDirectory(path: string): Directory {
+  const identity = identityIn(path);
+  const { nodeId: node, storeId, clusterId: cluster, isSetBack } = identity;
+  const { ledger, isDamaged } = recoverLog(path, identity);
   // Of a group that has moved away, only a position is left.
-  const rows = [...state.ledger.groups.values()].filter(({ isDropped }) => !isDropped);
+  const rows = [...ledger.groups.values()].filter(({ isDropped }) => !isDropped);
   const groups = rows.map((row) => survivorOf(path, row));
-  const isDamaged = out.recovered.damage !== null;
   return { path, node, store: storeId, cluster, isDamaged, isSetBack, groups };
 }
 

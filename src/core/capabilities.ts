@@ -10,6 +10,9 @@
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
 export const FEATURE_LEVEL_MAX = 8;
 
+/** A node serves only from this level on. It reads and replays the data of every lower one. */
+export const SERVED_LEVEL_MIN = 7;
+
 const FIRST_LEVELS = {
   /** Session ids do not repeat in a recreated cluster. */
   sessionIds: 2,

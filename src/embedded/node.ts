@@ -33,6 +33,8 @@ export interface NodeOptions {
   readonly walDir?: string;
   /** Splits the keys of a new store among that many groups, like `--groups`. Default: 1. */
   readonly groups?: number;
+  /** Raises data below feature level 7 to that level, like `--raise-level`. It cannot be undone. */
+  readonly raiseLevel?: boolean;
   /** Receives each log line as JSON text. Default: no log. */
   readonly log?: (line: string) => void;
 }
@@ -92,7 +94,8 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   };
 }
 
-function newDaemon(listeners: Listeners, directory: string, { log, groups }: NodeOptions): Daemon {
+function newDaemon(listeners: Listeners, directory: string, options: NodeOptions): Daemon {
+  const { log, groups } = options;
   const asked = groups === undefined ? {} : { groups };
   const source = { service: SERVICE, version: VERSION, node: ID };
   return new Daemon({
@@ -108,6 +111,7 @@ function newDaemon(listeners: Listeners, directory: string, { log, groups }: Nod
         { quota: defaultQuotaBytes(groups), ...asked },
       ),
       replicas: 1,
+      raisesLevel: options.raiseLevel === true,
     },
     listeners,
     directory,

@@ -1,5 +1,6 @@
 /** A node's configuration. For a replicated setting it gives only the initial value. */
 import type { NodeId } from '../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import { FORWARD_ROWS_MAX } from '../core/forward/codec.ts';
 import { DEFAULT_POLICY } from '../core/placement/record.ts';
 import {
@@ -66,6 +67,10 @@ export interface NodeConfig extends RaftTuning {
   readonly firstUsers: string;
   /** Whether the node says LOADING until it knows the cluster's present settings (routing/outage.ts). */
   readonly saysLoadingAtStart: boolean;
+  /** The lowest feature level at which the node serves (lifecycle/old-level.ts). */
+  readonly levelMin: number;
+  /** Whether the node raises a cluster that is below `levelMin`. If not, it stops. */
+  readonly raisesLevel: boolean;
   readonly segmentBytes: number;
   /** With less free disk space than this, commands that grow the state are refused. */
   readonly diskReserveBytes: number;
@@ -175,6 +180,8 @@ export const NODE_DEFAULTS = {
   balanceMs: 500,
   firstUsers: '',
   saysLoadingAtStart: false,
+  levelMin: SERVED_LEVEL_MIN,
+  raisesLevel: false,
   electionTimeoutMs: 500,
   heartbeatMs: 100,
   appendBytesMax: MIB,

@@ -9,11 +9,13 @@
  *    down and no data is lost.
  * 4. A store that is known to be set back takes no Raft message (repair/set-back.ts).
  * 5. Every input requests housekeeping, except those on the path of a request.
+ * 6. Frames of a release that does not know the lowest served feature level are dropped.
  */
 
 import { unreachable } from '../base/assert.ts';
 import { clearList } from '../base/lists.ts';
 import { type ClusterId, type GroupId, NOBODY, type NodeId, type StoreId } from '../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import { entryTerm } from '../core/entry.ts';
 import { decodeStatus } from '../core/formation/codec.ts';
@@ -44,7 +46,6 @@ import type { NodeEvent } from './contract.ts';
 import { tellCommit, wantMandate } from './direct/mandate.ts';
 import { noteWaitingReads } from './direct/tickets.ts';
 import { receiveDirectory } from './directory/step.ts';
-import { receiveAskForCommits } from './feeds/released-peers.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
@@ -58,7 +59,7 @@ import { receivePubSub } from './pubsub/step.ts';
 import { noteClosed } from './redelivery/receipts.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
-import { followerLostEntries, noteRejection } from './repair/set-back.ts';
+import { followerLostEntries } from './repair/set-back.ts';
 import { noteCommitted } from './replication/freshness.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
@@ -232,6 +233,7 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
     requestHousekeeping(node);
   }
   node.levels.note(from, peerFrameLevel(view));
+  if (peerFrameLevel(view) < SERVED_LEVEL_MIN) return;
   if (from.store === NO_ID) node.counters.badFrames++;
   else if (node.phase === 'repairing') {
     const isForUs = toStore === NO_ID || toStore === node.self!.store;
@@ -330,9 +332,6 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       case CHANNEL.HASH:
         if (group !== null) receiveHash(node, group, view, from);
         break;
-      case CHANNEL.WAITERS:
-        if (group !== null) receiveAskForCommits(node, group, from);
-        break;
       case CHANNEL.USES:
         if (group !== null) receiveReads(node, group, view);
         break;
@@ -371,8 +370,6 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
     stepRaft(node, group, { kind: 'message', message, wall: node.wall });
     if (group.raftOut.setBack !== null) followerLostEntries(node, group, from);
     if (message.type !== 'append' || message.term < group.raft.currentTerm) return;
-    const reply = group.raftOut.sendNow.length === 0 ? null : group.raftOut.sendNow[0]!;
-    if (reply?.type === 'append-reply' && !reply.accepted) noteRejection(node, group, message);
     const { commitIndex: index, term } = message;
     noteCommitted(node, group, { index, term, at: node.previousTurnAt });
   }

@@ -44,7 +44,7 @@ import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
 import { Redelivery } from './redelivery/state.ts';
 import { newSetBackWatch } from './repair/set-back.ts';
-import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
+import { knownLevel, leastLevel, offeredLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { newSyncInTurn } from './replication/sync-in-turn.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
@@ -138,7 +138,7 @@ export class Node implements NodeDriver {
           level: () => knownLevel(state),
           offeredLevel: () => offeredLevel(state),
           leastLevel: () => leastLevel(state),
-          takesWords: () => takesWords(state),
+          takesWords: () => true,
           members: () => listMembers(state),
           secretWord: () => ports.entropy.word(),
           outage: { saysLoading: config.saysLoadingAtStart, isStarting: true },
@@ -181,6 +181,7 @@ export class Node implements NodeDriver {
       foreign: new Map(),
       levels: new PeerLevels(),
       loggedRaise: null,
+      oldLevel: { isRaising: false, refusesClients: false, oldGroups: new Set() },
       swim: null,
       gossipAt: NEVER,
       peers: null,

@@ -23,6 +23,7 @@ import { transferIfDiskShort } from './leadership/short-disk.ts';
 import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
 import { continueTransfers } from './leadership/transfer.ts';
 import { continueBoot } from './lifecycle/boot.ts';
+import { followOldLevel } from './lifecycle/old-level.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
@@ -93,6 +94,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (!node.isHousekeeping) checkGrowth(node); // a longer log may need a snapshot, or slower writers
   if (node.isHousekeeping) {
     applySettings(node); // put changed settings into effect
+    followOldLevel(node); // raise a feature level that is too low, or stop
     followUsers(node); // put changed users into effect
     followMembers(node); // and changed members
     followOutage(node); // choose the error word for outages

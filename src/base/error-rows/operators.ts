@@ -118,6 +118,11 @@ export const NODES = {
     'A later version wrote the data, with a format or rules that this version does not support.',
     'Run the version that wrote the data, or a later one.',
   ),
+  DATA_DIR_TOO_OLD: notApplied(
+    EXIT.ERROR,
+    'The data is at a feature level below 7, at which this version does not serve.',
+    'Start the nodes once with `--raise-level`. That cannot be undone: releases before 0.7.0 cannot open the data afterwards.',
+  ),
   WAL_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A synced part of the log is unreadable, and no peer could supply or replace it.',

@@ -8,6 +8,7 @@ import { EXIT } from '../../base/exit.ts';
 import { parseSize } from '../../base/quantities.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { IDS_MAX } from '../../core/formation/codec.ts';
 import { readAddress } from '../../core/roster/record.ts';
 import type { SettingValues } from '../../core/setting-table.ts';
@@ -49,6 +50,7 @@ export interface ServeFlags extends PasswordFlags, JoinLoginFlags {
   readonly join: readonly Address[];
   readonly learner: boolean;
   readonly awaitRestore: boolean;
+  readonly raiseLevel: boolean;
   readonly walDir: string;
   readonly debug: boolean;
   readonly listen: string;
@@ -146,7 +148,14 @@ export function serveOptions(): Option[] {
       'the password of --join-user; without it, the node tries the passwords of the other flags',
     ),
     zoneOption(),
-    awaitRestoreOption(),
+    bareSwitchOption(
+      '--await-restore',
+      'a new cluster refuses clients until `kv restore` has filled it',
+    ),
+    bareSwitchOption(
+      '--raise-level',
+      `raise a cluster below feature level ${SERVED_LEVEL_MIN} to that level; this cannot be undone`,
+    ),
     new Option(
       '--watch-history <size>',
       'memory for the recent changes that watches resume from; 0 turns watches off',
@@ -191,10 +200,8 @@ const switchOption = (flags: string, description: string): Option =>
   new Option(flags, description).argParser(boolean).preset('true').default(false);
 
 /** The help shows its usual form, without a value. */
-function awaitRestoreOption(): Option {
-  const text = 'a new cluster refuses clients until `kv restore` has filled it';
-  return Object.assign(switchOption('--await-restore [flag]', text), { flags: '--await-restore' });
-}
+const bareSwitchOption = (flag: string, description: string): Option =>
+  Object.assign(switchOption(`${flag} [flag]`, description), { flags: flag });
 
 /** The parsed flags with the file's values, and with null for those that are not set. */
 export function readServeFlags(command: Command): ServeFlags {

@@ -46,6 +46,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
       },
       flags.settings,
     ),
+    raisesLevel: flags.raiseLevel,
     zone: flags.zone ?? NODE_DEFAULTS.zone,
     replicas: replicas ?? NODE_DEFAULTS.replicas,
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,

@@ -3,8 +3,7 @@
 import { type Command, Option } from 'commander';
 import type { Failure } from '../../base/errors.ts';
 import { exactSizeText } from '../../base/quantities.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
-import { isNamedKey, NAMED_SETTINGS } from '../../core/named-settings.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { integer } from '../../core/setting-kinds.ts';
 import {
   type Assignment,
@@ -21,7 +20,7 @@ import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { valueParser } from '../options/arguments.ts';
 
 const HEADING = 'Settings of a new cluster (later, use kv config set):';
-const NEW_LEVELS = integer(SINCE.commandWords, FEATURE_LEVEL_MAX);
+const NEW_LEVELS = integer(SERVED_LEVEL_MIN, FEATURE_LEVEL_MAX);
 
 export const serveSettingOptions = (): Option[] => SETTING_TABLE.map(optionOf);
 
@@ -56,12 +55,6 @@ export function readServeSettings(command: Command): SettingValues {
 /** Why no cluster can form with these settings, or null. */
 export function formationProblem(settings: SettingValues): Failure | null {
   const { groups = 1, quota = defaultQuotaBytes(groups), maxmemory = 0 } = settings;
-  const { featureLevel = FEATURE_LEVEL_MAX } = settings;
-  const tooNew = SETTING_TABLE.find((it) => it.key in settings && levelOfFlag(it) > featureLevel);
-  if (tooNew !== undefined) {
-    const detail = `--${tooNew.name} needs feature level ${levelOfFlag(tooNew)}, not ${featureLevel}`;
-    return { code: 'BAD_SETTING', detail };
-  }
   if ((settings.etcdReserve ?? 0) >= quota) {
     const detail = `--etcd-reserve must be less than the quota of ${exactSizeText(quota)}. Raise --quota too`;
     return { code: 'BAD_SETTING', detail };
@@ -71,6 +64,3 @@ export function formationProblem(settings: SettingValues): Failure | null {
   const detail = `--maxmemory ${wanted} is more than the cluster's quota of ${total}. Raise --quota too`;
   return { code: 'BAD_SETTING', detail };
 }
-
-const levelOfFlag = ({ key, level }: Setting): number =>
-  isNamedKey(key) ? NAMED_SETTINGS[key].level : level;

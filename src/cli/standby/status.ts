@@ -44,13 +44,6 @@ export async function showStatus(nodes: readonly Address[], access: Access, flag
     const sides = `source ${standby!.source ?? 'unknown'}, standby ${cluster}`;
     return printFailure({ code: trouble.code, detail: `${trouble.detail} (${sides})` });
   }
-  if (standby?.phase === 'following' && !standby.takesReports) {
-    return printFailure({
-      code: 'FEATURE_LEVEL_TOO_LOW',
-      detail: `${cluster} cannot tell whether its importer runs`,
-      remedy: "Read the importer's log until you have raised the standby to feature level 6.",
-    });
-  }
   return standby === null || standby.lagMs === null ? EXIT.CLUSTER_UNHEALTHY : EXIT.OK;
 }
 

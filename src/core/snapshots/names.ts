@@ -8,6 +8,9 @@ const INDEX_DIGITS = 16;
 export const snapshotFile = (group: GroupId, index: LogIndex): string =>
   `${PREFIX}${group}-${index.toString(16).padStart(INDEX_DIGITS, '0')}${SUFFIX}`;
 
+export const isSnapshotFile = (name: string): boolean =>
+  name.startsWith(PREFIX) && name.endsWith(SUFFIX);
+
 /** Parses the index from a file name; 0: not a snapshot of `group`. */
 export function indexOf(group: GroupId, name: string): LogIndex {
   const digits = name.slice(`${PREFIX}${group}-`.length, -SUFFIX.length);

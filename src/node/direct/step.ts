@@ -1,7 +1,3 @@
-/** The turn's steps for direct reads. state.ts has the theory of operation. */
-
-import { SINCE } from '../../core/capabilities.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
@@ -10,6 +6,7 @@ import type { TurnReason } from '../clients/loans.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { hasUnorderedRequest, mayReadHere } from '../forwarding/follower-reads.ts';
 import { type Group, isLeading, isTied, usesLeases } from '../group.ts';
+import { isServed } from '../replication/feature-level.ts';
 import { countConfirmed } from './mandate.ts';
 import { renewPermit } from './permit.ts';
 import { isInsideEntry } from './state.ts';
@@ -105,7 +102,7 @@ function isServing({ phase, stopping, ring, roster, connections }: DirectView): 
 function isFit(node: DirectView, group: Group): boolean {
   const { store } = group;
   if (node.now < node.direct.restUntil || group.rebuild !== null || isTied(group)) return false;
-  if (!hasCapability(store, SINCE.fastReads)) return false;
+  if (!isServed(node, group)) return false;
   // The catalog must not be read in the middle of an entry. The gate is closed then.
   if (!isInsideEntry(store) && isRestoring(store)) return false;
   return isLeading(group) || mayReadHere(node, group.route);

@@ -5,7 +5,6 @@
  * A node repeats its card, so none is acknowledged. A node with nothing to tell sends none.
  */
 import type { NodeId } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { DIRECTORY_TYPE, otherMembers, send } from './messages.ts';
 import type { DirectoryState } from './state.ts';
@@ -36,7 +35,7 @@ export function noteService(directory: DirectoryState, name: string): void {
 export function sendCards(node: DirectoryView): void {
   const { directory, config, now } = node;
   if (config.advertised === null && directory.ownServices.size === 0) return;
-  if (now < directory.nextCardAt || knownLevel(node) < SINCE.discovery) return;
+  if (now < directory.nextCardAt || knownLevel(node) === 0) return;
   directory.nextCardAt = now + CARD_EVERY_MS;
   const text = [config.advertised ?? '', ...directory.ownServices].join('\n');
   for (const member of otherMembers(node)) {

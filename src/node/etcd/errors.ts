@@ -4,10 +4,6 @@ import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 
 const ours = (code: number, text: string): EtcdError => ({ code, text: `apex-kv: ${text}` });
 
-export const LEVEL_TOO_LOW = ours(
-  GRPC.FAILED_PRECONDITION,
-  "etcd's API needs feature level 5; upgrade all nodes, then run kv config set feature-level 5",
-);
 export const NOT_READY = ours(
   GRPC.UNAVAILABLE,
   'this node has no current state; try another node, or wait',
@@ -32,8 +28,6 @@ export function errorOfRefusal(code: ErrorCode): EtcdError {
     case 'QUOTA_EXCEEDED':
     case 'DISK_FULL':
       return ETCD_ERROR.NO_SPACE;
-    case 'FEATURE_LEVEL_TOO_LOW':
-      return LEVEL_TOO_LOW;
     default:
       return ours(GRPC.UNAVAILABLE, `${code}: the request was not applied; try again`);
   }

@@ -1,12 +1,11 @@
 /** Whether this node can serve etcd's calls. */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import { isClosing } from '../common.ts';
 import { isTied } from '../group.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf } from '../route.ts';
-import { LEVEL_TOO_LOW, NO_MEMBER, NOT_READY } from './errors.ts';
+import { NO_MEMBER, NOT_READY } from './errors.ts';
 import type { EtcdView } from './view.ts';
 
 /** A call that needs a leader outlasts an election of this many timeouts. */
@@ -34,12 +33,10 @@ export function isLeaderless(node: EtcdView): boolean {
 
 /** Why a call cannot start now, or null. A call may wait for the end of NOT_READY. */
 export function obstacleOf(node: EtcdView, needsLeader: boolean): EtcdError | null {
-  const level = knownLevel(node);
   const error =
     dismissal(node) ?? (needsLeader && isLeaderless(node) ? ETCD_ERROR.NO_LEADER : null);
   if (error !== null) return error;
-  if (level === 0 || !hasState(node)) return NOT_READY;
-  if (level < SINCE.etcdKeys) return LEVEL_TOO_LOW;
+  if (knownLevel(node) === 0 || !hasState(node)) return NOT_READY;
   const isCurrent = node.roster.standing === 'member' && node.connections.logins.users.isKnown;
   return isCurrent ? null : NOT_READY;
 }

@@ -14,7 +14,6 @@
  * their own (direct/tickets.ts).
  */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
@@ -23,12 +22,9 @@ import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import { reportedIndex } from './progress.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
-import { askReleasedForCommits, isReleased, mayAskReleased } from './released-peers.ts';
 import type { Asker } from './state.ts';
 import type { FeedsView } from './view.ts';
 
-/** A follower hears of a raised level within this many heartbeats. */
-const LEVEL_HEARTBEATS = 3;
 /** No process has a higher nonce. */
 const BOOT_NONCE_MAX = 2 ** 31;
 
@@ -68,15 +64,9 @@ export class Barrier {
     return reportedIndex(route) >= (this.#indexes[route.id] ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Why it is no use to wait longer, or null. */
-  refusal(node: FeedsView): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
-    const { heartbeatMs, requestTimeoutMs } = node.config;
-    const waitedMs = node.now - this.#since;
-    const level = knownLevel(node);
-    if (level > 0 && level < SINCE.changeFeeds) {
-      return waitedMs < LEVEL_HEARTBEATS * heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
-    }
-    return waitedMs < requestTimeoutMs ? null : 'UNAVAILABLE';
+  /** Whether it is no use to wait longer. */
+  isOverdue({ now, config }: FeedsView): boolean {
+    return now - this.#since >= config.requestTimeoutMs;
   }
 }
 
@@ -92,7 +82,7 @@ export function askForCommits(node: FeedsView, groups = node.groups): void {
   }
 }
 
-/** A released leader files each question under a forwarding stream, so a feed's must name none. */
+/** A feed's nonce is that of no forwarding stream. */
 const feedNonce = (nonce: number): number => (BOOT_NONCE_MAX + nonce) * STREAMS_PER_BOOT;
 
 /** Rule 2. `reads` is the number of reads that wait, and 0 for a feed's asker. */
@@ -102,12 +92,7 @@ export function askLeader(node: FeedsView, route: Route, asker: Asker, reads: nu
   const isOpen = asker.asked > asker.answer.round && asker.term === term;
   if (isOpen && now - asker.askedAt < config.heartbeatMs) return;
   const leader = leaderOf(node, route);
-  // Below this level, the leader may be of a release that knows no question.
-  if (leader === null || knownLevel(node) < SINCE.changeFeeds) return;
-  if (reads === 0 && isReleased(node, leader)) {
-    if (!mayAskReleased(node, route)) return;
-    askReleasedForCommits(node, route, leader);
-  }
+  if (leader === null || knownLevel(node) === 0) return;
   const round = newRound(node);
   const known = route.replica?.raft.commitIndex ?? 0;
   const nonce = asker.streamNonce ?? feedNonce(node.nonce);

@@ -20,9 +20,6 @@ export const FEED_TYPE = {
   WANT: 1,
   PULL: 2,
   REPORTS: 3,
-  /** These two only for released-peers.ts. */
-  SYNC: 4,
-  SYNCED: 5,
   /** These two are for watch/backfill.ts. */
   ASK_EVENTS: 6,
   EVENTS: 7,

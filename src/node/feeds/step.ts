@@ -4,7 +4,6 @@ import { Budget } from '../../core/budget/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { askToRecord, chooseSource, pull, receiveReports, takeAnswer } from './pull.ts';
-import { receiveSync } from './released-peers.ts';
 import { FEED_TYPE } from './report.ts';
 import { answerPulls, receivePull, receiveWant } from './source.ts';
 import type { FeedsView } from './view.ts';
@@ -46,6 +45,5 @@ export function receiveFeed(node: FeedsView, view: PeerFrameView, from: Member):
   if (view.type === FEED_TYPE.WANT) receiveWant(node, body);
   else if (view.type === FEED_TYPE.PULL) receivePull(node, route, from, body);
   else if (view.type === FEED_TYPE.REPORTS) receiveReports(node, route, body);
-  else if (view.type === FEED_TYPE.SYNC) receiveSync(node, route, from, body);
   else node.counters.badFrames++;
 }

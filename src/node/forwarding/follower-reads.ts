@@ -13,9 +13,8 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { SINCE } from '../../core/capabilities.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { operationAt, sizeAt } from '../../core/command.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -23,7 +22,7 @@ import { wake } from '../common.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
 import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
-import { levelRefusal } from '../replication/feature-level.ts';
+import { levelOf, levelRefusal } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
@@ -133,7 +132,7 @@ function isFit(route: Route, held: FollowerReads): boolean {
   if (store.appliedTerm !== raft.currentTerm || store.appliedIndex < held.missedIndex) return false;
   // A former leader may still have requests of the same connections.
   const left = proposals.waiting.length + readRounds.safe.length + readRounds.expiring.length;
-  return left === 0 && readRounds.retry === null && hasCapability(store, SINCE.fastReads);
+  return left === 0 && readRounds.retry === null && levelOf(group) >= SERVED_LEVEL_MIN;
 }
 
 /** Runs once a turn while reads are held, after routing. */

@@ -17,7 +17,6 @@
  */
 
 import { type Millis, ZERO_INDEX } from '../../base/units.ts';
-import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import {
   BUSY_NONCE,
   CREDIT_NONCE,
@@ -38,11 +37,9 @@ import type { Member } from '../../core/types.ts';
 import { receiveAnswer } from '../feeds/barrier.ts';
 import { receiveQuestion } from '../feeds/read-indexes.ts';
 import { receiveCredit, receivePause } from '../proposals/back-pressure.ts';
-import { forLeader } from '../replication/authors.ts';
-import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
-import { endUnknown, refuseOne } from '../requests/replies.ts';
+import { endUnknown } from '../requests/replies.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveBusy } from './busy-notices.ts';
@@ -97,13 +94,12 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   };
 }
 
-export function forward(node: ForwardingView, route: Route, leader: Member, given: RoutedRequest) {
-  const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
-  const request = isSigned ? forLeader(node, leader, given) : given;
-  if (isUnknownTo(node, leader, request)) {
-    refuseOne(node, request.requester, request.slot, 'FEATURE_LEVEL_TOO_LOW');
-    return;
-  }
+export function forward(
+  node: ForwardingView,
+  route: Route,
+  leader: Member,
+  request: RoutedRequest,
+) {
   const stream = openStream(node, route, leader);
   if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
 }

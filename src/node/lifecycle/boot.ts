@@ -35,6 +35,7 @@ import { applySettings } from '../replicas/settings.ts';
 import { findLoggedRaise } from '../replication/feature-level.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
+import { checkStoredLevel } from './old-level.ts';
 import type { LifecycleView } from './view.ts';
 
 /** Advances the boot as far as the completed disk operations allow. */
@@ -138,6 +139,8 @@ function finishLoading(node: LifecycleView): void {
   node.loading = [];
   // Drop the references to the recovered entries, so that log compaction can free them.
   if (node.recovery !== null) node.recovery = { ...node.recovery, groups: [] };
+  checkStoredLevel(node);
+  if (node.failure !== null) return;
   applySettings(node);
   serve(node);
 }

@@ -6,18 +6,17 @@
  * itself for a new one.
  */
 import { putU32, toHex } from '../../base/bytes.ts';
-import type { ClusterId, NodeId } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
+import type { ClusterId } from '../../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
-import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-settings.ts';
-import { CHANNEL, UNNAMED_LEVEL } from '../../core/protocol/peer-frame.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { encodeFormation, type Formation, SCRIPT_BUDGET_DEFAULT } from '../../core/settings.ts';
+import { encodeFormation, type Formation } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import { findGroup } from '../common.ts';
@@ -49,25 +48,13 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
   for (const { to, status } of out.statuses) {
     const head = { channel: CHANNEL.FORMATION, type: STATUS_TYPE, group: 0 };
     node.peers!.send({ id: to, store: ANY_STORE }, head, [
-      encodeStatus(readableBy(node, to, withMemberIds(node, status))),
+      encodeStatus(withMemberIds(node, status)),
     ]);
   }
   if (out.seekers.length > 0) answerSeekers(node, out.seekers);
   const mayForm = node.roster.mayForm && node.initialMembers.length === 0;
-  if (out.form.length > 0 && mayForm && knowLevel(node, out.form)) bootstrap(node, out.form);
+  if (out.form.length > 0 && mayForm) bootstrap(node, out.form);
 }
-
-/** Several groups need the level of the catalog. What cannot be set later is never left out. */
-export function levelToForm({ config: { settings } }: MembershipView): number {
-  const named = namedChanges(USUAL_NAMED, settings.named);
-  const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
-  if (settings.awaitsRestore || fixed.length > 0)
-    return Math.max(SINCE.awaitedRestore, ...fixed.map(({ level }) => level));
-  return settings.groupCount > 1 ? SINCE.groups : 0;
-}
-
-const knowLevel = (node: MembershipView, members: readonly Member[]): boolean =>
-  members.every((member) => (levelKnownBy(node, member) ?? 0) >= levelToForm(node));
 
 function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
   noteSeekers(node, seekers);
@@ -78,11 +65,7 @@ function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
   addJoiners(node, able);
 }
 
-/**
- * The feature level that an empty node must know before it gets the log: that of the cluster. A
- * released version fails an assertion on a formation entry with a later setting, before it sees the
- * level. The current settings do not show whether that entry has one, because they may have changed.
- */
+/** The feature level that an empty node must know before it gets the log: that of the cluster. */
 export function levelToJoin(node: MembershipView): number {
   return findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
 }
@@ -96,17 +79,6 @@ function withMemberIds({ groups }: MembershipView, status: Status): Status {
   const members = allMembers(currentConfiguration(groups[0]!.raft));
   const ids = [...new Set(members.map(({ id }) => id))].slice(0, IDS_MAX);
   return ids.length === 0 ? status : { ...status, ids };
-}
-
-/**
- * An earlier version drops a status with spread prefixes. A reply that counts for a formation answers
- * a frame of the peer, so the peer's level is known by then.
- */
-function readableBy(node: MembershipView, to: NodeId, status: Status): Status {
-  if (status.spreadPrefixes === '') return status;
-  const peer = node.formation!.heard.get(to)?.member;
-  const level = peer === undefined ? 0 : (levelKnownBy(node, peer) ?? 0);
-  return level >= SINCE.homeGroup ? status : { ...status, spreadPrefixes: '' };
 }
 
 /** Whether no group has an entry or a term. */
@@ -168,12 +140,10 @@ function writeFormation(
 ): void {
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
-  const levels = voters.map((member) => levelKnownBy(node, member) ?? UNNAMED_LEVEL);
+  const levels = voters.map((member) => levelKnownBy(node, member) ?? SERVED_LEVEL_MIN);
   const asked = node.config.settings;
-  const featureLevel = Math.max(levelToForm(node), Math.min(asked.featureLevel, ...levels));
-  const scriptBudget = featureLevel < SINCE.scripts ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
-  const readLeases = asked.readLeases && featureLevel >= SINCE.fastReads;
-  const settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget, readLeases };
+  const featureLevel = Math.min(asked.featureLevel, ...levels);
+  const settings = { ...asked, clusterId, tableSeed, featureLevel };
   formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });
 }
 

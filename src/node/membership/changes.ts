@@ -1,7 +1,6 @@
 /** How a change of the wanted members gets into the log: from a client, or from a leader itself. */
 
 import { type Failure, failure } from '../../base/errors.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
 import { type Host, replicasMax } from '../../core/placement/planner.ts';
 import type { CatalogChange, Login, Refusal } from '../../core/protocol/logins.ts';
@@ -23,6 +22,7 @@ import { findGroup } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
 import { type Group, isLeading } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
+import { isServed } from '../replication/feature-level.ts';
 import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
 import { isBarred } from './removed-peers.ts';
@@ -131,9 +131,7 @@ export function proposeChange(
   author?: Uint8Array,
 ): boolean {
   const record = currentRecord(node);
-  const level = group.store.settings?.featureLevel ?? 0;
-  if (!mayProposeOwn(group) || level < SINCE.memberChanges || typeof record === 'string')
-    return false;
+  if (!mayProposeOwn(group) || !isServed(node, group) || typeof record === 'string') return false;
   if (typeof applyChange(record, change, 0) === 'string') return false;
   return proposeWords(node, group, loggedWords(node, change, record), author);
 }

@@ -7,14 +7,9 @@
  * 4. While the node was down, the id may have been added again, and all other members that the node
  *    knows may have left. So a node that cannot catch up after its start stops refusing until it has
  *    caught up. After that it never stops, or a partition would let a removed node in.
- * 5. Below feature level 6 an id may return by its certificate, so a node refuses none. It knows the
- *    level only once it has caught up: its snapshot may be older than the raise.
  */
 import type { NodeId } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
 import { keepLink } from './follow.ts';
 import type { MembershipView } from './view.ts';
 
@@ -23,12 +18,7 @@ const STRANDED_TIMEOUTS = 40;
 
 /** Whether only an admin may bring this id back. */
 export const isBarred = (node: MembershipView, id: NodeId): boolean =>
-  node.roster.removedIds.includes(id) && !isBelowBarringLevel(node);
-
-const isBelowBarringLevel = (node: MembershipView): boolean =>
-  node.memberWatch.hasCaughtUp &&
-  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? SINCE.barredMembers) <
-    SINCE.barredMembers;
+  node.roster.removedIds.includes(id);
 
 export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);

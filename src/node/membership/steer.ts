@@ -14,7 +14,6 @@
  *    record does not mention.
  */
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
 import { holdersOf } from '../../core/placement/codec.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
@@ -47,9 +46,7 @@ const isFree = (group: Group): boolean =>
 export function addJoiners(node: MembershipView, seekers: readonly Member[]): void {
   const joiners = seekers.filter((seeker) => {
     const wish = node.roster.wishFor(seeker);
-    const isAble =
-      (node.levels.of(seeker) ?? 0) >= SINCE.memberChanges && !node.foreign.has(seeker.id);
-    return (wish === 'voter' || wish === 'learner') && isAble;
+    return (wish === 'voter' || wish === 'learner') && !node.foreign.has(seeker.id);
   });
   const group = findGroup(node, CATALOG_GROUP);
   for (const joiner of joiners) {

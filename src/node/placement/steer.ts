@@ -10,7 +10,6 @@
  *    adds and removes those.
  */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { isRestoring } from '../../core/features/follow/restore.ts';
 import {
   adoptedRevision,
@@ -27,6 +26,7 @@ import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
 import { handOver } from '../membership/steer.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
+import { isServed } from '../replication/feature-level.ts';
 import { commandToAdopt } from '../spreading/library-groups.ts';
 import { isReady } from './announce.ts';
 import { copySettings } from './settings.ts';
@@ -98,9 +98,8 @@ function swapVoters(node: PlacementView, group: Group, ids: readonly number[]): 
 /** Usually the node of the client that has changed them is faster (spreading/library-groups.ts). */
 function copyLibraries(node: PlacementView, group: Group, catalog: Group): void {
   const { store } = group;
-  const hasLevel = (store.settings?.featureLevel ?? 0) >= SINCE.functions;
   // A paused job may have stored only a part of its change.
-  if (!hasLevel || node.pausedJob !== null || !mayProposeOwn(group)) return;
+  if (!isServed(node, group) || node.pausedJob !== null || !mayProposeOwn(group)) return;
   const revision = librariesRevision(catalog.store);
   if (revision <= adoptedRevision(store) || isRestoring(store) || store.fence.refusesWrites) return;
   proposeOwn(node, group, commandToAdopt(revision, storedLibraries(catalog.store)));

@@ -1,6 +1,5 @@
 /** Entries that a leader proposes by itself, from what it has applied: one at a time. */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
@@ -39,10 +38,6 @@ export function proposeOwn(node: ProposalsView, group: Group, command: Uint8Arra
 
 const NO_AUTHOR = new Uint8Array(0);
 
-/** The author, if the group's feature level has authors. */
-export const authorAt = ({ store }: Group, author: Uint8Array): Uint8Array =>
-  (store.settings?.featureLevel ?? 0) >= SINCE.auditTrail ? author : NO_AUTHOR;
-
 export function proposeWords(
   node: ProposalsView,
   group: Group,
@@ -50,6 +45,6 @@ export function proposeWords(
   author: Uint8Array = NO_AUTHOR,
 ): boolean {
   const value = encodeCommandList([{ words }]);
-  const fields = { operation: OPERATION.COMMANDS, value, ...signed(authorAt(group, author)) };
+  const fields = { operation: OPERATION.COMMANDS, value, ...signed(author) };
   return proposeOwn(node, group, encodeCommand(fields));
 }

@@ -20,7 +20,6 @@ import { confirmIndexQuestions } from '../feeds/read-indexes.ts';
 import { type Group, isTied } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { areReadsBlocked, takeUnblockedReads } from '../reads/blocked-reads.ts';
-import { forLowerLevel } from '../replication/authors.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
@@ -61,15 +60,10 @@ const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest
 
 export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
   const flags = given.source[given.at + FLAGS_AT]!;
-  // A group copies a new feature level from the catalog a moment later.
-  if ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && !hasCapability(group.store, SINCE.marginAfterPop))
-    given.source[given.at + FLAGS_AT] = flags & ~COMMAND_FLAG.AFTER_POP;
   if (group.store.takenJobs.isNearlyFull) markIfRecord(node, group.store, given);
-  const isSigned = (flags & COMMAND_FLAG.AUTHOR) !== 0;
-  const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
-  let request = isEarly ? forLowerLevel(group, given) : given;
-  if ((flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery))
-    request = withTicketKey(request, null);
+  const hasEarlyTicket =
+    (flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery);
+  const request = hasEarlyTicket ? withTicketKey(given, null) : given;
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {

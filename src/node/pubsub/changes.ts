@@ -9,7 +9,6 @@
  *    the confirmation.
  */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { failureText, loadingText } from '../../core/commands/failures.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
@@ -92,8 +91,7 @@ export class Changes {
   ): boolean {
     const { pubsub } = node;
     const isReady = mayChange(node) && routes.every((route) => hasApplied(barrier, route));
-    const refusal = barrier.refusal(node);
-    if (!isReady && refusal === null) return false;
+    if (!isReady && !barrier.isOverdue(node)) return false;
     const leftOut = node.routes.filter((it) => isLeftOut(node, it)).map((it) => it.routing.feed);
     for (const subscriber of subscribers) {
       if (subscriber.hasLeft) continue;
@@ -104,9 +102,7 @@ export class Changes {
       } else if (isReady) {
         for (const feed of leftOut) feed.isLeftOut = true;
         pubsub.fanOut.addJob(this.#make(node, subscriber, leftOut));
-      } else if (refusal === 'FEATURE_LEVEL_TOO_LOW')
-        refuse(node, subscriber, failureText(refusal));
-      else turnAway(node, subscriber);
+      } else turnAway(node, subscriber);
     }
     return true;
   }
@@ -162,9 +158,8 @@ export class Changes {
 const slotsOf = ({ connections }: PubsubView, { listener }: Subscriber) =>
   connections.find(listener.connection)?.slots;
 
-/** Below this level, a peer may be of a release that knows no pub/sub. */
 export const hasPubSub = (node: PubsubView): boolean =>
-  node.phase === 'serving' && knownLevel(node) >= SINCE.changeFeeds;
+  node.phase === 'serving' && knownLevel(node) > 0;
 
 const knowsUsers = ({ connections }: PubsubView): boolean => connections.logins.users.isKnown;
 
@@ -194,7 +189,7 @@ function immediateFault(node: PubsubView): string | null {
   for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   const isCurrent = node.routes.every((route) => isUpToDate(node, route));
   if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
-  return hasPubSub(node) ? null : failureText('FEATURE_LEVEL_TOO_LOW');
+  return hasPubSub(node) ? null : failureText('UNAVAILABLE');
 }
 
 /** Client libraries subscribe again after a lost connection, but not after an error. */

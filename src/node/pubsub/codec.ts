@@ -71,6 +71,6 @@ export function readCounts(body: Uint8Array): Count[] | null {
   return counts;
 }
 
-export function encodeAnswer(head: Head, rows: readonly Uint8Array[]): Uint8Array[] {
-  return [withHead(head, rows.length, 0), ...rows];
+export function encodeAnswer(head: Head): Uint8Array[] {
+  return [withHead(head, 0, 0)];
 }

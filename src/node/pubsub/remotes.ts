@@ -9,7 +9,6 @@ import type { NodeId } from '../../base/units.ts';
 import { publishedMessages } from '../../core/engine/state.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
-import { receiptRows } from '../feeds/released-peers.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { type Count, encodeAnswer, type Head, PUBSUB_TYPE } from './codec.ts';
@@ -34,7 +33,7 @@ export class Remotes {
   receive(node: PubsubView, from: Member, head: Head, counts: readonly Count[]): void {
     const remote = this.#remoteFor(from, head);
     const type = remote === null ? PUBSUB_TYPE.RESTART : PUBSUB_TYPE.RECEIPT;
-    const answer = encodeAnswer(head, remote === null ? [] : receiptRows(node, from));
+    const answer = encodeAnswer(head);
     node.peers!.send(from, { channel: CHANNEL.PUBSUB, type, group: 0 }, answer);
     if (remote === null) return;
     remote.heardAt = node.now;

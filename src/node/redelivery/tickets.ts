@@ -7,7 +7,6 @@
  */
 
 import { putU32, putU64 } from '../../base/bytes.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { TICKET_KEY_BYTES } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { mayStartRedelivery } from '../../core/engine/catalog.ts';
@@ -37,7 +36,7 @@ export function noteLoggedPrefixes(
   entries: readonly Uint8Array[],
 ): void {
   const level = Math.max(store.settings?.featureLevel ?? 0, loggedRaise?.level ?? 0);
-  const last = level < SINCE.redelivery ? undefined : entries.findLast(mayStartRedelivery);
+  const last = entries.findLast(mayStartRedelivery);
   redelivery.loggedLevel = level;
   redelivery.loggedIndex = last === undefined ? 0 : entryIndex(last);
 }
@@ -53,9 +52,6 @@ export function beginPop(
   const { slots } = connection;
   // The HTTP API's connections have negative ids. Their replies reach no client.
   if (connection.id < 0 || (slots.tag[slots.at(slot)]! & TAG.SILENT) !== 0) return null;
-  // A group gets a new level a moment after the catalog.
-  const level = route.replica?.store.settings?.featureLevel;
-  if (level !== undefined && level < SINCE.redelivery) return null;
   const pop = new Pop(++redelivery.lastNumber, route, node.now);
   pop.slot = slot;
   pop.carried = receiptsOf(node, connection).unconfirmedIn(route);

@@ -3,7 +3,7 @@
  * lost synced entries and votes, so it is replaced like a lost one (docs/internals/architecture.md#repair).
  *
  * 1. A node tells its peers how far its log is synced. They keep that in memory, and repeat it in
- *    their own reports. Every pair of members of which one is or was a voter does so, from level 7 on.
+ *    their own reports. Every pair of members of which one is or was a voter does so.
  * 2. Only the store's own node judges. It was set back if an *earlier run* had synced beyond the
  *    position at which this run found the log. That stays true however late a report arrives.
  * 3. A peer keeps a position until it hears of a run that found the log at least that long. So a
@@ -14,25 +14,11 @@
  *    boot asks to discard the store (log-repair.ts).
  * 6. One of two voters keeps its store, because no leader could approve the discard. That is safe
  *    for that group: every quorum includes the other voter, which has forgotten nothing.
- * 7. A leader of a version before level 7 takes the rejections of rule 4 for late ones, and repeats
- *    its append without end. That proves nothing, so the follower only warns.
  */
 import { failure } from '../../base/errors.ts';
-import {
-  type GroupId,
-  type LogIndex,
-  type Millis,
-  millis,
-  NEVER,
-  NOBODY,
-  type NodeId,
-  type StoreId,
-  type Term,
-} from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
+import { type Millis, millis, NEVER, NOBODY, type NodeId, type StoreId } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import type { Append } from '../../core/raft/message.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   BEYOND_EVERY_LOG,
@@ -44,7 +30,6 @@ import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types
 import { comparePositions, LOG_START, type Position } from '../../core/wal/flush.ts';
 import { failNode, findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
-import { leastLevel, levelKnownBy } from '../replication/feature-level.ts';
 import { stepIdentity } from '../storage/identity.ts';
 import type { RepairView } from './view.ts';
 
@@ -56,15 +41,6 @@ interface Seen {
   readonly end: Position;
 }
 
-/** The append of an older leader that this node has rejected last. */
-interface Rejected {
-  readonly term: Term;
-  readonly previousIndex: LogIndex;
-  /** It counts at most once in a heartbeat interval, so a backlog after a pause counts as one. */
-  count: number;
-  countedAt: Millis;
-}
-
 export interface SetBackWatch {
   /** Where this run found the end of its log. */
   found: Position;
@@ -72,7 +48,6 @@ export interface SetBackWatch {
   synced: Position;
   /** A node id has 16 bits, which bounds this map. */
   readonly seen: Map<NodeId, Seen>;
-  readonly rejected: Map<GroupId, Rejected>;
   dueAt: Millis;
   /** The peer that has proved that this store must be replaced, or NOBODY. */
   witness: NodeId;
@@ -82,13 +57,11 @@ export interface SetBackWatch {
 
 /** No run has this nonce. */
 const NO_RUN = 0;
-const REJECTIONS_TO_WARN = 30;
 
 export const newSetBackWatch = (reportMs: number): SetBackWatch => ({
   found: LOG_START,
   synced: LOG_START,
   seen: new Map(),
-  rejected: new Map(),
   dueAt: reportMs === 0 ? NEVER : millis(0),
   witness: NOBODY,
   finding: '',
@@ -110,12 +83,8 @@ export function tickSetBack(node: RepairView): void {
   }
 }
 
-/** Below level 7 a node only repeats the report of rule 4, in case it was lost. */
 function reportsTo(node: RepairView, configuration: Configuration, member: Member): boolean {
   const { end } = seenOf(node.setBack, member);
-  if (leastLevel(node) < SINCE.setBackReports) {
-    return end === BEYOND_EVERY_LOG && (levelKnownBy(node, member) ?? 0) >= SINCE.setBackReports;
-  }
   return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
 }
 
@@ -167,38 +136,13 @@ function isOneOfTwoVoters({ raft }: Group): boolean {
   );
 }
 
-/** Rule 4. Raft resends the entries in any case, which is all that helps an older version. */
+/** Rule 4. */
 export function followerLostEntries(node: RepairView, group: Group, follower: Member): void {
   const fact = `node ${follower.id} has lost entries of group ${group.id} that it had synced`;
-  if (levelKnownBy(node, follower)! < SINCE.setBackReports) {
-    const outcome = 'Its version cannot replace its store, so it only catches up';
-    noteFinding(node, `${fact}. ${outcome}`);
-    return;
-  }
   noteFinding(node, `${fact}, so its directory is an older copy`);
   const { id, store } = follower;
   node.setBack.seen.set(id, { store, nonce: NO_RUN, end: BEYOND_EVERY_LOG });
   report(node, follower);
-}
-
-/** Rule 7. */
-export function noteRejection(node: RepairView, group: Group, append: Append): void {
-  const { from, term, previousIndex } = append;
-  if (levelKnownBy(node, from)! >= SINCE.setBackReports) return;
-  const { setBack, now, config } = node;
-  const known = setBack.rejected.get(group.id);
-  if (known?.term !== term || known.previousIndex !== previousIndex) {
-    setBack.rejected.set(group.id, { term, previousIndex, count: 1, countedAt: now });
-    return;
-  }
-  if (now - known.countedAt < config.heartbeatMs) return;
-  known.countedAt = now;
-  if (++known.count !== REJECTIONS_TO_WARN) return;
-  const fact = `node ${from.id} does not send entry ${previousIndex} of group ${group.id}`;
-  const causes = 'Either this store is an older copy, or that node does not hear this one';
-  const remedy =
-    'Its version cannot tell, so follow docs/operate/runbooks.md#a-volume-was-put-back';
-  noteFinding(node, `${fact}, which this store lacks. ${causes}. ${remedy}`);
 }
 
 export function noteFinding(node: RepairView, finding: string): void {

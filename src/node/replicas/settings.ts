@@ -6,10 +6,9 @@
  * 2. A leader that demands stronger durability gets it. Settings travel in the log, and the leader
  *    may have applied less of it than this node.
  * 3. The log reaches a stronger durability only once all earlier writes are synced.
- * 4. A group without read leases needs no promises. Nodes below level 6 could not read the waiver.
+ * 4. A group without read leases needs no promises.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '../../core/protocol/http/limits.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';
@@ -34,8 +33,7 @@ export function applySettings(node: ReplicasView): void {
     const group = node.awake[at]!;
     const { eviction, settings: own } = group.store;
     if (eviction !== null) node.cache.isOn = true;
-    const areWaived =
-      own !== null && own.featureLevel >= SINCE.immediateFailover && !own.readLeases;
+    const areWaived = own !== null && !own.readLeases;
     if (areWaived !== group.raft.waivesPromises)
       stepRaft(node, group, { kind: 'promises', areWaived });
   }

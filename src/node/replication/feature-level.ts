@@ -6,12 +6,13 @@
  *    The disk stays unchanged, so a later version can continue.
  * 2. The catalog's leader proposes a level only if every node has named it. Other groups copy it.
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
- * 4. From level 4 on, a command of a higher level is unknown, as it is to a version without it.
+ * 4. A command of a higher level is unknown, as it is to a version without it.
+ * 5. A group below the lowest served level takes no request (lifecycle/old-level.ts).
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import {
   ENTRY_HEADER_BYTES,
@@ -25,7 +26,7 @@ import { allMembers, sameMember } from '../../core/members.ts';
 import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
-import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { ReplicationView } from './view.ts';
@@ -34,6 +35,13 @@ export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
   detail: `the cluster runs above feature level ${FEATURE_LEVEL_MAX}, the highest that this version supports`,
 };
+
+export const tooOld = (level: number): Failure =>
+  failure(
+    'DATA_DIR_TOO_OLD',
+    `the data is at feature level ${level}, and this version serves from level ${SERVED_LEVEL_MIN} on. ` +
+      'Start the nodes with --raise-level, which cannot be undone',
+  );
 
 export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;
 
@@ -53,6 +61,19 @@ export function levelSetBy(entry: Uint8Array): number {
   const changes = decodeChanges(entry, view.valueAt, view.valueAt + view.valueBytes) ?? [];
   return numberIn(changes, 'featureLevel') ?? 0;
 }
+
+/** The level that the replica has applied. 0: it has no settings yet. */
+export const levelOf = ({ store }: Group): number => store.settings?.featureLevel ?? 0;
+
+/** The level that the replica reaches if its whole log is committed. */
+export function loggedLevel(group: Group): number {
+  const entries = controlEntriesAfter(group.raft.log, group.store.appliedIndex);
+  return entries.reduce((level, entry) => Math.max(level, levelSetBy(entry)), levelOf(group));
+}
+
+/** Whether the replica has applied a level at which this node serves. */
+export const isServed = ({ config }: ReplicationView, group: Group): boolean =>
+  levelOf(group) >= config.levelMin;
 
 /** Null: the member has sent no frame since this node started. */
 export function levelKnownBy(node: ReplicationView, member: Member): number | null {
@@ -77,7 +98,7 @@ export function memberLevels(node: ReplicationView): [member: NodeId, level: num
 
 /** Why the group may not go to `level` now, or null. */
 export function checkLevel(node: ReplicationView, group: Group, level: number): Failure | null {
-  if (level <= (group.store.settings?.featureLevel ?? 0)) return null;
+  if (level <= levelOf(group)) return null;
   for (const member of allMembers(currentConfiguration(group.raft))) {
     const known = levelKnownBy(node, member);
     if (known !== null && known >= level) continue;
@@ -91,11 +112,8 @@ export function checkLevel(node: ReplicationView, group: Group, level: number): 
 }
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
-function isWithin(node: ReplicationView, level: number, request: RoutedRequest): boolean {
-  if (level >= ALL_COMMANDS_LEVEL) return true;
-  if (level >= SINCE.commandWords && !isCommandList(request.operation)) return true;
-  return node.summary.read(request).level <= level;
-}
+const isWithin = (node: ReplicationView, level: number, request: RoutedRequest): boolean =>
+  level >= ALL_COMMANDS_LEVEL || node.summary.read(request).level <= level;
 
 /** False: an entry that the replica has yet to apply may have raised its level. */
 const isCurrent = ({ store, raft }: Group): boolean =>
@@ -103,8 +121,9 @@ const isCurrent = ({ store, raft }: Group): boolean =>
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
 export function knownLevel({ groups, routes }: ReplicationView): number {
-  // Several groups form at this level, and a replica that is being filled shows none.
-  if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? SINCE.groups;
+  // A replica that is being filled shows no level.
+  if (routes.length > 1)
+    return routes[0]!.replica?.store.settings?.featureLevel ?? SERVED_LEVEL_MIN;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
   for (const group of groups) {
     const level = group.store.settings?.featureLevel ?? 0;
@@ -126,16 +145,6 @@ export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
   return isPending ? level : applied;
 }
 
-/**
- * Whether Redis' commands must be sent as their words. Level 3's steps know only strings, and would
- * overwrite a collection. A node without settings refuses the request when it routes it, whereas a
- * translation into steps might answer by itself.
- */
-export function takesWords(node: ReplicationView): boolean {
-  const level = leastLevel(node);
-  return level === 0 || level >= SINCE.commandWords;
-}
-
 /** Finds the last entry of a recovered log that sets a level. */
 export function findLoggedRaise({ raft, store }: Group): ReplicationView['loggedRaise'] {
   const entries = controlEntriesAfter(raft.log, store.appliedIndex);
@@ -149,26 +158,21 @@ export function offeredLevel({ routes }: ReplicationView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
-  return isLower ? Math.max(level, SINCE.commandWords) : FEATURE_LEVEL_MAX;
+  return isLower ? Math.max(level, SERVED_LEVEL_MIN) : FEATURE_LEVEL_MAX;
 }
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
 export function levelRefusal(
   node: ReplicationView,
-  { store, raft }: Group,
+  group: Group,
   request: RoutedRequest,
 ): ErrorCode | null {
-  if (isWithin(node, store.settings?.featureLevel ?? 0, request)) return null;
+  const { store, raft } = group;
+  const level = store.settings?.featureLevel ?? 0;
+  const { levelMin } = node.config;
+  if (level < levelMin && (level > 0 || loggedLevel(group) < levelMin)) return 'UNAVAILABLE';
+  if (isWithin(node, level, request)) return null;
   // The entry that raised the level may be among those that a new leader has yet to apply.
   const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
   return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
-}
-
-/** A leader of an older version would propose the operation without a check. */
-export function isUnknownTo(
-  node: ReplicationView,
-  leader: Member,
-  request: RoutedRequest,
-): boolean {
-  return !isWithin(node, node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
 }

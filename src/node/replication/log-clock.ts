@@ -1,6 +1,6 @@
 /**
  * Keeps log time running when the clocks are set back. Log time is the voters' median plus an offset,
- * which the leader changes through the log (feature level 4).
+ * which the leader changes through the log.
  *
  * 1. The leader expects log time to advance with its monotonic clock. A new leader expects at least
  *    the previous stamp.

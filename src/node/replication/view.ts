@@ -1,5 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { LogIndex, Term, Ticket } from '../../base/units.ts';
+import type { GroupId, LogIndex, Term, Ticket } from '../../base/units.ts';
 import type { DiskSubmission } from '../../core/disk.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { RaftState } from '../../core/raft/state.ts';
@@ -25,6 +25,14 @@ interface Owned {
   readonly levels: PeerLevels;
   /** An entry that sets a feature level, and that was logged but not applied at the boot. */
   loggedRaise: { readonly index: LogIndex; readonly term: Term; readonly level: number } | null;
+  /** What lifecycle/old-level.ts has found of levels at which the node does not serve. */
+  readonly oldLevel: {
+    /** The node has started with such data, and some of its replicas are not raised yet. */
+    isRaising: boolean;
+    refusesClients: boolean;
+    /** The groups whose replicas were last seen at such a level. */
+    readonly oldGroups: Set<GroupId>;
+  };
   peers: Peers | null;
   /** This turn's records of all groups. */
   records: WalRecord[];

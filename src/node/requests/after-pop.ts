@@ -1,17 +1,3 @@
-/**
- * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
- * them (ADR 0033). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
- * Producers must still be refused, or they would use the margin up. This is a guess. It serves the writes that
- * quote no job, such as heartbeats and locks. The leader recognises the others (proposals/job-records.ts).
- *
- * A write gets the flag AFTER_POP if it is small, comes from a worker's host, and runs no script. Also:
- *
- * 1. It adds to no list, as producers do. The exceptions put an element back: a lone RPUSH where workers pop
- *    from the tail, and a connection's first push after a script or a removal from a sorted set.
- * 2. A lone command writes to a hash, a set or a sorted set, or takes a lock. Lone writes of other
- *    strings and of streams are those of caches, sessions and producers.
- */
-import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
@@ -34,7 +20,7 @@ export function watchRoomForWorkers(node: RequestsView): void {
   const { workers } = node.connections;
   workers.needMargin = false;
   const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
-  if (!settings || settings.featureLevel < SINCE.marginAfterPop) return;
+  if (!settings) return;
   for (const route of node.routes) workers.needMargin ||= isNearlyFull(route, settings);
 }
 

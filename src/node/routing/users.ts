@@ -11,6 +11,8 @@
  * 4. for a moment after it has learnt of a revocation late. The host closes the connections only after
  *    the turn. Until then their watchers would get all that the node has missed.
  *
+ * It also admits nobody below the lowest served feature level (lifecycle/old-level.ts).
+ *
  * Rule 3 holds only if this node or a peer has users or revocations, so other clusters are not affected.
  * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
  * refused if the users change before that. A change of the revoked certificates counts as one of users.
@@ -20,7 +22,6 @@ import { type Millis, NEVER, NOBODY } from '../../base/units.ts';
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
 import type { Users } from '../../core/access/users.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
@@ -53,10 +54,9 @@ export interface RevokedKeys {
 }
 
 export interface UserWatch {
-  /** The store whose catalog was read, and its count of changes and its feature level then. */
+  /** The store whose catalog was read, and its count of changes then. */
   store: StoreState | null;
   changes: number;
-  level: number;
   /** When `storeFirstUsers` next sends its commands. NEVER: it has none to send. */
   seedAt: number;
   /** This node or a peer has had a record of users. */
@@ -84,7 +84,6 @@ export interface UserWatch {
 export const newUserWatch = (): UserWatch => ({
   store: null,
   changes: 0,
-  level: 0,
   seedAt: NEVER,
   exist: false,
   hasRevocations: false,
@@ -124,18 +123,16 @@ export function invalidateStaleUsers(node: RoutingView): void {
 
 /** Whether a node whose users may be stale has had a record of them, and only needs to catch up. */
 export const mayHoldRequests = (node: RoutingView): boolean =>
-  !refusesAll(node.userWatch) && hasRecord(node);
+  !refusesAll(node.userWatch) && !node.oldLevel.refusesClients && hasRecord(node);
 
-/** Below the capability `users` there is no record, and each node keeps to its own flags. */
-const mustClose = ({ level }: UserWatch, { closing }: Users): boolean =>
-  closing.length > 0 && (level === 0 || level >= SINCE.users);
+const mustClose = ({ closing }: Users): boolean => closing.length > 0;
 
 /** Whether `followUsers` has nothing to do until the catalog or its leader changes. */
 export function areUsersSettled({
   userWatch: watch,
   connections: { logins },
 }: RoutingView): boolean {
-  if (!logins.users.isKnown || mustClose(watch, logins.users)) return false;
+  if (!logins.users.isKnown || mustClose(logins.users)) return false;
   return watch.isCaughtUp && !watch.hasJustLearnt && watch.closingSince === null;
 }
 
@@ -149,16 +146,18 @@ export function followUsers(node: RoutingView): void {
   if (group !== null) {
     const { store } = group;
     const isSame = store === watch.store && store.catalogChanges === watch.changes;
-    if (!isSame || levelOf(store) !== watch.level) loadUsers(node, group);
+    if (!isSame) loadUsers(node, group);
     noteProgress(node, group);
   }
-  logins.accessControl.isSeeding = mustClose(watch, logins.users) && logins.users.revision === 0;
+  logins.accessControl.isSeeding = mustClose(logins.users) && logins.users.revision === 0;
   scheduleFirstUsers(node, group);
+  if (node.oldLevel.refusesClients) {
+    logins.users.isKnown = false;
+    refuseParked(node);
+  }
   watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
   logins.users.isKnown ||= watch.hasJustLearnt;
 }
-
-const levelOf = ({ settings }: StoreState): number => settings?.featureLevel ?? 0;
 
 function loadRevoked(node: RoutingView, { store, raft }: Group): void {
   const record = readCatalog(store, REVOKED_RECORD);
@@ -181,7 +180,6 @@ function loadUsers(node: RoutingView, group: Group): void {
   const { userWatch: watch } = node;
   watch.store = store;
   watch.changes = store.catalogChanges;
-  watch.level = levelOf(store);
   const record = readCatalog(store, USERS_RECORD);
   // The record is never removed, but a store that is being rebuilt is empty.
   if (record === null) return;
@@ -221,7 +219,7 @@ function noteProgress(node: RoutingView, group: Group): void {
 
 function knowsUsers(node: RoutingView): boolean {
   const { userWatch: watch, now } = node;
-  if (refusesAll(watch)) return false;
+  if (refusesAll(watch) || node.oldLevel.refusesClients) return false;
   if (!isGuarded(watch)) return true;
   const group = findGroup(node, CATALOG_GROUP);
   // Other groups can have a leader before group 0 has reached this node.
@@ -235,7 +233,8 @@ function knowsUsers(node: RoutingView): boolean {
 /** A follower waits first, because the leader usually has the same flags. */
 function scheduleFirstUsers(node: RoutingView, group: Group | null): void {
   const { userWatch: watch, connections, now } = node;
-  const isDue = mustClose(watch, connections.logins.users) && watch.isCaughtUp;
+  const isDue =
+    mustClose(connections.logins.users) && watch.isCaughtUp && !node.oldLevel.refusesClients;
   if (!isDue || group === null || group.raft.leader === NOBODY) watch.seedAt = NEVER;
   else if (watch.seedAt === NEVER) watch.seedAt = now + (isLeading(group) ? 0 : SEED_RETRY_MS);
 }

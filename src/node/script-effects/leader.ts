@@ -1,14 +1,3 @@
-/**
- * A leader sends the records of its entries, and tells its followers when some are still to come.
- *
- * 1. Neither message causes a frame. A follower needs them only with the commit index, which comes in one.
- * 2. The followers can commit an entry before the leader's own sync has ended. They then learn of the
- *    commit before its record exists. So a leader that has just sent records reports how far it has applied.
- * 3. A follower gets no records while it is silent or catches up, or beyond a limit for each round trip.
- *    So records never fill a link that entries need.
- */
-import { SINCE } from '../../core/capabilities.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex, entryTerm } from '../../core/entry.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
@@ -24,20 +13,16 @@ const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 export function mayRecord(node: EffectsView, group: Group, entry: Uint8Array): boolean {
   const { leading, currentTerm } = group.raft;
   if (leading === null || entryTerm(entry) !== currentTerm) return false;
-  // A peer's own level would not do. One that is put back to an earlier release would get records
-  // before its first frame arrives.
-  if (!hasCapability(group.store, SINCE.scriptEffects)) return false;
   for (const progress of leading.progress) if (isReceiver(node, progress)) return true;
   return false;
 }
 
-/** The leader itself has no known level, because it gets no frames from itself. */
-function isReceiver({ now, config, levels }: EffectsView, progress: Progress): boolean {
-  const { mode, lastContact, member } = progress;
-  if (mode !== 'replicate' || now - lastContact > SILENT_HEARTBEATS * config.heartbeatMs) {
-    return false;
-  }
-  return (levels.of(member) ?? 0) >= SINCE.scriptEffects;
+function isReceiver(
+  { now, config }: EffectsView,
+  { mode, lastContact, member }: Progress,
+): boolean {
+  if (mode !== 'replicate' || member.id === config.id) return false;
+  return now - lastContact <= SILENT_HEARTBEATS * config.heartbeatMs;
 }
 
 /** Call it when the entry is applied, and has left effects in the writer. */

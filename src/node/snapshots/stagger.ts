@@ -1,13 +1,3 @@
-/**
- * Keeps the replicas of a group from taking their snapshots at the same time, when no quorum would
- * be fast. They apply the same entries, so their snapshots would fall due together.
- *
- * The leader divides the span between its own snapshots among the voters, and cues each follower
- * when its part begins. A cue only makes a snapshot early, so the limits of the log hold without it.
- */
-
-import { SINCE } from '../../core/capabilities.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -33,7 +23,7 @@ export function cueFollowers(node: SnapshotsView, group: Group): void {
   cues.heartbeat = raft.heartbeatDeadline;
   cues.term = raft.currentTerm;
   cues.share = share;
-  if (share <= before || !hasCapability(store, SINCE.staggeredSnapshots)) return;
+  if (share <= before) return;
   const { voters } = currentConfiguration(raft);
   const own = placeOf(voters, raft.config.self);
   for (let part = 1; part < voters.length && own >= 0; part++) {

@@ -8,7 +8,6 @@
  * 3. A node that sees a session in use renews it in all groups, several times in its idle time.
  */
 import { getU64, putU64 } from '../../base/bytes.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
@@ -51,10 +50,8 @@ function commandToOpen(id: number): Uint8Array {
   return encodeCommand({ operation: OPERATION.OPEN_SESSION, value });
 }
 
-/** An OPEN_SESSION for a cluster of one group. Below level 5 the store makes the id. */
+/** An OPEN_SESSION for a cluster of one group. */
 export function withDrawnId(node: SpreadingView, request: RoutedRequest): RoutedRequest {
-  const level = findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
-  if (level < SINCE.drawnSessionIds) return request;
   const { requester, slot, operation } = request;
   const source = commandToOpen(drawId(node));
   return { requester, slot, operation, source, at: 0, bytes: source.length };

@@ -7,7 +7,7 @@
  */
 
 import { Budget, WORK } from '../../core/budget/budget.ts';
-import { SINCE } from '../../core/capabilities.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { spanOf, TYPE } from '../../core/commands/collection.ts';
 import { peekCollection } from '../../core/engine/collections/peek.ts';
@@ -37,7 +37,7 @@ export function wake(node: WaitersView, queue: Queue, budget: Budget): void {
 
 /** If not, an entry or a snapshot will still bring the stream, and report the key. */
 const mayLook = ({ rebuild, store }: Group): boolean =>
-  rebuild === null && (store.settings?.featureLevel ?? 0) >= SINCE.blocking;
+  rebuild === null && (store.settings?.featureLevel ?? 0) >= SERVED_LEVEL_MIN;
 
 /** Of several keys, the first in the command wins. */
 function offer(waiter: Waiter, queue: Queue): void {
@@ -86,7 +86,7 @@ function look(node: WaitersView, queue: Queue, replica: Group | null): void {
     ['XREVRANGE', key, '+', '-', 'COUNT', '1'],
     ['XINFO', 'GROUPS', key],
   ];
-  const claiming = claimingGroups(queue, replica);
+  const claiming = claimingGroups(queue);
   for (const group of claiming) commands.push(['XINFO', 'IDLE', key, latin1Bytes(group)]);
   if (replica === null) commands.push(['LLEN', key], ['ZCARD', key]);
   const answered: Answered = (outcome) => {
@@ -108,9 +108,7 @@ function look(node: WaitersView, queue: Queue, replica: Group | null): void {
   else requests.look(node, replica, payloadOf(database, commands), answered);
 }
 
-/** A replica below level 6 has yet to apply the waiters' first attempts, and will report the key then. */
-function claimingGroups({ waiters }: Queue, replica: Group | null): string[] {
-  if (replica !== null && replica.store.settings!.featureLevel < SINCE.redis8) return [];
+function claimingGroups({ waiters }: Queue): string[] {
   const groups = new Set<string>();
   for (const { isBlocked, wait } of waiters)
     if (isBlocked && wait.claimMs >= 0) groups.add(wait.group);

@@ -6,10 +6,8 @@
  */
 
 import { Budget, WORK } from '../../core/budget/budget.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
 import type { Connection } from '../clients/connection.ts';
-import { knownLevel } from '../replication/feature-level.ts';
 import { SEND_WORK, unsentBytesMax } from './outlets.ts';
 import type { Tracker } from './tracker.ts';
 import type { WatchView } from './view.ts';
@@ -54,12 +52,8 @@ function noteOpenSlots({ watch: { trackers }, connections }: WatchView): void {
 function checkTrackers(node: WatchView): void {
   const { trackers } = node.watch;
   trackers.checkAt = node.now + node.config.heartbeatMs;
-  const level = knownLevel(node);
   for (const tracker of trackers.byConnection.values()) {
-    // It has asked before the node knew its level.
-    if (level > 0 && level < SINCE.changeFeeds)
-      node.connections.kill(tracker.observer.connection, 'missed-messages');
-    else if (checkRights(tracker) || checkMissed(node, tracker)) trackers.due.add(tracker);
+    if (checkRights(tracker) || checkMissed(node, tracker)) trackers.due.add(tracker);
   }
 }
 

@@ -122,8 +122,7 @@ function hasRoom({ watch, config: { watcherBytesMax } }: WatchView, { outlet }: 
 
 /** Null: the round may wait on. */
 function refusalOf(node: WatchView, barrier: Barrier, routes: readonly Route[]): EndCode | null {
-  const refusal = barrier.refusal(node);
-  if (refusal !== 'UNAVAILABLE') return refusal;
+  if (!barrier.isOverdue(node)) return null;
   return isCutOff(node) || routes.some((route) => isLeaderless(node, route))
     ? 'NO_LEADER'
     : 'UNAVAILABLE';

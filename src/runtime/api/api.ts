@@ -8,7 +8,6 @@ import { TrailWriter } from '../audit/trail.ts';
 import { BackupRoutes } from '../backup/routes.ts';
 import type { Clock } from '../clock.ts';
 import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
-import { settingsOf } from '../groups/catalog.ts';
 import { GroupRoutes } from '../groups/routes.ts';
 import { groupsView } from '../groups/view.ts';
 import { settingRoute } from '../http/setting-route.ts';
@@ -132,8 +131,7 @@ export class Api {
     this.#consoles = grammar && new Consoles(grammar, this.#connectors);
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
     this.groups = new GroupRoutes(node, members, this.#connectors);
-    const featureLevel = (): number => settingsOf(node)?.featureLevel ?? 0;
-    const keys = new Keys(featureLevel);
+    const keys = new Keys();
     const trail = new TrailWriter(sources);
     this.#routes = [
       ...this.#pageRoutes(),

@@ -18,9 +18,7 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
-import { readRefusal } from '../../client/refusals.ts';
 import type { Rights } from '../../core/access/rights.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
@@ -57,19 +55,13 @@ export interface KeyExchange extends Exchange {
 export type InDatabase = (exchange: KeyExchange, db: number) => Promise<Answer>;
 
 export class Keys {
-  readonly #featureLevel: () => number;
   #requests = 0;
-
-  constructor(featureLevel: () => number) {
-    this.#featureLevel = featureLevel;
-  }
 
   count({ connector }: KeyExchange): Promise<Answer> {
     return this.guarded(async () => {
-      const length = this.#featureLevel() < SINCE.databases ? 1 : DATABASES;
       // The counts are not of one moment.
       const keys = await Promise.all(
-        Array.from({ length }, (_, db) => connector.client.count({ db })),
+        Array.from({ length: DATABASES }, (_, db) => connector.client.count({ db })),
       );
       return json(200, { keys } satisfies DatabaseCounts);
     });
@@ -215,9 +207,6 @@ function refusalOf({ code, detail }: ApexError | AccessError): Answer {
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
   if (code === 'COMMAND_FAILED') {
-    // The routes send only commands that this version knows.
-    if (readRefusal(detail).code === 'UNKNOWN_COMMAND')
-      return refusal(409, 'FEATURE_LEVEL_TOO_LOW', detail.replace(/^ERR |, with args.*/gs, ''));
     // Many errors of the search commands start with no code.
     const [, word, text = detail] = /^([A-Z]+) (.*)/s.exec(detail) ?? [];
     if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');

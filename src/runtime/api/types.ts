@@ -226,7 +226,7 @@ export interface WatchEvent {
 }
 
 export interface DatabaseCounts {
-  /** By database. Below feature level 4 there is only database 0. */
+  /** By database. */
   readonly keys: readonly number[];
 }
 

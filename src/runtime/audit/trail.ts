@@ -4,14 +4,12 @@
  */
 
 import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
-import { SINCE } from '../../core/capabilities.ts';
 import type { Kind } from '../../core/features/audit/actions.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
 import type { Actor } from '../api/callers.ts';
 import type { OpenLocal } from '../api/connectors.ts';
-import { settingsOf } from '../groups/catalog.ts';
 
 /** Enough for an election. */
 const TIMEOUT_MS = 8000;
@@ -36,7 +34,6 @@ export class TrailWriter {
   }
 
   async #send({ user, address }: Actor, words: readonly Word[], db: number) {
-    if ((settingsOf(this.#node)?.featureLevel ?? SINCE.auditTrail) < SINCE.auditTrail) return null;
     const client = new ApexClient('this-node:1', {
       openStream: () => this.#open(null, { address, user: user.name }),
       environment: false,

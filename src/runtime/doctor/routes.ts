@@ -5,7 +5,7 @@
  * requests share one round of such probes.
  */
 import { addressText } from '../../client/address.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Member, Members } from '../api/members.ts';
@@ -106,9 +106,7 @@ export class DoctorRoutes {
         quotaBytes: settings.quotaBytes,
       },
       couldSayLoading:
-        (settings?.featureLevel ?? 0) >= SINCE.outageReply &&
-        settings!.named.outageReply === 'clusterdown' &&
-        settings!.named.clusterMode === 'off',
+        settings?.named.outageReply === 'clusterdown' && settings.named.clusterMode === 'off',
       groups: Math.max(1, fillingGroups(node)),
       storedBytes: bytes,
       fills: fillsOf(node),

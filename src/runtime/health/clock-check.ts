@@ -3,10 +3,8 @@
  * that from its leader's appends. A leader gets none, so its own readings are compared here.
  */
 import { NOBODY } from '../../base/units.ts';
-import { SINCE } from '../../core/capabilities.ts';
-import { hasCapability } from '../../core/engine/databases.ts';
 import type { RaftState } from '../../core/raft/state.ts';
-import { clusterTime, previousStamp } from '../../core/raft/time.ts';
+import { clusterTime } from '../../core/raft/time.ts';
 import type { NodeState } from '../../node/state.ts';
 
 export interface ClockFinding {
@@ -23,30 +21,7 @@ const FAR: ClockFinding = {
     "CLOCK_SKEW: this node's clock is far from the median of the voters' clocks; it does not campaign",
 };
 
-/** Says that log time is ahead of the clocks, which were set back. Null: it is not. */
-export function clockJump({ groups, wall, now }: NodeState): string | null {
-  let aheadMs = 0;
-  for (const { raft, store } of groups) {
-    // From this level on the leader corrects it at once.
-    if (hasCapability(store, SINCE.clockOffset)) continue;
-    const median = raft.leading === null ? 0 : clusterTime(raft, raft.leading, wall, now);
-    // A follower's own clock stands for the median if it has found the two to agree.
-    if (median === 0 && (raft.leader === NOBODY || raft.isClockSkewed)) continue;
-    const ms = previousStamp(raft) - (median === 0 ? wall : median);
-    if (ms > 2 * raft.config.clockSkewMsMax) aheadMs = Math.max(aheadMs, ms);
-  }
-  if (aheadMs === 0) return null;
-  const seconds = Math.round(aheadMs / 1000);
-  return (
-    `CLOCK_SKEW: the clocks were set back, and log time is ${seconds} s ahead of them. Until they ` +
-    'reach it, no key expires, and a key with an earlier absolute expiry is not stored. ' +
-    'Upgrade every node, then run kv config set feature-level 4'
-  );
-}
-
 export function checkClock(node: NodeState): ClockFinding {
-  const jump = clockJump(node);
-  if (jump !== null) return { isSkewed: true, detail: jump };
   const findings = node.groups.map(({ raft }) => checkGroup(node, raft));
   const finding =
     findings.find(({ isSkewed }) => isSkewed) ?? (findings.includes(NEAR) ? NEAR : UNKNOWN);

@@ -1,5 +1,3 @@
-/** How close this node's replicas are to refusing writes, and the warnings about that. */
-import { SINCE } from '../../core/capabilities.ts';
 import { clientKeys, type StoreState } from '../../core/engine/state.ts';
 import { type Fill, fillOf } from '../../core/features/eviction/fill.ts';
 import type { NodeState } from '../../node/state.ts';
@@ -55,8 +53,5 @@ export function emptyScopeText(node: NodeState): string | null {
     ...(scope.hasAllNames && !scope.isVolatile ? [OUTSIDE_QUEUES] : []),
   ];
   if (needs.length === 0) return null;
-  const hasStar = named.maxmemoryPrefixes.some((prefix) => prefix.endsWith('*'));
-  const isLiteral = hasStar && stores[0]!.settings!.featureLevel < SINCE.starInPrefixes;
-  const hint = isLiteral ? '. Below feature level 6, write a prefix without its final star' : '';
-  return `nothing can be evicted, because no key ${needs.join(' and ')}${hint}`;
+  return `nothing can be evicted, because no key ${needs.join(' and ')}`;
 }

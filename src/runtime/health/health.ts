@@ -6,15 +6,14 @@
  */
 import { type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { hasQuorum, majorityOf } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
-import { levelToForm } from '../../node/membership/bootstrap.ts';
 import { unlistedMembers } from '../../node/membership/messages.ts';
-import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
 import { type AnsweredLink, foreignPeers } from '../members/foreign-peers.ts';
@@ -91,6 +90,10 @@ function serving(node: NodeState): Check {
   const isStopping = node.stopping !== null;
   const outside = phase === 'serving' ? standingText(node) : null;
   const isGood = phase === 'serving' && !isStopping && outside === null;
+  if (isGood && node.oldLevel.refusesClients) {
+    const detail = `admits nobody until a quorum has raised the feature level to ${SERVED_LEVEL_MIN}`;
+    return { name: 'serving', isGood: false, detail };
+  }
   // Without a group, the other checks say what the node waits for.
   const { users, accessControl } = node.connections.logins;
   if (isGood && (!users.isKnown || accessControl.isSeeding) && catalogOf(node) !== null) {
@@ -162,6 +165,12 @@ export function unformedFailure({ raft }: Group): Failure {
   return failure('STORES_MISSING', 'not every initial member holds the first entry yet');
 }
 
+/** The node drops the frames of these peers. */
+function oldPeerProblems({ roster, levels }: NodeState): string[] {
+  const older = roster.ids.filter((id) => (levels.ofId(id) ?? Infinity) < SERVED_LEVEL_MIN);
+  return older.length === 0 ? [] : [`a release before 0.7.0 runs on ${listOf(older)}; upgrade it`];
+}
+
 /** Why there is no leader, as far as this node knows. The text starts with an error code. */
 export function explainNoLeader(
   node: NodeState,
@@ -171,7 +180,8 @@ export function explainNoLeader(
   const { formation, config } = node;
   if (node.phase !== 'serving' || formation === null)
     return `UNAVAILABLE: ${phaseNames(node.phase).phase}`;
-  const cause = problems.length === 0 ? null : problems.join('. Also, ');
+  const causes = [...oldPeerProblems(node), ...problems];
+  const cause = causes.length === 0 ? null : causes.join('. Also, ');
   const outside = standingText(node);
   if (outside !== null) return cause === null ? outside : `${outside}. Also, ${cause}`;
   if (node.cluster !== null) return explainElection(node, linksDown, cause);
@@ -201,15 +211,7 @@ export function explainNoLeader(
   if (differing.length > 0) {
     return `FORMATION_LISTS_DIFFER: --peers differs on ${listOf(differing.map(({ member }) => member.id))}`;
   }
-  const older = heard
-    .filter(({ member }) => (levelKnownBy(node, member) ?? 0) < levelToForm(node))
-    .map(({ member }) => member.id);
-  const { awaitsRestore, named } = config.settings;
-  const ringFlag = named.tagPatterns === '' ? '--groups' : '--tag-patterns';
-  const earlierFlag = awaitsRestore ? '--await-restore' : ringFlag;
-  const flag = named.spreadPrefixes === '' ? earlierFlag : '--spread-prefixes';
-  if (older.length > 0)
-    return `FORMATION_INCOMPLETE: ${flag} needs a newer version on ${listOf(older)}`;
+  const { named } = config.settings;
   const others = heard
     .filter(({ status }) => status.echo === formation.config.nonce)
     .filter(({ status }) => status.spreadPrefixes !== named.spreadPrefixes)

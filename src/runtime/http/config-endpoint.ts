@@ -43,7 +43,6 @@ import { OPERATION, type Settings } from '../../core/types.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
-import { authorAt } from '../../node/proposals/own-entries.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { CHANGE_HEADER } from '../api/access.ts';
@@ -193,7 +192,7 @@ async function propose(
 ): Promise<Answer | null> {
   const value = encodeChanges(changes);
   const author = node.connections.logins.accessControl.authors.of(caller.user.name, caller.address);
-  const fields = { operation: OPERATION.SETTINGS, value, ...signed(authorAt(group, author)) };
+  const fields = { operation: OPERATION.SETTINGS, value, ...signed(author) };
   const command = encodeCommand(fields);
   const { raft } = group;
   const term = raft.currentTerm;

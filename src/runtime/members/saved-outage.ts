@@ -5,7 +5,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { IDENTITY_FILE } from '../../core/identity/state.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { saysLoadingWith } from '../../node/routing/outage.ts';
@@ -29,9 +28,7 @@ export class SavedOutage {
     const stored = attempt(() => JSON.parse(readFileSync(join(directory, OUTAGE_FILE), 'utf8')));
     this.#saved = stored?.saysLoading === true;
     const isNew = !existsSync(join(directory, IDENTITY_FILE));
-    const asksForLoading =
-      settings.featureLevel >= SINCE.outageReply && saysLoadingWith(settings.named);
-    this.saysLoadingAtStart = isNew ? asksForLoading : this.#saved;
+    this.saysLoadingAtStart = isNew ? saysLoadingWith(settings.named) : this.#saved;
   }
 
   /** Call it after a turn with housekeeping. */

@@ -9,9 +9,6 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
     const view = standbyOf(node);
     return view !== null && view.phase !== 'sealed' && read(view);
   };
-  // Where no importer can report, a 0 would raise a false alarm.
-  const reported = (read: (view: StandbyView) => number | boolean) => () =>
-    isStandby() && !standbyOf(node)!.takesReports ? [] : ofStandby(read)();
   const isStandby = ofStandby(() => true);
   gauge(
     'apex_standby',
@@ -29,12 +26,12 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
   gauge(
     'apex_standby_importer_up',
     "Whether a standby's importer has reported in the last 10 s.",
-    reported(isImporterUp),
+    ofStandby(isImporterUp),
   );
   gauge(
     'apex_standby_source_up',
     "Whether a standby's importer runs, and the source answers the importer.",
-    reported((view) => isImporterUp(view) && view.isSourceUp),
+    ofStandby((view) => isImporterUp(view) && view.isSourceUp),
   );
   gauge(
     'apex_standby_diverged',
@@ -44,6 +41,6 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
   gauge(
     'apex_standby_lag_seconds',
     "How far the standby may be behind: it has all of its source's writes that are older. +Inf if that is not known.",
-    reported(({ lagMs }) => (lagMs ?? Number.POSITIVE_INFINITY) / 1000),
+    ofStandby(({ lagMs }) => (lagMs ?? Number.POSITIVE_INFINITY) / 1000),
   );
 }

@@ -1,6 +1,5 @@
 /** What a node's own replicas say about a move. Every node holds group 0, which has the report. */
 
-import { SINCE } from '../../core/capabilities.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
 import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
@@ -27,10 +26,9 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
   const fenced = node.groups.filter(({ store }) => isFenced(store));
   if (fenced.length === 0) return null;
   const catalog = catalogOf(node);
-  const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= SINCE.standby;
   const records = fenced.map(({ store }) => followRecordOf(store));
   if (records.some(({ phase }) => phase === 'sealed'))
-    return { phase: 'sealed', takesReports, hasDiverged: false, ...UNREPORTED };
+    return { phase: 'sealed', hasDiverged: false, ...UNREPORTED };
   const hasCopy = records.every(({ position }) => position !== '');
   const phase = hasCopy ? 'following' : 'copying';
   const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
@@ -38,10 +36,9 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
   // Every group stores the same API, and the same verdict on the source's history.
   const { api, position } = records[0]!;
   const head = { phase, ...(api !== 'all' && { api }), hasDiverged: isDiverged(position) } as const;
-  if (report === null) return { ...head, takesReports, ...UNREPORTED };
+  if (report === null) return { ...head, ...UNREPORTED };
   return {
     ...head,
-    takesReports,
     // Tools print the name on a terminal.
     source: Buffer.from(report.source, 'latin1')
       .toString()

@@ -13,8 +13,6 @@ export interface StandbyView {
   readonly phase: (typeof STANDBY_PHASES)[number];
   /** The one API that a move from Redis or etcd has closed. It is missing if all keys are closed. */
   readonly api?: keyof typeof KEYS_OF_API;
-  /** False below feature level 6, where an importer cannot report. */
-  readonly takesReports: boolean;
   /** These two are null until an importer has reported. */
   readonly source: string | null;
   readonly reportAgeMs: number | null;
@@ -43,7 +41,7 @@ export function standbyTroubleOf(view: StandbyView): StandbyTrouble | null {
     const detail = `${source} has gone back to an earlier state, so this standby no longer follows it`;
     return { code: 'SOURCE_DIVERGED', detail };
   }
-  if (view.phase === 'sealed' || !view.takesReports) return null;
+  if (view.phase === 'sealed') return null;
   if (!isImporterUp(view)) {
     const detail =
       view.reportAgeMs === null
@@ -77,7 +75,6 @@ export function standbyText(view: StandbyView): string {
   if (view.hasDiverged)
     return `has writes that ${sourceText(view)} has lost, and lacks its later ones`;
   if (view.phase === 'copying') return `has no whole copy of ${sourceText(view)} yet`;
-  if (!view.takesReports) return 'follows its source, and can tell its lag from feature level 6 on';
   const lag = view.lagMs === null ? 'an unknown lag' : `a lag of ${secondsText(view.lagMs)}`;
   return `follows ${sourceText(view)}, with ${lag}`;
 }

@@ -25,12 +25,10 @@ interface OpenKeyProps {
   /** Null: a new key, which the user names. */
   readonly name: string | null;
   readonly prefix: string;
-  /** False below feature level 4. */
-  readonly hasCollections: boolean;
   readonly onChange: (key: string, exists: boolean) => void;
 }
 
-export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyProps) {
+export function OpenKey({ db, name, prefix, onChange }: OpenKeyProps) {
   const [typed, setTyped] = useState(plainKey(prefix));
   // A stored key counts as a string until reading it shows another type.
   const [type, setType] = useState<KeyFacts['type']>('string');
@@ -54,7 +52,7 @@ export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyP
         ) : (
           <h2 class="mono">{shownKey(name)}</h2>
         )}
-        {name === null && hasCollections && (
+        {name === null && (
           <Select<KeyFacts['type']> label="Type" value={type} options={TYPES} onChange={setType} />
         )}
         {name !== null && type !== 'lease' && <CopyButtons place={place} onChange={onChange} />}

@@ -118,7 +118,6 @@ export function KeysPage({ view, query }: PageProps) {
               db={db}
               name={key}
               prefix={prefix}
-              hasCollections={counts.length !== 1}
               onChange={note}
             />
           </section>

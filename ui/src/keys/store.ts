@@ -117,7 +117,7 @@ export function scan(
   return callJson(`keys?${filter}&db=${db}`, { query });
 }
 
-const NO_RANGE = ['NO_INDEX', 'INDEX_BUILDING', 'FEATURE_LEVEL_TOO_LOW'];
+const NO_RANGE = ['NO_INDEX', 'INDEX_BUILDING'];
 
 /** The next names in order, with the count of all that are left. Null: no index has them. */
 export function readNames(

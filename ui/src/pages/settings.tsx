@@ -1,6 +1,5 @@
 /** The cluster's settings, from the rows of their table. */
 import { useState } from 'preact/hooks';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import {
   type Assignment,
   assignmentsIn,
@@ -12,7 +11,7 @@ import {
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { call, errorBodyOf } from '../api.ts';
 import { capital, visible } from '../format.ts';
-import { Card, Failure, Notice, Prose, Select } from '../parts/basics.tsx';
+import { Card, Failure, Notice, Select } from '../parts/basics.tsx';
 import { Dialog } from '../parts/dialog.tsx';
 import { useAnswer } from '../use-answer.ts';
 
@@ -22,7 +21,6 @@ export function SettingsPage() {
   const { body, error, reload } = useAnswer<SettingValues>('config', REFRESH_MS);
   const [edited, setEdited] = useState<Assignment | null>(null);
   if (body === null) return error && <Failure error={error} />;
-  const mayChange = body.featureLevel! >= SINCE.allSettings;
   const sorted = assignmentsIn(body).sort(([left], [right]) => (left.name < right.name ? -1 : 1));
   const close = (): void => {
     setEdited(null);
@@ -31,18 +29,10 @@ export function SettingsPage() {
   return (
     <>
       {error !== null && <Failure error={error} />}
-      {!mayChange && (
-        <Notice
-          tone="warn"
-          title={`This page changes settings from feature level ${SINCE.allSettings} on`}
-        >
-          <Prose text="Until then, use `kv config set`." />
-        </Notice>
-      )}
       <Card title="Settings of the cluster" aside={<small>A change needs no restart</small>}>
         <ul class="settings">
           {sorted.map((it) => (
-            <Row key={it[0].key} assignment={it} onEdit={mayChange ? () => setEdited(it) : null} />
+            <Row key={it[0].key} assignment={it} onEdit={() => setEdited(it)} />
           ))}
         </ul>
       </Card>
@@ -56,16 +46,12 @@ function Row({
   onEdit,
 }: {
   assignment: Assignment;
-  onEdit: (() => void) | null;
+  onEdit: () => void;
 }) {
   const { key, name, summary, isFixed } = setting;
   const usual = defaultOf(setting);
   const [text, usualText] = [value, usual ?? value].map((it) => settingText(setting, it) || 'none');
-  const lock = isFixed
-    ? 'fixed'
-    : key === 'featureLevel' || onEdit === null
-      ? 'by kv config'
-      : null;
+  const lock = isFixed ? 'fixed' : key === 'featureLevel' ? 'by kv config' : null;
   return (
     <li>
       <div>
@@ -77,7 +63,7 @@ function Row({
         {text !== usualText && <small>default: {usualText}</small>}
       </div>
       {lock === null ? (
-        <button type="button" aria-label={`Change ${name}`} onClick={onEdit!}>
+        <button type="button" aria-label={`Change ${name}`} onClick={onEdit}>
           Change
         </button>
       ) : (

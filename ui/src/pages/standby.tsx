@@ -31,9 +31,8 @@ export function Standby({ view: { standby } }: { view: ClusterView }) {
         <dd>{reportAgeMs === null ? 'none' : `${duration(reportAgeMs)} ago`}</dd>
       </dl>
       <p class="hint">
-        {standby.takesReports
-          ? "This cluster has all of the source's writes that are older than the lag. Its importer reports every second, also while the source is idle."
-          : 'The importer can report to this cluster from feature level 6 on. Until then, its log shows the lag.'}
+        This cluster has all of the source's writes that are older than the lag. Its importer
+        reports every second, also while the source is idle.
       </p>
     </Card>
   );

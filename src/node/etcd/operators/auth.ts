@@ -16,7 +16,6 @@ import { DEFAULT_USER, isUserName, nameIn } from '../../../core/access/record.ts
 import { EVERYTHING } from '../../../core/access/rights.ts';
 import type { User, Users } from '../../../core/access/users.ts';
 import { storeCommandNamed } from '../../../core/apply/table.ts';
-import { SINCE } from '../../../core/capabilities.ts';
 import { encodeCommand } from '../../../core/command.ts';
 import { latin1 } from '../../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../../core/commands/payload.ts';
@@ -35,7 +34,7 @@ import { NOT_READY } from '../errors.ts';
 import { deny } from '../logins.ts';
 import { answer } from '../replies.ts';
 import { isAdmin, isRoot } from '../rights.ts';
-import { type Caller, type EtcdNode, type Outcome, storeOf } from '../state.ts';
+import type { Caller, EtcdNode, Outcome } from '../state.ts';
 import { ACCESS_WORDS, patternOf, permissionOf } from './permissions.ts';
 
 /** No valid request is longer. */
@@ -51,10 +50,6 @@ const BAD_RANGE = ours(
 const BAD_PASSWORD = ours(
   GRPC.INVALID_ARGUMENT,
   `send the password itself, with at most ${PASSWORD_BYTES_MAX} bytes, and not its hash`,
-);
-const USERS_NEED_UPGRADE = ours(
-  GRPC.FAILED_PRECONDITION,
-  'changing users and roles needs feature level 6; upgrade all nodes, then run kv config set feature-level 6',
 );
 
 /** An admin who is denied ACL SETUSER cannot change users this way either. */
@@ -202,8 +197,7 @@ function disable({ connections }: EtcdNode): Change | EtcdError {
 
 function refusalOf(node: EtcdNode, caller: Caller): EtcdError | null {
   if (!mayChangeUsers(caller.user)) return deny(node, caller);
-  if (node.connections.logins.accessControl.isSeeding) return NOT_READY;
-  return storeOf(node).settings!.featureLevel < SINCE.etcdUsers ? USERS_NEED_UPGRADE : null;
+  return node.connections.logins.accessControl.isSeeding ? NOT_READY : null;
 }
 
 const changing = <Name extends MessageName>(

@@ -1,10 +1,5 @@
 /** One key of the store, as one user sees it. */
-import {
-  type ApexClient,
-  ApexError,
-  type RawReply,
-  type Word,
-} from '../../../../clients/js/apex_kv.mjs';
+import type { ApexClient, RawReply, Word } from '../../../../clients/js/apex_kv.mjs';
 import { encodeKey } from '../key-text.ts';
 import type { KeyFacts } from './types.ts';
 
@@ -31,7 +26,7 @@ export class StoredKey {
     this.name = name;
   }
 
-  /** Null: it is missing. It needs feature level 4 only for a collection. */
+  /** Null: it is missing. */
   async facts(): Promise<KeyFacts | null> {
     const key = this.name;
     const reads = (['length', 'ttl'] as const).map((op) => ({ op, key }));
@@ -64,16 +59,11 @@ export class StoredKey {
     return { type: 'lease', size: Number(keys), ttlMs, revision, lease };
   }
 
-  /** The replies of HPTTL or HPEXPIRETIME. Null: the field does not expire, as below feature level 5. */
+  /** The replies of HPTTL or HPEXPIRETIME. Null: the field does not expire. */
   async fieldTimes(command: string, fields: readonly Buffer[]): Promise<(number | null)[]> {
     if (fields.length === 0) return [];
-    try {
-      const times = await this.call([command, this.name, 'FIELDS', fields.length, ...fields]);
-      return (times as bigint[]).map((ms) => (ms < 0n ? null : Number(ms)));
-    } catch (error) {
-      if (!(error instanceof ApexError && error.code === 'FEATURE_LEVEL_TOO_LOW')) throw error;
-      return fields.map(() => null);
-    }
+    const times = await this.call([command, this.name, 'FIELDS', fields.length, ...fields]);
+    return (times as bigint[]).map((ms) => (ms < 0n ? null : Number(ms)));
   }
 
   call(words: readonly Word[]): Promise<RawReply> {

@@ -57,7 +57,6 @@ function refusalOf({ code, message = '' }: Reply): Answer {
   if (code === GRPC.PERMISSION_DENIED || message === ETCD_ERROR.USER_EMPTY.text) {
     return refusal(403, 'FORBIDDEN', "the user may not read these keys of etcd's API");
   }
-  if (code === GRPC.FAILED_PRECONDITION) return refusal(409, 'FEATURE_LEVEL_TOO_LOW', message);
   const isMalformed = code === GRPC.INVALID_ARGUMENT || code === GRPC.OUT_OF_RANGE;
   return isMalformed ? refusal(400, 'MALFORMED', message) : unavailable(message);
 }

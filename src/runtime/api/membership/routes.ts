@@ -29,14 +29,7 @@ import type { LocalConnectors } from '../connectors.ts';
 import type { Members } from '../members.ts';
 import type { BodyLimit } from '../transfer.ts';
 import type { MemberPlan, MembersView } from './types.ts';
-import {
-  Estimates,
-  levelAdvice,
-  membersView,
-  type NodeReport,
-  newestReports,
-  nodeReport,
-} from './view.ts';
+import { Estimates, membersView, type NodeReport, newestReports, nodeReport } from './view.ts';
 
 export const MEMBERS_PATH = '/api/v1/members';
 const REPORT_PATH = '/api/v1/peer/members';
@@ -154,8 +147,6 @@ export class MemberRoutes {
     const reports = await this.#reports();
     const view = this.#view(reports);
     const leader = reports.find((report) => report.node === view.leader);
-    const advice = leader === undefined ? levelAdvice(node) : leader.levelAdvice;
-    if (advice !== null) return refused({ code: 'FEATURE_LEVEL_TOO_LOW', detail: advice });
     if (leader === undefined) return unavailable('no leader answers');
     if (leader.revision > node.roster.revision) return unavailable('this node is behind');
     const record = currentRecord(node);

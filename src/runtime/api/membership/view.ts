@@ -1,17 +1,13 @@
 /** Merges the wanted members with the leaders' reports. */
 
 import type { NodeId } from '../../../base/units.ts';
-import { SINCE } from '../../../core/capabilities.ts';
 import { allMembers } from '../../../core/members.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
 import type { MemberLine } from '../../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../../core/types.ts';
-import { findGroup } from '../../../node/common.ts';
 import { isLeading } from '../../../node/group.ts';
 import { levelToJoin } from '../../../node/membership/bootstrap.ts';
-import { nodesText } from '../../../node/membership/plan.ts';
 import { type GroupReport, type MemberReport, reportOf } from '../../../node/membership/report.ts';
-import { checkLevel } from '../../../node/replication/feature-level.ts';
 import type { NodeState } from '../../../node/state.ts';
 import { catalogOf, hasSeveralGroups, settingsOf } from '../../groups/catalog.ts';
 import { listText } from '../../groups/texts.ts';
@@ -29,42 +25,19 @@ export interface NodeReport {
   readonly moving: readonly number[];
   /** Of the groups that it leads. */
   readonly groups: readonly GroupReport[];
-  /** From the catalog's leader: what to do before members can change. */
-  readonly levelAdvice: string | null;
 }
 
 /** The clusters of the members that belong to another one, by id. */
 type Foreign = ReadonlyMap<number, string>;
 
-const RAISE = `\`kv config set feature-level ${SINCE.memberChanges}\``;
-
 export function nodeReport(node: NodeState, moving: readonly number[]): NodeReport {
-  const catalog = findGroup(node, CATALOG_GROUP);
   return {
     node: node.config.id,
     cluster: node.cluster,
     revision: node.roster.revision,
     moving,
     groups: node.groups.filter(isLeading).map((group) => reportOf(node, group)),
-    levelAdvice: catalog !== null && isLeading(catalog) ? levelAdvice(node) : null,
   };
-}
-
-/** Null: the feature level is high enough. A follower hears only from some of the members. */
-export function levelAdvice(node: NodeState): string | null {
-  const group = findGroup(node, CATALOG_GROUP);
-  const level = group?.store.settings?.featureLevel ?? SINCE.memberChanges;
-  if (group === null || level >= SINCE.memberChanges) return null;
-  const lead = `members change from feature level ${SINCE.memberChanges} on, and the cluster is at ${level}`;
-  const older = allMembers(currentConfiguration(group.raft))
-    .filter((member) => (node.levels.of(member) ?? SINCE.memberChanges) < SINCE.memberChanges)
-    .map(({ id }) => id);
-  if (older.length > 0) {
-    const verb = older.length === 1 ? 'runs' : 'run';
-    return `${lead}. First upgrade ${nodesText(older)}, which ${verb} an older version, then run ${RAISE}`;
-  }
-  const isSilent = isLeading(group) && checkLevel(node, group, SINCE.memberChanges) !== null;
-  return `${lead}. First ${isSilent ? 'start all members on this version, then ' : ''}run ${RAISE}`;
 }
 
 /** The report of the newest term of each group, by group. */

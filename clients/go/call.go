@@ -43,17 +43,6 @@ func (c *call) onlyRead(answer *reply) bool {
 	return !c.writes() || c.command == cmdCall && answer.revision == 0
 }
 
-// explain names the cause if a version without feature level 4 refuses the call.
-func (c *call) explain(err *Error) *Error {
-	switch {
-	case err.Code == "UNKNOWN_COMMAND" && c.hasWords():
-		return notApplied("FEATURE_LEVEL_TOO_LOW", "a generic call needs feature level 4; upgrade the cluster")
-	case err.Code == "MALFORMED" && c.database != 0:
-		return notApplied(err.Code, err.Message+" (a database other than 0 needs feature level 4; is the cluster upgraded?)")
-	}
-	return err
-}
-
 // batch is the calls that one goroutine has given to one lane.
 type batch struct {
 	calls   []*call
@@ -77,7 +66,7 @@ func hashKey(key string) keyHash {
 	return keyHash{true, hash, key}
 }
 
-// commandCall uses the command's own frame if it has one. Those work at every feature level.
+// commandCall uses the command's own frame if it has one.
 func commandCall(operation string, c Command) *call {
 	it := &call{keyHash: hashKey(c.key), err: c.validate()}
 	arguments := []string{c.key, c.value}

@@ -35,7 +35,7 @@ type Options struct {
 	// OnEvent is a hook for logs and metrics. It gets one event at a time, and must not block or
 	// call the client.
 	OnEvent func(Event)
-	// DB is the database of all calls, from 0 to 15. Others than 0 need feature level 4.
+	// DB is the database of all calls, from 0 to 15.
 	DB int
 	// TLS turns TLS on, also if it is empty. Default: on if APEX_TLS or a variable of [TLS] is set.
 	TLS *TLS

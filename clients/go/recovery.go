@@ -87,10 +87,8 @@ func (l *lane) lost(reason string, now time.Time) {
 
 func (l *lane) onRefusedGreeting(r *reply, now time.Time) {
 	refusal, code := r.failure, r.failure.Code
-	switch isLogin := l.conn.flights[0].command == cmdAuth; {
-	case isLogin && code == "UNKNOWN_COMMAND":
-		refusal = notApplied("FEATURE_LEVEL_TOO_LOW", "a login needs feature level 4; upgrade the cluster")
-	case !isLogin && !strings.HasPrefix(code, "TLS_") && !strings.HasPrefix(code, "AUTH_"):
+	isLogin := l.conn.flights[0].command == cmdAuth
+	if !isLogin && !strings.HasPrefix(code, "TLS_") && !strings.HasPrefix(code, "AUTH_") {
 		refusal = nil
 	}
 	l.notOpened("the greeting was refused with "+code, refusal, r.retryAfter, now)
@@ -143,9 +141,6 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 
 func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 	inDoubt := c != nil && c.inDoubt
-	if c != nil {
-		err = c.explain(err)
-	}
 	switch code := err.Code; {
 	case slices.Contains(codesOfOtherNodes, code):
 		d := l.hold(c, err)

@@ -22,7 +22,7 @@ var ownCodes = map[string]string{
 type Set []any
 
 // Call runs a Redis command exactly once, such as Call(ctx, "SETBIT", "seen", "7", "1").
-// It needs feature level 4. An error reply is an [*Error] with the code COMMAND_FAILED and Redis' text.
+// An error reply is an [*Error] with the code COMMAND_FAILED and Redis' text.
 //
 // The reply is nil, a string, int64, float64, bool, *big.Int, []any, [Set] or map[any]any.
 // A nested error is an [*Error]. A string that is not UTF-8 fails with NOT_TEXT.

@@ -34,7 +34,7 @@ export interface AccessOptions {
 }
 
 export interface ClientOptions extends AccessOptions {
-  /** The database of all calls, 0 to 15. Others than 0 need feature level 4. Default: 0. */
+  /** The database of all calls, 0 to 15. Default: 0. */
   db?: number | undefined;
   /** The deadline of a call, over all its attempts. Default: 15,000. */
   timeoutMs?: number | undefined;
@@ -198,7 +198,7 @@ export interface Result extends Entry {
   status: Status;
 }
 
-/** A request that has a frame of its own, and needs no feature level. */
+/** A request that has a frame of its own. */
 export type SingleRequest =
   | { op: 'get' | 'delete'; key: Bytes }
   | { op: 'put' | 'append'; key: Bytes; value: Bytes }
@@ -495,7 +495,7 @@ export declare class ApexClient {
     options?: TransactionOptions,
   ): Promise<TransactionResult>;
   /**
-   * Runs a Redis command exactly once, such as `['SETBIT', 'seen', 7, 1]`. Needs feature level 4.
+   * Runs a Redis command exactly once, such as `['SETBIT', 'seen', 7, 1]`.
    * An error reply rejects with COMMAND_FAILED, and Redis' text as the `detail`.
    */
   call<Raw extends boolean = false>(

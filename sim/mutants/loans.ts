@@ -151,11 +151,6 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
     find: "if (hasSeveralGroups(node)) return 'groups';",
     replace: '',
   }),
-  inCluster('LOAN24', 'a node lends below feature level 4', {
-    file: STEP,
-    find: 'if (!hasCapability(store, SINCE.fastReads)) return false;',
-    replace: '',
-  }),
   mutant('LOAN25', 'a node lends under CLIENT PAUSE ALL', {
     file: STEP,
     find: "if (pause.mode === 'ALL') return 'node';",

@@ -70,7 +70,7 @@ const rows: readonly Omit<MutantRow, 'tier' | 'violates'>[] = [
     id: 'MOVE6',
     also: SPLIT,
     note: 'A takeover has no condition, so a late one closes an empty group after the cut-over.',
-    edits: [edit('target', 'if (knowsStandbys(status)) return', 'if (false) return')],
+    edits: [edit('target', "'TAKEOVER', () => words", "'BEGIN', () => [attempt]")],
   },
   {
     id: 'MOVE7',

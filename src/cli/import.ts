@@ -10,7 +10,6 @@ import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
@@ -184,7 +183,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     const wish = { source: url.database, target: flags.db ?? null };
     if (flags.match === '*' && flags.db === undefined && !flags.force) {
       const cluster = target.connection;
-      const { copies } = await planOf(survey, wish, () => cluster.isAtLevel());
+      const { copies } = planOf(survey, wish);
       await guardImport({ source, cluster, copies, progress }, () =>
         Fence.openFor('redis', to, flags.timeout, access),
       );
@@ -245,9 +244,8 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     const isDryRun = flags.dryRun === true;
     copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
     if (!isDryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
-    const level = (await target?.connection.level()) ?? FEATURE_LEVEL_MAX;
     try {
-      await copy.check(notesOn(progress), level);
+      await copy.check(notesOn(progress));
     } catch (error) {
       if (error instanceof CommandsFollow) return null;
       refusing(path, source.unit)(error);

@@ -58,9 +58,6 @@ function refusalOf({ detail }: ApexError): AccessError {
   if (code === 'INDEX_BUILDING') {
     return new AccessError('INDEX_BUILDING', 'the index is not complete yet');
   }
-  if (code === 'UNKNOWN_COMMAND') {
-    return new AccessError('FEATURE_LEVEL_TOO_LOW', 'this node runs a version without ranges');
-  }
   return new AccessError('MALFORMED', detail.replace(/^ERR /, ''));
 }
 

@@ -9,8 +9,6 @@ import { latin1Bytes } from '../core/commands/arguments.ts';
 import type { Action, Kind } from '../core/features/audit/actions.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
-import { AccessError } from './access.ts';
-import { readRefusal } from './refusals.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
 
 /** What stands for the archive's address in an undo command. */
@@ -29,7 +27,7 @@ export async function readTrail(client: ApexClient, query: TrailQuery): Promise<
   const { count, kind } = query;
   const ask = async (group: number) => {
     const words = ['AUDIT', 'READ', group, count + 1, ...(kind === null ? [] : [kind])];
-    const reply = await client.call(words, { raw: true }).catch(explainLevel);
+    const reply = await client.call(words, { raw: true });
     const [groups, ...records] = reply as [bigint, ...Uint8Array[]];
     return { groups: Number(groups), records: records.map(decodeRecord) };
   };
@@ -42,12 +40,6 @@ export async function readTrail(client: ApexClient, query: TrailQuery): Promise<
   );
   const silentGroups = answers.flatMap((answer, group) => (answer === null ? [group] : []));
   return { entries: entries.slice(0, count), hasMore: entries.length > count, silentGroups };
-}
-
-function explainLevel(error: unknown): never {
-  const code = error instanceof ApexError ? readRefusal(error.detail).code : null;
-  if (code !== 'UNKNOWN_COMMAND') throw error;
-  throw new AccessError('FEATURE_LEVEL_TOO_LOW', 'the audit trail needs feature level 5');
 }
 
 function asSilence(error: unknown): null {

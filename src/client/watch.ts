@@ -50,8 +50,6 @@ export async function watchOn(
 
 function refusalIn(reply: RespReply): Failure {
   const { code, detail } = readRefusal(textOf(reply)!);
-  if (code === 'UNKNOWN_COMMAND') return { code, detail: 'this version has no watches' };
-  if (code === 'NO_DATABASE') return { code: 'FEATURE_LEVEL_TOO_LOW', detail };
   // After CLUSTERDOWN and its like, the detail begins with the exact code.
   const exact = code === 'UNAVAILABLE' ? readRefusal(detail) : { code, detail };
   if (isErrorCode(exact.code)) return { code: exact.code, detail: exact.detail };

@@ -138,7 +138,6 @@ export class Node implements NodeDriver {
           level: () => knownLevel(state),
           offeredLevel: () => offeredLevel(state),
           leastLevel: () => leastLevel(state),
-          takesWords: () => true,
           members: () => listMembers(state),
           secretWord: () => ports.entropy.word(),
           outage: { saysLoading: config.saysLoadingAtStart, isStarting: true },

@@ -3,13 +3,19 @@ import { EXIT } from '../base/exit.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { Unserved } from '../client/failover.ts';
-import { featureLevelOf } from '../client/feature-level.ts';
 import { type Commands, RespCaller } from '../client/resp-caller.ts';
-import { SINCE } from '../core/capabilities.ts';
-import type { RespReply } from '../core/protocol/resp/client.ts';
+import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
+import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
 import { TransferFailure } from './failure.ts';
 
 export type { Commands };
+
+/** Tools write only to clusters at a level that has all types of data. */
+export const oldLevelFailure = (name: string): TransferFailure =>
+  new TransferFailure(
+    EXIT.ERROR,
+    `${name} is below feature level ${SERVED_LEVEL_MIN}. Upgrade its nodes, and start them with --raise-level.`,
+  );
 
 export class ClusterConnection {
   /** The database of the following commands. */
@@ -33,13 +39,12 @@ export class ClusterConnection {
     });
   }
 
-  /** Whether the cluster is at feature level 4, which has databases and collections. */
-  async isAtLevel(): Promise<boolean> {
-    return (await this.level()) >= SINCE.collections;
-  }
-
-  level(): Promise<number> {
-    return featureLevelOf(this);
+  /** Throws if INFO shows a level at which this version does not serve. `name` is the cluster's. */
+  async demandServedLevel(name: string): Promise<void> {
+    const info = textOf((await this.send([['INFO', 'server']]))[0]!) ?? '';
+    // The releases up to level 5 lack the field. A node says 0 while it is not sure.
+    const level = Number(/^apex_feature_level:(\d+)/m.exec(info)?.[1] ?? 1);
+    if (/^apex_/m.test(info) && level > 0 && level < SERVED_LEVEL_MIN) throw oldLevelFailure(name);
   }
 
   /**

@@ -78,7 +78,7 @@ export function partsAround(returned: ReturnedKey | null): readonly [Part[], Par
 
 /**
  * Visits the tickets and the pops that one group holds. It returns false if the command is refused,
- * as it is for a group that does not exist, below feature level 7, and without the right `admin`.
+ * as it is for a group that does not exist, and without the right `admin`.
  */
 export async function listHeldPops(
   group: number,

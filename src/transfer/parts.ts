@@ -92,20 +92,6 @@ export interface PendingEntry {
   readonly release?: number;
 }
 
-export const REDIS_8_STATE_LOST =
-  'below feature level 6, a stream loses what idempotent XADD remembers, and entries that XNACK has released go to a consumer without a name';
-
-export const hasRedis8State = (part: Part): part is StreamPart =>
-  part.type === 'stream' &&
-  (part.head?.idempotence !== undefined || part.pending.some((it) => it.release !== undefined));
-
-/** Returns the part without what a cluster without the capability `redis8` cannot store. */
-export function withoutRedis8State(part: StreamPart): StreamPart {
-  const plain = ({ idempotence: _, ...head }: StreamHead): StreamHead => head;
-  const pending = part.pending.map(({ release: _, ...entry }) => entry);
-  return { ...part, head: part.head && plain(part.head), pending };
-}
-
 /** A stream's id as one number. */
 export function idNumber(id: string): bigint {
   const [ms, sequence] = id.split('-');

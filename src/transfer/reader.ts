@@ -71,11 +71,8 @@ export interface Batch {
 export interface ReaderOptions {
   /** Whether the user may call PTTL and PEXPIRETIME. One is enough. */
   readonly tells: { readonly remaining: boolean; readonly exact: boolean };
-  /**
-   * Returns why collections are left out, or null if they are read. It is called only when a
-   * collection is found.
-   */
-  readonly whyNoCollections: () => Promise<string | null>;
+  /** Why collections are left out. Without it they are read. */
+  readonly whyNoCollections?: string | null;
   readonly note: (text: string) => void;
 }
 
@@ -211,7 +208,7 @@ export class KeyReader {
     if (type === 'lease') return 'a lease ends with its holder';
     const foreign = isFilterType(type) ? await this.#whyForeign(key, type) : null;
     if (foreign !== null) return foreign;
-    return LENGTHS.has(type) ? await this.#options.whyNoCollections() : 'type of a module';
+    return LENGTHS.has(type) ? (this.#options.whyNoCollections ?? null) : 'type of a module';
   }
 
   /** Redis gives its filters the same type as a cluster does, so only their first chunk tells them apart. */

@@ -152,7 +152,6 @@ export async function declareAll(
 async function declare(send: Send, declaration: Declaration): Promise<string | null> {
   const reply = await send(bytesOfWords(declaration));
   if (reply.kind !== '-') return null;
-  if (codeOf(reply) === 'UNKNOWN_COMMAND') return 'needs feature level 7';
   const held = (await declarationsAt(send))?.find(([, name]) => name === declaration[1]);
   if (held === undefined) return escapeControls(textOf(reply)!);
   if (meaningOf(held) === meaningOf(declaration)) return null;

@@ -58,7 +58,6 @@ export const LOGINS: Script[] = [
     async run({ server, open, key }) {
       for (const [command, refusal, code] of [
         ['AUTH', 'AUTH_FAILED', 'AUTH_FAILED'],
-        ['AUTH', 'UNKNOWN_COMMAND', 'FEATURE_LEVEL_TOO_LOW'],
         ['OPEN_SESSION', 'AUTH_REQUIRED', 'AUTH_REQUIRED'],
         ['HELLO', 'TLS_REQUIRED', 'TLS_REQUIRED'],
       ] as const) {

@@ -1,4 +1,4 @@
-/** What feature level 4 adds: the generic call, databases, and sessions that keep whole results. */
+/** The generic call, databases, and sessions that keep whole results. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STATUS } from '../../../src/core/types.ts';
@@ -133,17 +133,6 @@ export const WORDS: Script[] = [
       await zero.expect(get(key), '3.5');
       await last.must({ op: 'close' });
       await assert.rejects(open({ db: 16 }), /BAD_ARGUMENT/);
-    },
-  },
-  {
-    name: 'a node of an earlier version',
-    on: 'fake',
-    async run({ server, open, key }) {
-      const client = await open({ db: 1 });
-      server.rule = next('GET', refuse('MALFORMED'));
-      assert.match((await client.start(get(key))).error!.message, /database.*feature level 4/);
-      // The fake does not know CALL.
-      await client.expect(call('GET', key), 'FEATURE_LEVEL_TOO_LOW not-applied');
     },
   },
   {

@@ -88,7 +88,6 @@ class ApexClient {
   async put(key, value, options) {
     try {
       const [expiry, call] = split(options, PUT_EXPIRY);
-      // A plain PUT also works below feature level 3.
       if (expiry === undefined || Object.values(expiry).every((given) => given === undefined)) {
         return (await this.#call('put', withValue(COMMAND.PUT, key, value), call)).revision;
       }

@@ -13,7 +13,7 @@ const { ASK_EVERY_MS, MEMBER_LIST } = require('./members.js');
 const { parseAddress } = require('./options.js');
 const { leavesOf } = require('./pushes.js');
 const { Queue } = require('./queue.js');
-const { actionOf, explained } = require('./refusals.js');
+const { actionOf } = require('./refusals.js');
 const { Rejections } = require('./rejections.js');
 const { bare, COMMAND, FLAG } = require('./requests.js');
 const { Route } = require('./route.js');
@@ -296,9 +296,8 @@ class Lane {
     if (call !== null) call.isInFlight = false;
     if (call === null && command === ASK.command) this.#listed(reply);
     else if (reply.kind === 'failure') {
-      const refusal = explained(reply, command, flags);
-      this.#refusal = asNotApplied(refusal);
-      this.#refused(call, refusal);
+      this.#refusal = asNotApplied(reply);
+      this.#refused(call, reply);
     } else if (reply.kind === 'redirect') this.#redirected(call, reply.address);
     else if (call === null) {
       if (command !== COMMAND.OPEN_SESSION || reply.kind !== 'result') return;

@@ -1,6 +1,5 @@
 /** What a lane does about a node's refusal (clients/conformance/README.md). */
 const { failure } = require('./errors.js');
-const { DATABASE_SHIFT, isCall } = require('./requests.js');
 
 /** @import { Failure } from './errors.js' */
 
@@ -37,29 +36,12 @@ function actionOf({ code, outcome }, isInDoubt) {
 }
 
 /**
- * A version without feature level 4 knows neither CALL nor the database bits, and cannot say so.
- * @param {Failure} refusal @param {number} command @param {number} flags @returns {Failure}
- */
-function explained(refusal, command, flags) {
-  if (refusal.code === 'UNKNOWN_COMMAND' && isCall(command)) {
-    const message = 'a generic call needs feature level 4; upgrade the cluster';
-    return failure('FEATURE_LEVEL_TOO_LOW', message);
-  }
-  if (refusal.code !== 'MALFORMED' || flags >> DATABASE_SHIFT === 0) return refusal;
-  const hint = 'a database other than 0 needs feature level 4; is the cluster upgraded?';
-  return { ...refusal, message: `${refusal.message} (${hint})` };
-}
-
-/**
  * What a refused HELLO or login means for the calls. Null if it only makes the node unavailable.
  * @param {Failure} refusal @param {boolean} isLogin @returns {Failure | null}
  */
 function refusedGreeting({ code, message, retryAfterMs }, isLogin) {
-  if (isLogin && code === 'UNKNOWN_COMMAND') {
-    return failure('FEATURE_LEVEL_TOO_LOW', 'a login needs feature level 4; upgrade the cluster');
-  }
   const isTold = isLogin || /^(TLS|AUTH)_/.test(code);
   return isTold ? { ...failure(code, message), retryAfterMs } : null;
 }
 
-module.exports = { actionOf, explained, refusedGreeting };
+module.exports = { actionOf, refusedGreeting };

@@ -174,7 +174,7 @@ class ApexClient:
         """Runs a Redis command exactly once, such as `call("SETBIT", "seen", 7, 1)`.
 
         Returns None, str, int, float, bool, list, set or dict. An error reply raises
-        COMMAND_FAILED with Redis' text; a nested one is a value. Needs feature level 4.
+        COMMAND_FAILED with Redis' text; a nested one is a value.
         """
         return self._call(_words.call(words, self._options.db, stale, as_text=True), timeout)
 

@@ -99,24 +99,6 @@ class _Drain:
     retry_after: float = 0.0
 
 
-def _explained(flight: _Flight, it: Failure) -> Failure:
-    """A version without feature level 4 knows neither CALL nor the database bits."""
-    code, message = it.error.code, it.error.message
-    if code == "UNKNOWN_COMMAND" and flight.command in (_wire.CALL, _wire.READ_CALL):
-        code = "FEATURE_LEVEL_TOO_LOW"
-        message = "A generic call needs feature level 4. Upgrade the cluster."
-    elif code == "UNKNOWN_COMMAND" and flight.command == _wire.AUTH:
-        code, message = (
-            "FEATURE_LEVEL_TOO_LOW",
-            "A login needs feature level 4. Upgrade the cluster.",
-        )
-    elif code == "MALFORMED" and flight.flags >> _wire.DATABASE_SHIFT:
-        message += " (A database other than 0 needs feature level 4. Is the cluster upgraded?)"
-    else:
-        return it
-    return Failure(NotAppliedError(code, message), it.retry_after)
-
-
 class Lane:
     def __init__(self, members: Members, options: Options, home: int = 0) -> None:
         self._options = options
@@ -350,9 +332,8 @@ class Lane:
     def _on_reply(self, connection: Connection, seq: int, reply: Reply, now: float) -> None:
         flights = connection.flights
         if isinstance(reply, Failure) and not connection.welcomed:
-            refusal = _explained(flights[0], reply)
-            told = flights[0].command == _wire.AUTH or refusal.error.code[:4] in ("TLS_", "AUTH")
-            self.lost(f"the greeting was refused ({refusal.error})", now, refusal if told else None)
+            told = flights[0].command == _wire.AUTH or reply.error.code[:4] in ("TLS_", "AUTH")
+            self.lost(f"the greeting was refused ({reply.error})", now, reply if told else None)
             return
         if not flights or flights[0].seq != seq:
             raise _wire.WireError("a reply has the wrong seq")
@@ -377,7 +358,7 @@ class Lane:
             if is_address(reply.address):
                 drain.redirect = reply.address
         else:
-            self._on_failure(connection, flight.call, _explained(flight, reply), now)
+            self._on_failure(connection, flight.call, reply, now)
         if not flights:
             self._recover(now)
 

@@ -78,7 +78,7 @@ class Options:
     on_event: Callable[[Event], object] | None = None
     """A hook for logs and metrics. It must not block or call the client."""
     db: int = 0
-    """The database of all calls, 0 to 15. Others than 0 need feature level 4."""
+    """The database of all calls, 0 to 15."""
     tls: bool | Tls | None = None
     """True or a `Tls` turns TLS on. Default: on if APEX_TLS or a variable of `Tls` is set."""
     user: str | None = None

@@ -128,7 +128,7 @@ def _transaction(
 def _single(
     name: str | None, command: Command, read: Callable[[Result], T], stale: bool = False
 ) -> Request[T]:
-    """Uses the command's own frame if it has one. Those work at every feature level."""
+    """Uses the command's own frame if it has one."""
     plain = _PLAIN.get(command._operation)
     if plain is None or command._expiry or command._flags or command._condition._kind:
         return _transaction(

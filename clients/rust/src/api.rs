@@ -68,7 +68,7 @@ macro_rules! calls {
                 Self { pool: self.pool.with_timeout(timeout) }
             }
 
-            /// A clone whose calls use this database, 0 to 15. Others than 0 need feature level 4.
+            /// A clone whose calls use this database, 0 to 15.
             pub fn with_db(&self, db: u8) -> Result<Self> {
                 Ok(Self { pool: self.pool.with_db(db)? })
             }
@@ -240,7 +240,7 @@ macro_rules! calls {
 
             /// Runs a Redis command exactly once, such as `call(&["SETBIT", "seen", "7", "1"])`.
             ///
-            /// An error reply fails with `COMMAND_FAILED` and Redis' text. Needs feature level 4.
+            /// An error reply fails with `COMMAND_FAILED` and Redis' text.
             pub $($async)? fn call(&self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
                 self.request(Request::words(self.pool.database, words))$(.$await)??.reply()
             }

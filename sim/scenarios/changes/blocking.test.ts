@@ -310,11 +310,6 @@ test('a pop may span groups and prefers its first key, but a move may not', () =
   ]);
 });
 
-test('below feature level 4 nothing waits', () => {
-  const { one, connect } = start({ settings: { featureLevel: 3 } });
-  expect(connect(one).ask('BLPOP q 0')[0]).toMatch(/^-ERR FEATURE_LEVEL_TOO_LOW/);
-});
-
 test('random consumers lose nothing while frames are lost and leaders fail', () => {
   const { scenario } = start();
   const clients = new QueueClients(scenario);

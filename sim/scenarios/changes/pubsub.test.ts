@@ -246,18 +246,6 @@ test('subscriptions have a limit on their memory, which a closed connection give
   );
 });
 
-test('below feature level 4 both sides are refused, and peers hear nothing of it', () => {
-  const { scenario, one, connect } = start({ settings: { featureLevel: 3 } });
-  const tooLow = expect.stringMatching(/^-ERR FEATURE_LEVEL_TOO_LOW/);
-  expect(connect(one).ask('SUBSCRIBE c', 'PUBLISH c x', 'PUBSUB NUMSUB c')).toEqual([
-    tooLow,
-    tooLow,
-    numsub('c', 0),
-  ]);
-  for (const id of scenario.world.nodes)
-    expect(scenario.state(id).pubsub.remotes.byNode.size).toBe(0);
-});
-
 test('a user reaches and sees only its channels, and is closed when it loses one', () => {
   const { scenario, leader, one, connect, subscribe } = start();
   // The reference store knows no users.

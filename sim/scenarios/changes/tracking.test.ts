@@ -129,14 +129,6 @@ test("a change that the node sees before a script's reply is not missed", () => 
   expect([...trackers.names.keys()]).toEqual(['before']);
 });
 
-test('below level 5, the declared keys of a script are tracked', () => {
-  const { track, writer } = start({ settings: { featureLevel: 4 } });
-  const reader = track();
-  expect(reader.ask(script("return redis.call('exists', KEYS[1])"))).toEqual([':0\r\n']);
-  writer.ask('SET declared 1');
-  expect(next(reader)).toEqual(['invalidate declared']);
-});
-
 test('a full table invalidates its oldest keys', () => {
   const reader = start({ trackingBytesMax: 1000 }).track();
   reader.ask('GET a', 'GET b', 'GET c', 'GET d');

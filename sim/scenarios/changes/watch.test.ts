@@ -250,7 +250,6 @@ test('a node without a leader ends its watches, and starts no new one', () => {
 });
 
 test.each<[string, Knobs]>([
-  ['FEATURE_LEVEL_TOO_LOW', { settings: { featureLevel: 3 } }],
   ['WATCH_DISABLED', { historyBytesMax: 0 }],
   ['OVERLOADED', { watcherBytesMax: 4000 }],
 ])('a node that cannot watch says %s', (code, knobs) => {

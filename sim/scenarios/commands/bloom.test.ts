@@ -34,13 +34,10 @@ test('a filter is a key of its own type, which keeps its expiry', () => {
   expect(client.read(5).map(shown)).toEqual(['1', '1', '1', '1', '0 b']);
 });
 
-test('libraries find the modules from level 7 on, and the commands are unknown before', () => {
+test('libraries find the modules', () => {
   const commands = ['MODULE LIST', 'INFO modules', 'BF.ADD b x', 'COMMAND LIST FILTERBY MODULE bf'];
   const [list, info, added, names] = start()().ask(...commands);
   expect(list).toMatch(/^\*3\r\n\*8\r\n\$4\r\nname\r\n\$6\r\nsearch\r\n\$3\r\nver\r\n:80000\r/);
   expect(info!.match(/(?<=module:name=)\w+/g)).toEqual(['search', 'ReJSON', 'bf']);
   expect([added, names!.slice(0, 3)]).toEqual([':1\r\n', '*11']);
-  const unknown = expect.stringMatching(/^-ERR unknown command 'BF.ADD'/);
-  const earlier = start({ featureLevel: 6 })().ask(...commands);
-  expect(earlier).toEqual(['*0\r\n', '$0\r\n\r\n', unknown, '*0\r\n']);
 });

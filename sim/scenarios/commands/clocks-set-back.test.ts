@@ -1,4 +1,4 @@
-/** At feature level 4, keys expire as usual when the clocks are set back. */
+/** Keys expire as usual when the clocks are set back. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/units.ts';
 import { startScenario } from '../directed.ts';

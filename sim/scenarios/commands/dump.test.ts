@@ -100,8 +100,3 @@ test('DUMP needs the right to read, and RESTORE only the right to write', () => 
     '$ +OK -NOPERM -NOPERM',
   );
 });
-
-test('below level 5 both are unknown', () => {
-  const replies = start({ featureLevel: 4 })().ask('DUMP string', restore('k', 'set'));
-  expect(replies).toEqual(Array(2).fill(expect.stringMatching(/^-ERR unknown command/)));
-});

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { logicalBytes } from '../../../src/core/engine/state.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Settings } from '../../../src/core/types.ts';
-import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 
@@ -11,8 +10,6 @@ function start(own: Partial<Settings> = {}) {
   const scenario = startWritten(3, { settings: own }, 'string', 'v');
   return { scenario, connect: () => new ScriptedRedisClient(scenario, scenario.follower()!) };
 }
-
-const inScript = (line: string) => ['EVAL', FAMILY.call.source, '1', 'h', ...line.split(' ')];
 
 test.each([1, 3])('each change has its events, and so has expiry (%i groups)', (groupCount) => {
   const { connect } = start({ groupCount });
@@ -78,14 +75,4 @@ test('a hash with such fields cannot join a lease, which their expiry would end'
   const [token] = client.ask('LEASE GRANT l 60000', 'HSETEX h EX 9 FIELDS 1 a 1');
   const [reply] = client.ask(`LEASE ATTACH l ${token!.slice(1).trim()} 1 h`);
   expect(reply).toBe('-ERR A hash with expiring fields cannot be attached to a lease\r\n');
-});
-
-test('below level 5 the commands are unknown: alone, in MULTI and in a script', () => {
-  const client = start({ featureLevel: 4 }).connect();
-  const expire = 'HEXPIRE h 9 FIELDS 1 a';
-  const unknown = expect.stringMatching(/^-ERR unknown command 'HEXPIRE'/);
-  expect(client.ask('HSET h a 1', expire, 'MULTI', expire, 'EXEC', inScript(expire))).toEqual([
-    ...[':1\r\n', unknown, '+OK\r\n', unknown, expect.stringMatching(/^-EXECABORT/)],
-    expect.stringMatching(/^-ERR Unknown Redis command called from script/),
-  ]);
 });

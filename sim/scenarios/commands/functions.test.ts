@@ -2,8 +2,7 @@
 import { expect, test } from 'vitest';
 import { librariesRevision } from '../../../src/core/features/scripts/stored-libraries.ts';
 import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
-import { startScenario } from '../directed.ts';
-import { ScriptedRedisClient } from '../redis-client.ts';
+import type { ScriptedRedisClient } from '../redis-client.ts';
 import { SpreadCluster } from '../spread-cluster.ts';
 
 const OK = '+OK\r\n';
@@ -64,21 +63,4 @@ test('a change is UNCERTAIN if a group cannot follow, and that group gets it lat
   scenario.start(leader);
   scenario.pass(scenario.timeouts(8));
   expect(versions(cluster, client)).toEqual(Array(3).fill('first:1'));
-});
-
-function connect(featureLevel: number): ScriptedRedisClient {
-  const settings = { featureLevel };
-  const scenario = startScenario(3, { settings }, { clients: 0 });
-  scenario.converge();
-  return new ScriptedRedisClient(scenario, scenario.follower());
-}
-
-test('at level 4 there is only the FUNCTION FLUSH that does nothing', () => {
-  const replies = connect(4).ask(FIRST, 'FCALL count 1 k', 'FUNCTION FLUSH', 'FUNCTION HELP');
-  expect(replies).toEqual([
-    "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.\r\n",
-    expect.stringMatching(/^-ERR unknown command 'FCALL'/),
-    OK,
-    expect.stringMatching(/^\*5\r\n.*there are no functions/s),
-  ]);
 });

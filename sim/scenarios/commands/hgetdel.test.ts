@@ -58,28 +58,7 @@ test('it checks its words before the type, and then deletes nothing', () => {
   expect(client.ask('HLEN h')).toEqual([':3\r\n']);
 });
 
-test('below level 5 it is unknown: alone, in MULTI and in a script', () => {
-  const client = start({ featureLevel: 4 })();
-  const replies = client.ask(TAKE_A, 'MULTI', TAKE_A, 'EXEC', IN_SCRIPT, 'HGET h a');
-  const unknown = expect.stringMatching(/^-ERR unknown command 'HGETDEL'/);
-  expect(replies).toEqual([
-    ...[unknown, '+OK\r\n', unknown, expect.stringMatching(/^-EXECABORT/)],
-    expect.stringMatching(/^-ERR Unknown Redis command called from script/),
-    '$1\r\n1\r\n',
-  ]);
-});
-
-test.each([1, 3])(
-  'at level 4 it is unknown amid a pipeline of plain commands (%i groups)',
-  (groupCount) => {
-    const client = start({ featureLevel: 4, groupCount })();
-    const replies = client.ask('HDEL h b', TAKE_A, TAKE_A, 'HGET h a', 'HLEN h');
-    const unknown = expect.stringMatching(/^-ERR unknown command 'HGETDEL'/);
-    expect(replies).toEqual([':1\r\n', unknown, unknown, '$1\r\n1\r\n', ':2\r\n']);
-  },
-);
-
-test('at level 5 it runs in MULTI and in a script', () => {
+test('it runs in MULTI and in a script', () => {
   const replies = start()().ask('MULTI', 'HGETDEL h FIELDS 1 b', 'EXEC', IN_SCRIPT, 'HLEN h');
   expect(replies.slice(2)).toEqual(['*1\r\n*1\r\n$1\r\n2\r\n', '*1\r\n$1\r\n1\r\n', ':1\r\n']);
 });

@@ -98,16 +98,3 @@ test('SWAPDB wakes a waiter, fails a WATCH, has no events, and leaves leases alo
     'EXISTS string lock': ':2',
   });
 });
-
-test('at level 4, SORT refuses a pattern before a script checks its destination', () => {
-  const connect = start({ featureLevel: 4 });
-  const [admin, user] = [connect(), connect()];
-  admin.ask(ADD_USER);
-  user.ask('AUTH app pw');
-  expectReplies(user, {
-    'SORT {a}0 BY {s}*': '-ERR BY option of SORT is not supported with a pattern',
-    'lua SORT {a}0 GET {s}* STORE {s}1': '-ERR GET option of SORT is not supported with a pattern',
-    'lua SORT {a}0 STORE {s}1': '-ERR ACL failure in script',
-    'PFADD {k}1 x': '-ERR unknown command',
-  });
-});

@@ -9,8 +9,8 @@ const OUTAGE_MS = 2 * TTL_MS;
 const ALL = [1, 2, 3];
 
 /** A lease with an attached key, and a plain key with the same time to live. */
-function start(groupCount: number, featureLevel = 5) {
-  const settings = { groupCount, featureLevel };
+function start(groupCount: number) {
+  const settings = { groupCount };
   const scenario = startWritten(3, { settings }, 'first', '');
   const ask = (...commands: string[]) => new ScriptedRedisClient(scenario, 1).ask(...commands);
   const token = ask(`LEASE GRANT {a}lease ${TTL_MS}`)[0]!.slice(1, -2);
@@ -67,13 +67,6 @@ describe.each([1, 4])('with %d groups', (groupCount) => {
       scenario.finish();
     },
   );
-});
-
-test('at level 4 an outage counts', () => {
-  const started = start(1, 4);
-  stopFor(started.scenario, [2, 3]);
-  awaitLeader(started);
-  expect(started.ask('EXISTS {a}lease {a}key')).toEqual([':0\r\n']);
 });
 
 test.each([100, 700])('a lease without a holder ends if the leader changes every %d ms', (ms) => {

@@ -142,14 +142,3 @@ test('LATENCY reports a slow disk once it is turned on', () => {
     ':0\r\n:1\r\n+OK\r\n*0\r\n*0\r\n',
   );
 });
-
-test('level 4 knows none of these', () => {
-  const settings = { featureLevel: 4 };
-  const scenario = startScenario(1, { settings }, { clients: 0 });
-  scenario.converge();
-  const client = new ScriptedRedisClient(scenario, 1);
-  const lines = ['ROLE', 'WAITAOF 0 0 0', 'LATENCY LATEST', 'MEMORY STATS', 'OBJECT FREQ k'];
-  for (const reply of client.ask(...lines, 'CONFIG SET latency-tracking yes')) {
-    expect(reply).toMatch(/^-ERR unknown /i);
-  }
-});

@@ -129,11 +129,3 @@ test('a full quota refuses a whole EXEC', () => {
   const replies = client.ask('MULTI', 'SET a 1', `SET b ${'v'.repeat(1000)}`, 'EXEC', 'DBSIZE');
   expect(replies.slice(3)).toEqual([error('OOM '), ':0\r\n']);
 });
-
-test('below feature level 3, plain commands work and the others name the remedy', () => {
-  const { client } = start(1, { settings: { featureLevel: 2 } });
-  expect(client.ask('SET k 1', 'INCR k', 'APPEND k 0', 'GET k', 'DEL k', 'SET k v EX 9')).toEqual([
-    ...[OK, ':2\r\n', ':2\r\n', bulk('20'), ':1\r\n'],
-    error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 8'),
-  ]);
-});

@@ -1,6 +1,5 @@
 /** Followers replay the effects of scripts, wait for them only unnoticed, and check a sample. */
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import { awaitsRecord } from '../../../src/node/script-effects/follower.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import type { NodeKnobs } from '../../run/config.ts';
@@ -57,16 +56,15 @@ test('followers replay all scripts but a sample, which is the same on both', () 
   expect(scenario.replica(one)!.effects.bytes).toBe(0);
 });
 
-test('records cause no frames, and level 6 has none', () => {
-  const [withRecords, without] = [7, 6].map((featureLevel) => {
-    const settings = { ...DEFAULT_SETTINGS, featureLevel };
-    const { scenario, leader, one, client, countsOf } = start({ settings });
+test('records cause no frames', () => {
+  const [withRecords, without] = [INCR, 'INCR plain'].map((command) => {
+    const { scenario, leader, one, client, countsOf } = start();
     const peers = scenario.state(leader).peers!;
-    client.ask(INCR);
+    client.ask(command);
     scenario.pass(scenario.timeouts(3));
     scenario.awaitHeartbeat(leader);
     const before = peers.framesSent;
-    for (let n = 0; n < 5; n++) client.ask(INCR);
+    for (let n = 0; n < 5; n++) client.ask(command);
     const frames = peers.framesSent - before;
     scenario.converge();
     return { frames, replayed: countsOf(one).replayed };

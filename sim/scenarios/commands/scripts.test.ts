@@ -1,7 +1,6 @@
 /** Scripts in a cluster: admission, several groups, full disks and feature levels. */
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
@@ -150,16 +149,4 @@ test('WATCH notices a missing key that a script creates without declaring it', (
   const client = new ScriptedRedisClient(scenario, scenario.leader()!);
   const created = ['EVAL', CALL, '0', 'SET', 'k', 'v', 'PXAT', '1'];
   expect(client.ask('WATCH k', created, 'MULTI', 'SET a 1', 'EXEC').at(-1)).toBe('*-1\r\n');
-});
-
-test('below feature level 4 scripts are refused', () => {
-  const scenario = start({ featureLevel: 3, scriptBudget: DEFAULT_SETTINGS.scriptBudget });
-  const client = new ScriptedRedisClient(scenario, scenario.follower());
-  const commands = [
-    ['EVAL', CALL, '0'],
-    ['EVAL_RO', CALL, '0'],
-    ['SCRIPT', 'LOAD', CALL],
-  ];
-  for (const reply of client.ask(...commands))
-    expect(reply).toMatch(/^-ERR FEATURE_LEVEL_TOO_LOW /);
 });

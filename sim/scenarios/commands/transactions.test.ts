@@ -16,8 +16,8 @@ import type { Scenario } from '../scenario.ts';
 const key = asciiBytes('lock');
 const SET: TxCommand = { operation: TX.SET, key, value: asciiBytes('mine') };
 const GET: TxCommand = { operation: TX.GET, key };
-const AT_LEVEL_TWO = { settings: { featureLevel: 2 } };
-const RAISE = encodeSetting({ name: 'featureLevel', value: 3 });
+const AT_LEVEL_7 = { settings: { featureLevel: 7 } };
+const RAISE = encodeSetting({ name: 'featureLevel', value: 8 });
 
 function ask(client: Client, commands: readonly TxCommand[], flags: number = FLAG.TYPED): Reply {
   const isRead = commands.every(({ operation }) => operation < TX.SET);
@@ -33,59 +33,35 @@ function start(knobs = {}): Scenario {
 const levelAt = (scenario: Scenario, id: number): number =>
   scenario.replica(id)!.store.settings!.featureLevel;
 
-/** From now on `observer` sees the frames of `id` as those of a version that knows level 2. */
+/** From now on `observer` sees the frames of `id` as those of a version that knows level 7. */
 function downgrade(scenario: Scenario, observer: number, id: number): void {
   const { levels } = scenario.state(observer);
   const note = levels.note.bind(levels);
-  levels.note = (member, level) => note(member, member.id === id ? 2 : level);
+  levels.note = (member, level) => note(member, member.id === id ? 7 : level);
   scenario.pass(200);
 }
 
-test('below level 3 every node refuses transactions, and none reaches the log', () => {
-  const scenario = start(AT_LEVEL_TWO);
-  const before = scenario.log(scenario.leader()!).lastIndex;
-  for (const id of scenario.world.nodes) {
-    const client = scenario.client(id);
-    for (const reply of [ask(client, [SET]), ask(client, [GET]), ask(client, [GET], FLAG.STALE)]) {
-      expect(reply).toMatchObject({ code: 'FEATURE_LEVEL_TOO_LOW', outcome: 'not-applied' });
-    }
-  }
-  expect(scenario.log(scenario.leader()!).lastIndex).toBe(before);
-  scenario.propose(scenario.leader()!, RAISE);
-  scenario.until(() => levelAt(scenario, scenario.leader()!) === 3);
-  expect(ask(scenario.client(scenario.follower()), [SET]).status).toBe(STATUS.VALUE);
-  scenario.finish();
-});
-
-test('a follower forwards no transaction to a leader of an older version', () => {
-  const scenario = start();
-  const follower = scenario.follower();
-  downgrade(scenario, follower, scenario.leader()!);
-  expect(ask(scenario.client(follower), [SET]).code).toBe('FEATURE_LEVEL_TOO_LOW');
-  expect(scenario.read('lock')).toBe(null);
-});
-
 test('the level is not raised while a member knows only a lower one', () => {
-  const scenario = start(AT_LEVEL_TWO);
+  const scenario = start(AT_LEVEL_7);
   const [leader, follower] = [scenario.leader()!, scenario.follower()];
   downgrade(scenario, leader, follower);
-  expect(checkLevel(scenario.state(leader), scenario.replica(leader)!, 3)?.detail).toBe(
-    `feature level 3: node ${follower} knows levels up to 2; upgrade it first`,
+  expect(checkLevel(scenario.state(leader), scenario.replica(leader)!, 8)?.detail).toBe(
+    `feature level 8: node ${follower} knows levels up to 7; upgrade it first`,
   );
   scenario.propose(leader, RAISE);
   scenario.pass(500);
-  expect(levelAt(scenario, leader)).toBe(2);
+  expect(levelAt(scenario, leader)).toBe(7);
 });
 
 test('the level is not raised while a member has not named its own', () => {
-  const scenario = start(AT_LEVEL_TWO);
+  const scenario = start(AT_LEVEL_7);
   const down = scenario.follower();
   scenario.kill(down);
   scenario.powerCycle(scenario.others(down));
   scenario.request((client) => client.put('k', 'w'));
   scenario.propose(scenario.leader()!, RAISE);
   scenario.pass(500);
-  expect(levelAt(scenario, scenario.leader()!)).toBe(2);
+  expect(levelAt(scenario, scenario.leader()!)).toBe(7);
 });
 
 test('a new cluster begins at the highest level that all its members know', () => {
@@ -95,7 +71,7 @@ test('a new cluster begins at the highest level that all its members know', () =
   downgrade(scenario, 1, 3);
   scenario.request((client) => client.put('k', 'v'));
   scenario.converge();
-  expect(levelAt(scenario, 2)).toBe(2);
+  expect(levelAt(scenario, 2)).toBe(7);
 });
 
 test('a time to live counts from its entry, also after a long silence and a new leader', () => {

@@ -83,16 +83,13 @@ test('sleeping groups fail over at once too', () => {
   for (let id = 0; id < 5; id++) expect(scenario.leader(groupId(id))).not.toBe(null);
 });
 
-test.each([{ readLeases: true }, { featureLevel: 5 }])(
-  'with %o the promise is kept',
-  (settings) => {
-    const { scenario, leader } = start(settings);
-    scenario.exit(leader);
-    const ms = failoverMs(scenario, leader);
-    expect(ms).toBeGreaterThanOrEqual(readLeaseMs - heartbeatMs);
-    expect(ms).toBeLessThan(readLeaseMs + 50);
-  },
-);
+test('with read leases the promise is kept', () => {
+  const { scenario, leader } = start({ readLeases: true });
+  scenario.exit(leader);
+  const ms = failoverMs(scenario, leader);
+  expect(ms).toBeGreaterThanOrEqual(readLeaseMs - heartbeatMs);
+  expect(ms).toBeLessThan(readLeaseMs + 50);
+});
 
 test('a follower whose own link is refused does not depose the leader', () => {
   const { scenario, leader, term } = start();

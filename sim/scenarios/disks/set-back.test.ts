@@ -76,21 +76,27 @@ function recordFrames({ world }: Scenario, id: NodeId): Uint8Array[] {
   return frames;
 }
 
+/** Makes all nodes forget how far their peers have synced, so that only Raft shows a loss. */
+function forgetPositions(scenario: Scenario): void {
+  for (const { state } of scenario.cluster.running()) state.setBack.seen.clear();
+}
+
 describe('a store that was set back is replaced', () => {
-  test('by the word of its leader alone, which works below level 7 too', () => {
-    const scenario = start(3, { featureLevel: 6 });
+  test('by the word of its leader alone', () => {
+    const scenario = start(3);
     const leader = scenario.awaitLeader();
     const copy = copyThenWrite(scenario, scenario.follower());
-    expect(scenario.state(leader).setBack.seen.size).toBe(0);
+    forgetPositions(scenario);
     putBack(scenario, copy);
     expectReplaced(scenario, copy);
     expect(scenario.state(leader).setBack.finding).toContain(`node ${copy.member.id} has lost`);
   });
 
   test('although the first word of its leader is lost', () => {
-    const scenario = start(3, { featureLevel: 6 });
+    const scenario = start(3);
     const { counters } = scenario.state(scenario.awaitLeader());
     const copy = copyThenWrite(scenario, scenario.follower());
+    forgetPositions(scenario);
     putBack(scenario, copy);
     scenario.until(() => counters.storesSetBack > 0, { stepUs: 5 });
     scenario.powerCycle([copy.member.id]);
@@ -210,12 +216,8 @@ test('a copy of a store that has since been replaced joins again', () => {
   scenario.finish();
 });
 
-test.each([
-  ['leader', 7],
-  ['follower', 7],
-  ['follower', 6],
-])('the %s of two voters keeps its store and catches up, at level %i', (role, featureLevel) => {
-  const scenario = start(2, { featureLevel });
+test.each(['leader', 'follower'])('the %s of two voters keeps its store and catches up', (role) => {
+  const scenario = start(2);
   const id = role === 'leader' ? scenario.awaitLeader() : scenario.follower();
   const copy = copyThenWrite(scenario, id);
   putBack(scenario, copy);
@@ -227,40 +229,6 @@ test.each([
   scenario.powerCycle([id]);
   write(scenario, 'last');
   expect(scenario.state(id).counters.storesSetBack).toBe(0);
-});
-
-describe('beside a version before level 7', () => {
-  /** The node takes its peers for such a version, whatever their frames say. */
-  function seeOlderPeers(scenario: Scenario, id: number): void {
-    scenario.state(id).levels.of = () => 6;
-  }
-
-  test('a leader resends the lost entries, and sends nothing that is new', () => {
-    const scenario = start(3, { featureLevel: 6 });
-    const leader = scenario.awaitLeader();
-    const copy = copyThenWrite(scenario, scenario.follower());
-    seeOlderPeers(scenario, leader);
-    putBack(scenario, copy);
-    scenario.converge(LIMIT);
-    expect(scenario.state(leader).setBack.finding).toContain('cannot replace its store');
-    expect(scenario.state(copy.member.id).setBack.seen.size).toBe(0);
-  });
-
-  test('a follower warns once if its leader never resends them', () => {
-    const scenario = start(3, { featureLevel: 6 });
-    const copy = copyThenWrite(scenario, scenario.follower());
-    const { id } = copy.member;
-    scenario.cluster.putBack(copy);
-    scenario.pass(POSITIONS_MS);
-    // To such a leader, every rejection of an acknowledged entry is a late one.
-    const { progress } = scenario.leaderState()!.leading!;
-    progress.find(({ member }) => member.id === id)!.matchRound = Number.POSITIVE_INFINITY;
-    scenario.start(id);
-    seeOlderPeers(scenario, id);
-    scenario.pass(scenario.timeouts(30));
-    expect(scenario.state(id).setBack.finding).toContain('which this store lacks');
-    expect([stopsOf(scenario), scenario.state(id).counters.storesSetBack]).toEqual([0, 1]);
-  });
 });
 
 describe('no store is set back', () => {

@@ -208,11 +208,6 @@ test('a right that a role loses ends the watches of its users, and no others', (
   expect([own.error, own.responses.length]).toEqual([null, 3]);
 });
 
-test('below level 6 a change says how to raise it', () => {
-  const { follower, at } = start({ featureLevel: 5 });
-  expect(at(follower).start('RoleAdd', { name: 'a' }).end()).toContain('feature-level 6');
-});
-
 test('HashKV is equal at all nodes, and shows any change', () => {
   const { scenario, leader, at } = start();
   const client = at(leader);

@@ -44,15 +44,6 @@ test.each([1, 4])('every node serves the same keys (%i groups)', (groupCount) =>
   expect([header!.memberId, ...members.map(({ id }) => id)]).toEqual([2n, 1n, 2n, 3n]);
 });
 
-test('below level 5 a call says how to raise it', () => {
-  const { follower, at } = start({ featureLevel: 4 });
-  expect(
-    at(follower)
-      .start('Put', { key: bytes('a') })
-      .end(),
-  ).toContain('feature-level 5');
-});
-
 test('a follower answers a write and a linearizable read only when it has caught up', () => {
   const { scenario, follower, at } = start();
   const client = at(follower);

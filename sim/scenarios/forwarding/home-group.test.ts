@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { HOME_GROUP } from '../../../src/core/types.ts';
@@ -165,7 +165,7 @@ test.each([
 ])('an older node joins a cluster with %s only once it is upgraded', (_, settings) => {
   const cluster = new SpreadCluster({}, { named: settings }, 1);
   const { scenario } = cluster;
-  let level = SINCE.homeGroup - 1;
+  let level = FEATURE_LEVEL_MAX - 1;
   for (const id of [1, 2, 3, 4]) {
     const { levels } = scenario.state(id);
     const note = levels.note.bind(levels);

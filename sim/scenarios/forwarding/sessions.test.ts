@@ -32,22 +32,19 @@ test("a new cluster at the same addresses does not know the old cluster's sessio
   expect(put(scenario, other, 3, 'y')).toBe('OK');
 });
 
-test.each([4, 5])(
-  "at level %i, an id is from the node's entropy only from 5 on",
-  (featureLevel) => {
-    const scenario = startScenario(3, { settings: { featureLevel } }, NO_CLIENTS);
-    scenario.converge();
-    for (const node of [1, 2, 3]) {
-      const word = vi.spyOn(scenario.state(node).ports.entropy, 'word').mockReturnValue(node);
-      const client = scenario.client(node);
-      client.openSession();
-      const id = client.answer()!.revision;
-      word.mockRestore();
-      expect(id === node * 2 ** 32 + node).toBe(featureLevel === 5);
-      expect(put(scenario, id, 1, 'x')).toBe('OK');
-    }
-  },
-);
+test("an id is from the node's entropy", () => {
+  const scenario = startScenario(3, {}, NO_CLIENTS);
+  scenario.converge();
+  for (const node of [1, 2, 3]) {
+    const word = vi.spyOn(scenario.state(node).ports.entropy, 'word').mockReturnValue(node);
+    const client = scenario.client(node);
+    client.openSession();
+    const id = client.answer()!.revision;
+    word.mockRestore();
+    expect(id).toBe(node * 2 ** 32 + node);
+    expect(put(scenario, id, 1, 'x')).toBe('OK');
+  }
+});
 
 test('a session lost in a power failure is not confused with a newer one', () => {
   const settings = { durability: 'unsafe' } as const;

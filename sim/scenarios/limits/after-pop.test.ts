@@ -11,8 +11,8 @@ const DATA = 'x'.repeat(500);
 const UNACKED = ['MULTI', 'ZADD index 1 tag', `HSET unacked tag ${DATA}`, 'EXEC'];
 
 /** A worker at a follower has popped a job. It writes on a second connection. */
-function startFull(featureLevel = 7) {
-  const { scenario, one } = startThree({ settings: { quotaBytes: QUOTA_BYTES, featureLevel } });
+function startFull() {
+  const { scenario, one } = startThree({ settings: { quotaBytes: QUOTA_BYTES, featureLevel: 7 } });
   const from = (address: string) => {
     const client = new ScriptedRedisClient(scenario, one, address);
     const fits = (...commands: RedisCommand[]) =>
@@ -73,8 +73,4 @@ test('a host is no longer that of a worker once its waiting connection has close
   popper.client.connection.close(false);
   scenario.pass(10);
   expect(worker.fits(...UNACKED)).toBe(false);
-});
-
-test('below level 7 a worker has no margin', () => {
-  expect(startFull(6).worker.fits(...UNACKED)).toBe(false);
 });

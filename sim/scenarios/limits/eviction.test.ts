@@ -64,13 +64,6 @@ test('CONFIG SET changes all settings for all nodes, or none', () => {
   expect(other.say('INFO memory')).toContain('maxmemory_policy:volatile-ttl');
 });
 
-test('below feature level 5 the settings stay as they are', () => {
-  const settings = { featureLevel: 4 };
-  const { client } = start('maxmemory 0 maxmemory-policy noeviction', { settings }, 1);
-  expect(client.say('CONFIG SET maxmemory 1mb')).toMatch(/it needs feature level 5$/);
-  expect(client.say('CONFIG GET maxmem*')).toBe('maxmemory 0 maxmemory-policy noeviction');
-});
-
 test('without eviction, maxmemory refuses writes', () => {
   const { client } = start('maxmemory 1000', {}, 1);
   client.fill(names('c', 0, 10));

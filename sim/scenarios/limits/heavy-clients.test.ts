@@ -27,16 +27,15 @@ function start(featureLevel = DEFAULT_SETTINGS.featureLevel): Scenario {
 const times = (count: number, command: RedisCommand): RedisCommand[] => Array(count).fill(command);
 
 describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
-  test.each<[string, number, RedisCommand[]]>([
-    ['SET', 4, [['SET', 'k', VALUE]]],
-    ['SET with an expiry', 4, [['SET', 'k', VALUE, 'EX', '1000']]],
-    ['SET with an expiry', 3, [['SET', 'k', VALUE, 'EX', '1000']]],
-    ['MSET and RENAME', 4, [['MSET', 'a', '1', 'b', VALUE], 'RENAME b k']],
-    ['SET and COPY', 3, [['SET', 'b', VALUE], 'COPY b k']],
-    ['APPENDs', 4, times(20, ['APPEND', 'k', VALUE.slice(0, 1_000)])],
-    ['SETRANGE', 4, [['SETRANGE', 'k', '0', VALUE]]],
-  ])('GETs right after %s all get their value at level %d', (_, level, writes) => {
-    const scenario = start(level);
+  test.each<[string, RedisCommand[]]>([
+    ['SET', [['SET', 'k', VALUE]]],
+    ['SET with an expiry', [['SET', 'k', VALUE, 'EX', '1000']]],
+    ['MSET and RENAME', [['MSET', 'a', '1', 'b', VALUE], 'RENAME b k']],
+    ['SET and COPY', [['SET', 'b', VALUE], 'COPY b k']],
+    ['APPENDs', times(20, ['APPEND', 'k', VALUE.slice(0, 1_000)])],
+    ['SETRANGE', [['SETRANGE', 'k', '0', VALUE]]],
+  ])('GETs right after %s all get their value', (_, writes) => {
+    const scenario = start();
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
     const replies = client.ask(...writes, ...times(40, 'GET k'));
     expect(replies.slice(writes.length).map((reply) => reply === REPLY)).toEqual(
@@ -299,8 +298,8 @@ test('a native client gets every value of a long pipeline', () => {
   expect(client.replies.filter(({ status }) => status === STATUS.VALUE)).toHaveLength(40);
 });
 
-test.each([3, 4])('a stale read never sees half an MSET at level %d', (level) => {
-  const scenario = start(level);
+test('a stale read never sees half an MSET', () => {
+  const scenario = start();
   const id = scenario.follower();
   const writer = new ScriptedRedisClient(scenario, scenario.leader()!);
   const reader = scenario.client(id);

@@ -28,7 +28,7 @@ function start(settings: Partial<Settings> = {}, limits = NODE_DEFAULTS.limits) 
   return { scenario, id, connections, client: client!, other: other!, callsOf, begin };
 }
 
-test.each([{}, { featureLevel: 3 }, { groupCount: 3 }])(
+test.each([{}, { groupCount: 3 }])(
   'its commands on keys are atomic, and later commands wait for it (%j)',
   (settings) => {
     const { client, other, begin, callsOf, connections, scenario } = start(settings);

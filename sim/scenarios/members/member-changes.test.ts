@@ -171,21 +171,6 @@ test('a certificate admits a node, but only an admin brings a removed id back', 
   become('123/');
 });
 
-test('below feature level 6 a certificate brings a removed id back, but not its store', () => {
-  const settings = { featureLevel: 5 };
-  const { scenario, ask, shapes, become } = start(2, 3, { settings, arePeersCertified: true });
-  for (const client of scenario.workload) client.isStopped = true;
-  become('123/');
-  expect(ask('MEMBER REMOVE 3')).toBe(OK);
-  become('12/');
-  scenario.powerCycle([1, 2, 3]);
-  become('12/');
-  scenario.pass(1000);
-  expect(shapes()).toEqual(['12/']);
-  scenario.replaceDisk(3);
-  become('123/');
-});
-
 function startCertified(nodes: number) {
   const started = start(nodes, nodes, { arePeersCertified: true });
   const { scenario } = started;
@@ -267,14 +252,6 @@ test('only an admin changes members, and an anonymous one only on loopback', () 
   expect(remote.ask('AUTH admin pw', add)).toEqual([OK, OK]);
   expect(ask('MEMBER FORGET 2')).toMatch(/^-ERR only a leader/);
   expect(ask('MEMBER REMOVE 1 FROM x')).toMatch(/^-ERR an id/);
-});
-
-test('below feature level 4 nothing changes, and nobody is admitted', () => {
-  const settings = { featureLevel: 3 };
-  const { scenario, ask, shapes } = start(1, 2, { settings, arePeersCertified: true });
-  expect(ask('MEMBER ADD 2 node:2')).toContain('FEATURE_LEVEL_TOO_LOW');
-  scenario.pass(1000);
-  expect(shapes()).toEqual(['1/']);
 });
 
 test('a removed node closes its Redis clients, so that they move', () => {

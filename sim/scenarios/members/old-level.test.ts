@@ -93,7 +93,7 @@ test('a node without a quorum raises nothing, and answers no read', () => {
   scenario.pass(scenario.timeouts(10));
   expect(loggedLevel(scenario.replica(1)!)).toBe(SINCE.groups);
   const client = scenario.client(1);
-  client.get('a', { stale: true });
+  client.getStale('a');
   expect(client.answer()?.code).toBe('UNAVAILABLE');
   upgrade(scenario, [2, 3], true);
   expectRaised(scenario, ALL);

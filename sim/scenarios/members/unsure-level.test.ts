@@ -1,9 +1,6 @@
-/**
- * A node that is not sure of its cluster's feature level must not treat commands as level 3 does,
- * because that level's steps know only strings.
- */
+/** A node at level 7 without a leader is not sure of its level, because it may have missed a raise. */
 import { expect, test } from 'vitest';
-import { knownLevel } from '../../../src/node/replication/feature-level.ts';
+import { knownLevel, leastLevel } from '../../../src/node/replication/feature-level.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -14,12 +11,9 @@ const ON_A_HASH = [
   ...['GETEX h EX 100', 'TTL h', 'GETDEL h', 'GETSET h v', 'SET h v GET', 'HGETALL h'],
 ];
 const IN_MULTI = ['MULTI', 'GETDEL h', 'EXEC', 'HGETALL h'];
-const RAISE = encodeSetting({ name: 'featureLevel', value: 6 });
+const RAISE = encodeSetting({ name: 'featureLevel', value: 8 });
 
-function start(featureLevel: number): Scenario {
-  const settings = { featureLevel };
-  return startWritten(3, { settings }, 'string', 'v');
-}
+const start = (): Scenario => startWritten(3, { settings: { featureLevel: 7 } }, 'string', 'v');
 
 /** Creates the hash, and returns what a node that knows its level answers. */
 function usualReplies(scenario: Scenario, commands: readonly string[]): string[] {
@@ -52,32 +46,18 @@ function snapshot(scenario: Scenario, id: number): void {
 }
 
 test.each([
-  [4, 'alone', ON_A_HASH],
-  [5, 'alone', ON_A_HASH],
-  [5, 'in MULTI', IN_MULTI],
-])('at level %i without a leader, commands %s respect a hash', (level, _, commands) => {
-  const scenario = start(level);
+  ['alone', ON_A_HASH],
+  ['in MULTI', IN_MULTI],
+])('without a leader, commands %s respect a hash', (_, commands) => {
+  const scenario = start();
   const usual = usualReplies(scenario, commands);
   const id = scenario.follower();
   scenario.isolate(id);
   expect(askWithoutLeader(scenario, id, commands)).toEqual(usual);
 });
 
-test('they respect it after a restart from a snapshot that precedes the raise from level 3', () => {
-  const scenario = start(3);
-  const id = scenario.follower();
-  snapshot(scenario, id);
-  scenario.proposeAtLeader([RAISE]);
-  scenario.until(() => scenario.replicas().every((it) => it.store.settings!.featureLevel === 6));
-  const usual = usualReplies(scenario, ON_A_HASH);
-  scenario.kill(id);
-  scenario.isolate(id);
-  scenario.start(id);
-  expect(askWithoutLeader(scenario, id, ON_A_HASH)).toEqual(usual);
-});
-
 test('a node that has applied nothing does not claim that there are no hashes', () => {
-  const scenario = start(6);
+  const scenario = start();
   const id = scenario.follower();
   scenario.kill(id);
   scenario.isolate(id);
@@ -86,7 +66,7 @@ test('a node that has applied nothing does not claim that there are no hashes', 
 });
 
 test('CONFIG SET without a leader does not take its outdated value for the current one', () => {
-  const scenario = start(5);
+  const scenario = start();
   const id = scenario.follower();
   const atLeader = new ScriptedRedisClient(scenario, scenario.awaitLeader());
   scenario.isolate(id);
@@ -96,23 +76,8 @@ test('CONFIG SET without a leader does not take its outdated value for the curre
   expect(atLeader.ask('CONFIG GET maxmemory-policy')[0]).toContain('noeviction');
 });
 
-test('CONFIG SET is refused while the node cannot tell whether its level has the setting', () => {
-  const scenario = start(4);
-  const id = scenario.follower();
-  scenario.isolate(id);
-  const [reply] = askWithoutLeader(scenario, id, ['CONFIG SET maxmemory-policy noeviction']);
-  expect(reply).toMatch(/^-ERR .*Try again/);
-});
-
-test('a cluster at level 3 serves commands that arrive without a leader', () => {
-  const scenario = start(3);
-  const id = scenario.follower();
-  scenario.isolate(id);
-  expect(askWithoutLeader(scenario, id, ['STRLEN string'])).toEqual([':1\r\n']);
-});
-
 test('a raise in the log stops counting once another leader has replaced it', () => {
-  const scenario = start(3);
+  const scenario = start();
   const id = scenario.awaitLeader();
   snapshot(scenario, id);
   scenario.isolate(id);
@@ -123,5 +88,5 @@ test('a raise in the log stops counting once another leader has replaced it', ()
   scenario.heal();
   scenario.converge();
   expect(scenario.state(id).loggedRaise).not.toBeNull();
-  expect(new ScriptedRedisClient(scenario, id).ask('STRLEN string')).toEqual([':1\r\n']);
+  expect(leastLevel(scenario.state(id))).toBe(7);
 });

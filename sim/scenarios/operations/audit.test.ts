@@ -1,15 +1,12 @@
 /** The audit trail in a cluster. The reference store checks every record on every replica. */
 
 import { expect, test } from 'vitest';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
 import { logicalBytes } from '../../../src/core/engine/state.ts';
 import { decodeRecord, RECORDS_MAX } from '../../../src/core/features/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import type { Settings } from '../../../src/core/types.ts';
-import { offeredLevel } from '../../../src/node/replication/feature-level.ts';
 import { bytesOf } from '../../check/reference/commands.ts';
 import { LIBRARIES } from '../../check/reference/scripts/known-libraries.ts';
-import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startWithTrail } from '../directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -128,24 +125,5 @@ test('with several groups, each has the record of its part, under one id', () =>
   expect(other).toEqual(one);
   expect(new Set(one).size).toBe(2);
   expect(client.ask('AUDIT READ 3 1')).toEqual(['-ERR no such group\r\n']);
-  scenario.finish();
-});
-
-test('at level 4 a node without a leader still flushes, and the trail begins with level 5', () => {
-  const scenario = start({ featureLevel: 4 });
-  const [leader, follower] = [scenario.awaitLeader(), scenario.follower()];
-  const client = connect(scenario, follower);
-  expect(client.ask('SET a 1', 'AUDIT READ 0 1')[1]).toMatch(/^-ERR unknown command/);
-  scenario.isolate(follower);
-  scenario.until(() => scenario.replica(follower)!.raft.leader !== leader);
-  expect(offeredLevel(scenario.state(follower))).toBe(FEATURE_LEVEL_MAX);
-  client.send(['FLUSHALL', 'DBSIZE']);
-  scenario.pass(5);
-  scenario.heal();
-  expect(client.texts(2)).toEqual([OK, ':0\r\n']);
-  scenario.proposeAtLeader([encodeSetting({ name: 'featureLevel', value: 5 })]);
-  scenario.until(() => scenario.replica(follower)!.store.settings!.featureLevel === 5);
-  client.ask('SET a 1', 'FLUSHDB');
-  expect(changesIn(client)).toEqual(['FLUSHDB']);
   scenario.finish();
 });

@@ -155,7 +155,7 @@ describe('CLIENT NO-TOUCH', () => {
     expect(areIdle()).toEqual([false, false]);
   });
 
-  test('its bit is malformed below level 6, where the command is unknown', () => {
+  test('its bit is malformed below level 6', () => {
     const list = new CommandList();
     list.add(Arguments.of(['GET', 'k'].map(latin1Bytes)), 0, 0, false);
     list.askForNoTouch();
@@ -164,9 +164,6 @@ describe('CLIENT NO-TOUCH', () => {
       new ListReader().validate(list.bytes, 0, list.used, level),
     );
     expect(faults).toEqual(['MALFORMED', null]);
-    const { client } = start(1, { featureLevel: 5 });
-    for (const line of ['CLIENT NO-TOUCH ON', 'SENTINEL FAILOVER shop'])
-      expect(client.ask(line)[0]).toMatch(/^-ERR unknown subcommand/);
   });
 });
 

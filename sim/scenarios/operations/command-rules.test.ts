@@ -106,24 +106,3 @@ test('a mistyped command is refused, and one that only Redis has is not', () => 
   }
   setRules('+@all -debug -config|rewrite');
 });
-
-test('level 4 answers as a release does', () => {
-  const { admin } = start({ featureLevel: 4 });
-  expect(
-    admin.ask(
-      'ACL SETUSER app -flushall',
-      'ACL DRYRUN default PING',
-      'ACL LOG',
-      'ACL CAT',
-      'ACL CAT read',
-    ),
-  ).toEqual(
-    [
-      /only by these categories/,
-      /unknown subcommand/,
-      /unknown subcommand/,
-      /^\*8\r/,
-      /wrong number/,
-    ].map((it) => expect.stringMatching(it)),
-  );
-});

@@ -441,10 +441,8 @@ describe('the clients of all nodes', () => {
   });
 
   test('an upgraded cluster keeps to one node until the setting changes', () => {
-    const { ids, first, set } = startNamed({ featureLevel: 4 });
-    expect(first.ask('CLIENT LIST NODE ALL')).toEqual(['-ERR syntax error\r\n']);
-    expect(ask(first, MASTER)).toMatch(/^ERR unknown command/);
-    set({ name: 'featureLevel', value: 5 });
+    const { ids, first, set } = startNamed({});
+    set({ name: 'clientList', value: 'node' });
     expect(nodesIn(ask(first, 'CLIENT LIST'))).toEqual([1]);
     expect(ask(first, `CLIENT KILL ID ${ids[1]}`)).toBe('0');
     expect(nodesIn(ask(first, 'CLIENT LIST NODE ALL'))).toEqual([1, 2, 3]);

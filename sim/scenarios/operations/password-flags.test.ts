@@ -1,7 +1,7 @@
 /** A node that was given a password closes an open cluster, and replaces no password. */
 import { expect, test } from 'vitest';
 import { NEVER } from '../../../src/base/units.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import { hashOf } from '../../world/passwords.ts';
 import { startScenario } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -34,9 +34,9 @@ function start(featureLevel = FEATURE_LEVEL_MAX) {
 }
 
 test.each([
-  ['default', REQUIREPASS, SINCE.users],
+  ['default', REQUIREPASS, SERVED_LEVEL_MIN],
   ['default', REQUIREPASS, FEATURE_LEVEL_MAX],
-  ['admin', ADMIN, SINCE.users],
+  ['admin', ADMIN, SERVED_LEVEL_MIN],
   ['admin', ADMIN, FEATURE_LEVEL_MAX],
 ])("a follower's password for %s closes all nodes (%#)", (user, firstUsers, level) => {
   const { scenario, follower, ask, restartWith, settle } = start(level);

@@ -9,9 +9,8 @@ import { ScriptedRedisClient } from '../redis-client.ts';
 
 const OK = '+OK\r\n';
 
-function start(featureLevel = 3) {
-  const settings = { featureLevel };
-  const scenario = startSettled(3, { settings });
+function start() {
+  const scenario = startSettled(3);
   const node = scenario.follower();
   const connect = (at = node) => new ScriptedRedisClient(scenario, at);
   return { scenario, node, connect, client: connect() };
@@ -73,8 +72,8 @@ test('CLIENT REPLY drops replies, errors too, and the commands still run', () =>
   expect(client.texts(4)).toEqual(['$1\r\n1\r\n', OK, '$1\r\n2\r\n', '+RESET\r\n']);
 });
 
-test.each([3, 4])("at level %i, INFO counts the commands of the node's own clients", (level) => {
-  const { scenario, node, connect, client } = start(level);
+test("INFO counts the commands of the node's own clients", () => {
+  const { scenario, node, connect, client } = start();
   const atLeader = connect(scenario.leader()!);
   atLeader.ask('CONFIG RESETSTAT');
   client.ask('CONFIG RESETSTAT', 'SET a x', 'SET gone x PX 1', 'GET a', 'GET b', 'MGET a b c');
@@ -144,7 +143,7 @@ test('the slow log keeps its newest entries, and no password', () => {
 });
 
 test('a password that is given to SETTINGS SET by mistake is shown nowhere', () => {
-  const { scenario, node, connect, client } = start(6);
+  const { scenario, node, connect, client } = start();
   const monitor = connect();
   monitor.ask('MONITOR');
   client.ask('CONFIG SET slowlog-log-slower-than 0');
@@ -161,7 +160,7 @@ test('a password that is given to SETTINGS SET by mistake is shown nowhere', () 
 });
 
 test("MONITOR shows this node's clients, without passwords, until RESET", () => {
-  const { scenario, node, connect, client } = start(4);
+  const { scenario, node, connect, client } = start();
   const monitor = connect();
   expect(monitor.ask('MONITOR')).toEqual([OK]);
   connect(scenario.leader()!).ask('GET elsewhere');

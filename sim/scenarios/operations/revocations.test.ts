@@ -91,9 +91,3 @@ test('invalid words revoke nothing', () => {
   expect(ask(`REVOKE ${A} ann FORCE now`)).toContain('syntax error');
   expect(ask('REVOKED')).toBe('*0\r\n');
 });
-
-test('below feature level 6 nothing is revoked', () => {
-  expect(start({ featureLevel: 5 }).ask(`REVOKE ${A} ann`)).toMatch(
-    /FEATURE_LEVEL_TOO_LOW|unknown/,
-  );
-});

@@ -12,15 +12,12 @@ function start(knobs: Knobs = {}) {
   return { scenario, leader, follower, counters, reader: scenario.client(follower) };
 }
 
-test.each([
-  [4, 1],
-  [3, 0],
-])('at level %i a follower answers %i of one read itself', (featureLevel, own) => {
-  const { scenario, counters, reader } = start({ settings: { featureLevel } });
+test('a follower answers a read itself', () => {
+  const { scenario, counters, reader } = start();
   scenario.request((client) => client.put('k', 'new'));
   reader.get('k');
   expect(reader.answer({ ms: 10 })?.value).toBe('new');
-  expect(counters.followerReads).toBe(own);
+  expect(counters.followerReads).toBe(1);
   scenario.finish();
 });
 

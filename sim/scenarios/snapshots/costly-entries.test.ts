@@ -29,7 +29,6 @@ function start(nodes: number, changes: Partial<Settings> = {}, snapshotLogWork =
 
 test.each([
   ['scripts', SCRIPT, {}],
-  ['scripts at level 4', SCRIPT, { featureLevel: 4 }],
   ['sorts', SORT, {}],
   ['unions in one of four groups', UNION, { groupCount: 4 }],
 ])('after a power loss, each replica repeats few of its %s', (_, command, changes) => {
@@ -48,7 +47,7 @@ test.each([
 });
 
 test('the work of a replay counts, so frequent restarts do not put a snapshot off', () => {
-  const { scenario, repeat } = start(1, { featureLevel: 4 }, 4_000_000);
+  const { scenario, repeat } = start(1, {}, 4_000_000);
   repeat(7, SCRIPT);
   expect(scenario.snapshotIndex(1)).toBe(0);
   scenario.powerCycle([1]);
@@ -58,7 +57,7 @@ test('the work of a replay counts, so frequent restarts do not put a snapshot of
 });
 
 test('a larger store waits for more work', () => {
-  const { scenario, repeat } = start(1, { featureLevel: 4 });
+  const { scenario, repeat } = start(1, {});
   repeat(1, ['SET', 'large', 'v'.repeat(500_000)]);
   repeat(15, SCRIPT);
   expect(scenario.snapshotIndex(1)).toBe(0);

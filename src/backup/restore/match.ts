@@ -18,7 +18,6 @@ import { BackupError, expecting } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
-import { laterTypeAmong, refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
@@ -108,13 +107,7 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
 
-/** A user without the right `admin` cannot ask for the level. Both types came with the same one. */
-async function demandLevel(target: Target, items: Iterable<Item>): Promise<void> {
-  const later = laterTypeAmong(items, 0);
-  if (later !== null && !(await target.hasCommand('JSON.SET'))) refuseLaterData(later);
-}
-
-/** Looks at all groups before the first write. It checks the feature level, and stops at queues. */
+/** Looks at all groups before the first write. It stops at queues. */
 async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
   const { plan, target, progress, move } = job;
   const [changed, used] = [new ChangedQueues(), new Set<number>()];
@@ -123,7 +116,6 @@ async function checkAll(job: MatchJob, only: Matches | null): Promise<void> {
   let seen = 0;
   for (const group of plan.groups) {
     const { items } = only ?? (await matchesIn(job, group));
-    await demandLevel(target, items());
     for (const stored of items()) {
       used.add(stored.database);
       const item = move === null ? stored : moved(stored, move);

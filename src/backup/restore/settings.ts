@@ -7,14 +7,8 @@ import type { StoreState } from '../../core/engine/state.ts';
 import { wordsToGet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
-import {
-  type Assignment,
-  type SettingValues,
-  settingText,
-  valuesFrom,
-} from '../../core/setting-table.ts';
+import { type Assignment, type SettingValues, valuesFrom } from '../../core/setting-table.ts';
 import { unusualSettingsOf } from '../contents.ts';
-import { BackupError, expecting } from '../failure.ts';
 import type { GroupStatus, Job } from './target.ts';
 
 /** The settings that come before the keys. quota.ts has chosen `quota`. */
@@ -23,7 +17,7 @@ export function earlySettings(
   state: StoreState,
   quota: number,
 ): SettingValues {
-  const own: SettingValues = { ...status, ...JSON.parse(status.named ?? '{}') };
+  const own: SettingValues = { ...status, ...JSON.parse(status.named) };
   const taken = unusualSettingsOf(state).filter(
     ([{ key, restore, usual }]) => restore === 'early' && isSameValue(own[key], usual),
   );
@@ -43,15 +37,8 @@ export async function lateSettings(
       progress.say('note: the setting etcd-reserve is left out, because the quota is not above it');
       continue;
     }
-    const own = await target
-      .write(0, [wordsToGet(setting)])
-      .catch(expecting('WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW', 'RESTORE_FAILED'));
-    if (own instanceof BackupError) {
-      const what = `${setting.name} ${settingText(setting, value)}`;
-      progress.say(
-        `note: the setting ${what} is left out, because the cluster's feature level is too low`,
-      );
-    } else if (`${own![0]}` === plainText(setting.usual)) taken.push([setting, value]);
+    const own = await target.write(0, [wordsToGet(setting)]);
+    if (`${own![0]}` === plainText(setting.usual)) taken.push([setting, value]);
   }
   return valuesFrom(taken);
 }

@@ -2,6 +2,7 @@
 import { type ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { readRefusal } from '../../client/refusals.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { RespReader, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
@@ -39,14 +40,13 @@ export interface GroupStatus {
   readonly quota: number;
   readonly durability: Durability;
   readonly scriptBudget: number;
-  /** The named settings as JSON, from feature level 5 on. */
-  readonly named?: string;
-  /** The feature level, from level 6 on. */
-  readonly level?: number;
+  /** The named settings as JSON. */
+  readonly named: string;
+  readonly level: number;
 }
 
 /** The ring of the cluster that has this status. */
-export function ringIn({ groups, named = '{}' }: GroupStatus): Ring {
+export function ringIn({ groups, named }: GroupStatus): Ring {
   return keyRing(groups, JSON.parse(named) as Partial<NamedSettings>);
 }
 
@@ -69,22 +69,20 @@ export class Target {
 
   async status(group: number): Promise<GroupStatus> {
     const fields = await this.#client.call(['BACKUP', 'STATUS', group]).catch(asBackupError);
-    return Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
+    const status = Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
+    // The releases up to level 5 tell no level.
+    if (status.level >= SERVED_LEVEL_MIN) return status;
+    const detail = `the cluster is below feature level ${SERVED_LEVEL_MIN}`;
+    throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
   }
 
-  /** Whether the cluster's feature level has the command. */
-  async hasCommand(name: string): Promise<boolean> {
-    const reply = await this.ask(0, [['COMMAND', 'INFO', name]]);
-    return Array.isArray(reply?.[0]) && reply[0][0] !== null;
-  }
-
-  /** Adds a record to the audit trail. False: the user may not. A cluster below level 5 has no trail. */
+  /** Adds a record to the audit trail. False: the user may not. */
   async note(words: Words): Promise<boolean> {
     const reply = await this.#client
       .call(['AUDIT', 'NOTE', 'restore', ...words])
       .catch(asBackupError)
-      .catch(expecting('FORBIDDEN', ...UNKNOWN));
-    return !(reply instanceof BackupError && reply.code === 'FORBIDDEN');
+      .catch(expecting('FORBIDDEN'));
+    return !(reply instanceof BackupError);
   }
 
   /** The keys of one type that match a pattern. A user who may not scan gets none. */
@@ -151,10 +149,7 @@ export class Target {
       return isErrorCode(code) ? new BackupError(code, detail) : failureOf(command, detail);
     };
     const tells = { remaining: false, exact: true };
-    return new KeyReader(
-      { send, refusalOf },
-      { tells, whyNoCollections: async () => null, note() {} },
-    );
+    return new KeyReader({ send, refusalOf }, { tells, note() {} });
   }
 }
 

@@ -9,7 +9,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { GRANT_BYTES, leasesOf } from '../../core/features/etcd/leases.ts';
@@ -24,7 +23,6 @@ import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
-import { LEVEL_FOR_ALL_DATA } from '../../transfer/later-data.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
 import {
   type Declaration,
@@ -48,7 +46,6 @@ import { BackupError } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
-import { laterDataIn, refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { lostRules } from '../lost-rules.ts';
 import { shortId } from '../manifest.ts';
@@ -64,7 +61,7 @@ import {
 } from './search-indexes.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
-import { accessToRestore, addRevocations, chooseUsers, haveEtcdRules } from './users.ts';
+import { accessToRestore, addRevocations, chooseUsers } from './users.ts';
 
 export type SettingsChange = SettingValues;
 
@@ -269,8 +266,8 @@ class WholeRestore {
     const state = withPopsReturned(await replicaAt(plan.archive, group, progress));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
-    this.#demandFit({ state, time: group.time, now });
-    if (group === plan.groups[0] && !isDryRun) await this.#checkLaterGroups(state, now);
+    this.#demandFit(state);
+    if (group === plan.groups[0] && !isDryRun) await this.#checkLaterGroups(state);
     const writes = [];
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
@@ -282,23 +279,20 @@ class WholeRestore {
     await this.#filler.flush();
   }
 
-  /** Throws if the cluster's feature level or its groups cannot hold the data. */
-  #demandFit({ state, time, now }: Loaded): void {
-    const items = itemsOf(state, time, () => true);
-    const kept = filtered(items, (item) => fateOf(item, now) === 'keys');
-    refuseLaterData(laterDataIn(state, kept, this.#status.level ?? 0));
+  /** Throws if the cluster's groups cannot hold the search indexes. */
+  #demandFit(state: StoreState): void {
     this.#demandNone(spanningDeclarations(state, this.#filler.ring), SPANS_GROUPS);
   }
 
   /** `first` is the backup's first group, whose settings tell what the others may have. */
-  async #checkLaterGroups(first: StoreState, now: number): Promise<void> {
+  async #checkLaterGroups(first: StoreState): Promise<void> {
     const { plan, progress, skipsRefusedIndexes } = this.#job;
     if (first.settings!.featureLevel < SINCE.search) return;
     const fits = skipsRefusedIndexes || keepsTogether(this.#filler.ring, ringOf(first.settings!));
-    if (fits && (this.#status.level ?? 0) >= LEVEL_FOR_ALL_DATA) return;
+    if (fits) return;
     for (const group of plan.groups.slice(1)) {
       const { state } = await replicaAt(plan.archive, group, progress);
-      this.#demandFit({ state, time: group.time, now });
+      this.#demandFit(state);
     }
   }
 
@@ -333,10 +327,7 @@ class WholeRestore {
   async #takeLibraries(state: StoreState) {
     const libraries = librariesOf(state);
     this.report.libraries = libraries.length;
-    if (libraries.length === 0) return null;
-    if (await this.#job.target.hasCommand('FCALL'))
-      return () => this.#filler.addLibraries(libraries);
-    throw new BackupError('FEATURE_LEVEL_TOO_LOW', 'the backup has functions, which need level 5');
+    return libraries.length === 0 ? null : () => this.#filler.addLibraries(libraries);
   }
 
   /** With several groups, group 0 has none. */
@@ -413,9 +404,6 @@ class WholeRestore {
   }
 
   #takeEtcdLeases(leases: readonly EtcdLease[]): void {
-    if (leases.length > 0 && this.#status.level === undefined) {
-      throw new BackupError('FEATURE_LEVEL_TOO_LOW', '--keep-etcd-leases needs level 6');
-    }
     // The shortest start last, so that they lose the least time before the cluster opens.
     this.#etcdLeases = leases.toSorted((left, right) => right.ttlSeconds - left.ttlSeconds);
     this.#bytes[CATALOG_GROUP]! += GRANT_BYTES * leases.length;
@@ -517,20 +505,7 @@ class WholeRestore {
     const { lines, revocations } = await accessToRestore(this.#job, state, takesOldUsers);
     this.#sourceUsers = lines;
     this.#users = await chooseUsers(this.#job, lines);
-    if (this.#status.level === undefined && haveEtcdRules(this.#users)) {
-      throw new BackupError(
-        'FEATURE_LEVEL_TOO_LOW',
-        "the backup has etcd's roles, which need level 6",
-      );
-    }
     this.report.users = this.#users.length;
-    return this.#takeRevocations(revocations);
-  }
-
-  #takeRevocations(all: readonly Revocation[]) {
-    if (all.length === 0) return null;
-    if (this.#status.level !== undefined) return () => addRevocations(this.#job, all);
-    const detail = 'the backup has revoked certificates, which need level 6';
-    throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
+    return revocations.length === 0 ? null : () => addRevocations(this.#job, revocations);
   }
 }

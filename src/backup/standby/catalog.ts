@@ -5,9 +5,7 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
 import { SHA_BYTES } from '../../core/features/scripts/table.ts';
-import { knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
-import { adviceAt } from '../../transfer/switch-over/advice.ts';
 import {
   type LoadedScript,
   librariesOf,
@@ -16,7 +14,7 @@ import {
   scriptsOf,
   usersInForce,
 } from '../contents.ts';
-import { haveEtcdRules, usersToSet } from '../restore/users.ts';
+import { usersToSet } from '../restore/users.ts';
 import type { Write } from './keys.ts';
 import type { MirroredPart, Mirroring, Step } from './mirror.ts';
 import { awaitingIn, followUsers, sendRevocation, usersIn } from './users.ts';
@@ -49,15 +47,6 @@ export function mirroredUsers(
         await admit(state);
         await followUsers(sink, { before, after: all }, progress);
         lines = usersToSet(await usersIn(fence), all);
-      }
-      const getsRoles = haveEtcdRules(lines) && (isFirst || !haveEtcdRules(before));
-      if (getsRoles && !knowsStandbys(await fence.status(CATALOG_GROUP))) {
-        progress.say(
-          adviceAt(
-            fence,
-            `note: the source has etcd's roles, so ${fence.name} cannot open until you run: kv config set feature-level 6`,
-          ),
-        );
       }
       const revocations = revocationsOf(state);
       for (const it of revocations)

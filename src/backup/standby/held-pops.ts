@@ -32,10 +32,8 @@ export class MirroredHeldPops {
   readonly #shared: Mirroring;
   /** By ticket: the group of the target that has the pop. */
   readonly #sent = new Map<string, number>();
-  /** Whether the target's feature level has held pops, once it was asked. */
-  #isAccepted: boolean | null = null;
-  /** Whether that level lets a held pop have its key's expiry. */
-  #takesExpiry = false;
+  /** Whether the target's feature level lets a held pop have its key's expiry, once it was asked. */
+  #takesExpiry: boolean | null = null;
 
   constructor(state: StoreState, shared: Mirroring) {
     this.#state = state;
@@ -44,22 +42,14 @@ export class MirroredHeldPops {
 
   /** Before it catches up, it finds what an earlier importer or the target itself has left there. */
   async prepare({ kind }: Step): Promise<void> {
-    const { sink, progress } = this.#shared;
-    const { fence } = sink;
+    const { fence } = this.#shared.sink;
     const send = async (words: Word[]) =>
       repliesIn(await fence.call(encodeCommandList([{ words, protocol: 2 }])))[0]!;
     const hasPops = heldElements(this.#state) > 0;
-    if (kind !== 'catch-up' && !(hasPops && this.#isAccepted === null)) return;
-    const [known, newer] = (await send(['COMMAND', 'INFO', 'REDELIVER', 'REDELIVER|RELEASE']))
-      .items;
-    this.#takesExpiry = newer !== undefined && newer.items.length > 0;
-    this.#isAccepted = known !== undefined && known.items.length > 0;
-    if (!this.#isAccepted && hasPops) {
-      progress.say(
-        `warning: ${fence.name} lacks the popped elements that are under way. They need feature level 7 there`,
-      );
-    }
-    if (kind !== 'catch-up' || !this.#isAccepted) return;
+    if (kind !== 'catch-up' && !(hasPops && this.#takesExpiry === null)) return;
+    const [release] = (await send(['COMMAND', 'INFO', 'REDELIVER|RELEASE'])).items;
+    this.#takesExpiry = release !== undefined && release.items.length > 0;
+    if (kind !== 'catch-up') return;
     const ring = ringOf(this.#state.settings!);
     for (const group of fence.groups) {
       await listHeldPops(group, send, (ticket, { key }) => {
@@ -74,7 +64,7 @@ export class MirroredHeldPops {
    */
   *around(step: Step, keyWrites: Iterable<Write>): Generator<Write> {
     const ends: Write[] = [];
-    if (this.#isAccepted === true) yield* this.#copies(step, ends);
+    if (this.#takesExpiry !== null) yield* this.#copies(step, ends);
     yield* keyWrites;
     yield* ends;
   }

@@ -7,7 +7,7 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
-import { SINCE } from '../../core/capabilities.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
 import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
@@ -34,15 +34,13 @@ import {
 } from '../../transfer/follow/loop.ts';
 import { groupFor } from '../../transfer/follow/search-commands.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
-import { levelFailure } from '../../transfer/later-data.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
 import { failureOf } from '../../transfer/switch-over/messages.ts';
-import { itemsOf, usersInForce, usersOf } from '../contents.ts';
+import { usersInForce, usersOf } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { demandComplete } from '../incomplete.ts';
-import { laterDataIn } from '../later-data.ts';
 import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
@@ -156,7 +154,7 @@ export class ClusterImporter {
     // The source may have gone back between two snapshots.
     if (tails.length > 1) await this.#origin.tips(isFirst ? undefined : 0, lastEntries());
     if (isFirst) {
-      await this.#demandFit();
+      this.#demandFit();
       // Only the snapshots tell of a seal, and the target may have been promoted while they loaded.
       this.#demandUnused(await fence.statuses());
       const logins = guardedCluster(this.#origin.name, tails[0]!.replica.state);
@@ -247,17 +245,10 @@ export class ClusterImporter {
     return replica;
   }
 
-  /** Throws if the target's feature level or its groups cannot hold what the source has now. */
-  async #demandFit(): Promise<void> {
+  /** Throws if the target's groups cannot hold the source's search indexes. */
+  #demandFit(): void {
     const fence = this.#fence;
-    const level = await this.#connection.level();
     for (const { state } of this.#tails.map(({ replica }) => replica)) {
-      const later = laterDataIn(
-        state,
-        itemsOf(state, state.logTime, () => true),
-        level,
-      );
-      if (later !== null) throw levelFailure(this.#origin.name, later, fence);
       for (const words of commandsOfCatalog(state.search.catalog)) groupFor(fence.ring, words);
     }
   }
@@ -274,8 +265,8 @@ export class ClusterImporter {
     }
     for (const { text } of lostRules(state.settings!, this.#fence.ring))
       notes.push(`the cluster ${text}`);
-    if (state.settings!.featureLevel < SINCE.following)
-      notes.push('a cut-over needs feature level 5 in the source too');
+    if (state.settings!.featureLevel < SERVED_LEVEL_MIN)
+      notes.push(`a cut-over needs feature level ${SERVED_LEVEL_MIN} in the source too`);
     for (const note of notes) this.#note(note, note);
   }
 

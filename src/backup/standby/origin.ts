@@ -79,7 +79,7 @@ export class ClusterOrigin implements Origin {
     return needsCertificate(this.#cluster);
   }
 
-  /** Opens a fence to the source, which must be at feature level 5 or higher. The caller closes the fence. */
+  /** Opens a fence to the source. The caller closes the fence. */
   fence(): Promise<Fence> {
     const { nodes, timeoutMs, access, http } = this.#cluster;
     return Fence.open(nodes, timeoutMs, access, http).catch(throwOfSource);

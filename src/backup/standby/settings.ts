@@ -139,7 +139,7 @@ export async function demandSafeSettings(sides: Sides, progress: Progress): Prom
   for (const note of settingsNotes(differences, fence)) progress.say(note);
   if (!areComplete(source) || !areComplete(target)) {
     progress.say(
-      'note: durability and most other settings are not compared; that needs feature level 6 at both sites',
+      'note: durability and most other settings are not compared; that needs the right `admin` at both sites',
     );
   }
 }

@@ -14,7 +14,6 @@ import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { isFollowing, knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { shellWord } from '../../terminal/quoting.ts';
@@ -28,10 +27,7 @@ import { absentFrom, changedFrom, wouldOpen } from '../restore/users.ts';
 export const usersIn = async (fence: Fence): Promise<string[]> =>
   (await fence.demand(['ACL', 'LIST'])).items.map((it) => asRecorded(textOf(it)!));
 
-/**
- * Returns the users that wait for the cut-over, or null if the standby does not tell them, as below
- * feature level 6.
- */
+/** Returns the users that wait for the cut-over, or null if the standby refuses to tell them. */
 export async function awaitingIn(fence: Fence): Promise<string[] | null> {
   const reply = await fence.demand(['FOLLOW', 'AWAITING', `${CATALOG_GROUP}`]).catch(unlessRefused);
   return reply && (textOf(reply)!.match(/[^\n]+/g) ?? []);
@@ -73,7 +69,7 @@ export async function removeUsers(sink: CommandSink, names: readonly string[], p
   const { fence } = sink;
   for (const name of names.filter((it) => it !== DEFAULT_USER)) {
     const isLogin = name === textOf(await fence.demand(['ACL', 'WHOAMI']));
-    const reply = isLogin ? null : await removeUser(sink, name);
+    const reply = isLogin ? null : await sink.changeCatalog('DELUSER', name);
     if (reply === null) {
       const cause = isLogin ? 'this command uses that login' : 'the removal was refused';
       progress.say(
@@ -83,14 +79,6 @@ export async function removeUsers(sink: CommandSink, names: readonly string[], p
       progress.say(`removed the user ${name} from ${fence.name}, because its source lacks it`);
     }
   }
-}
-
-/** Below feature level 6, the attempt can only be checked just before. */
-async function removeUser(sink: CommandSink, name: string) {
-  const status = await sink.fence.status(CATALOG_GROUP);
-  if (knowsStandbys(status)) return await sink.changeCatalog('DELUSER', name);
-  if (!isFollowing(status) || status.attempt !== sink.attempt) throw new Overtaken();
-  return await sink.fence.demand(['ACL', 'DELUSER', name]).catch(unlessRefused);
 }
 
 /** Rule 5. A refusal must not stop the copy of the keys. */

@@ -2,7 +2,7 @@
  * Protects collections from GETDEL and the other commands that read a string and then change its
  * key. As steps, the change would run although the read has failed.
  */
-import { ApexError, type TransactionResult } from '../../../clients/js/apex_kv.mjs';
+import type { TransactionResult } from '../../../clients/js/apex_kv.mjs';
 import type { Steps } from './commands/command.ts';
 import type { Client, KeyCondition, Step } from './connect.ts';
 
@@ -45,9 +45,5 @@ export async function runGuarded(
     const result = await client.transaction([...conditions, ...pins], steps, partly);
     if (result.succeeded || result.failedCondition! < conditions.length) return result;
   }
-  const hasCollections = await client.call(['TYPE', keys[0]!], { db: options.db }).then(
-    () => true,
-    (error) => !(error instanceof ApexError && error.code === 'FEATURE_LEVEL_TOO_LOW'),
-  );
-  return hasCollections ? 'busy' : await client.transaction(conditions, steps, partly);
+  return 'busy';
 }

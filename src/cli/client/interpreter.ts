@@ -6,8 +6,8 @@
  *    The exceptions are those that `runsAlone` names.
  * 2. After MULTI nothing is sent until EXEC. A transaction never runs without one of its parts: after
  *    an invalid command or a failed WATCH, EXEC sends nothing.
- * 3. Commands go as steps if they can, because only steps return statuses and revisions, and work
- *    at feature level 3. A transaction goes as words if one of its commands must.
+ * 3. Commands go as steps if they can, because only steps return statuses and revisions.
+ *    A transaction goes as words if one of its commands must.
  */
 
 import { ApexError } from '../../../clients/js/apex_kv.mjs';

@@ -6,7 +6,7 @@ import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { readWhole } from '../../client/http.ts';
 import { expecting } from '../../client/trust.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Configuration } from '../../core/types.ts';
 import { clockOffset, closedPorts } from '../../runtime/doctor/probes.ts';
@@ -63,10 +63,11 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<Visited
   const teller = answered.find(({ settings }) => settings);
   const { featureLevel, quota, groups = 1, replicas = 1 } = teller?.settings ?? {};
   if (typeof featureLevel === 'number' && featureLevel < FEATURE_LEVEL_MAX) {
-    const isFatal = visit.isJoining && featureLevel < SINCE.memberChanges;
-    const need = isFatal ? `joining needs ${SINCE.memberChanges}` : `could be ${FEATURE_LEVEL_MAX}`;
-    const detail = `the feature level is ${featureLevel}, and ${need}`;
-    to.find('LEVEL_LOW', null, detail, isFatal ? { severity: 'error' } : {});
+    to.find(
+      'LEVEL_LOW',
+      null,
+      `the feature level is ${featureLevel}, and could be ${FEATURE_LEVEL_MAX}`,
+    );
   }
   const why = visit.login === null ? '' : ', and no member has accepted this one';
   const level =

@@ -97,13 +97,7 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
     ...(spreadPrefixes === undefined ? [] : ['SPREAD', spreadPrefixes]),
   ];
   const asked = candidates.map(({ prefix }) => prefix).join(' ');
-  try {
-    await askAll(asked === '' ? start : [...start, 'CANDIDATES', asked]);
-  } catch (error) {
-    if (!(error instanceof OlderNode) || asked === '') throw error;
-    await askAll(start);
-    progress.say('note: no prefixes are proposed, because a node runs an earlier version');
-  }
+  await askAll(asked === '' ? start : [...start, 'CANDIDATES', asked]);
   progress.say(`watching ${countText(members.length, 'node')} for ${exactDurationText(forMs)}`);
   await timeOrInterrupt(forMs);
   const reports = await askAll(['CROSSSLOT', 'REPORT']);
@@ -136,18 +130,9 @@ async function surveyOf({ http, nodes }: Flags, access: Access, progress: Progre
   return null;
 }
 
-/** A node knows neither SPREAD nor CANDIDATES. */
-class OlderNode extends TransferFailure {}
-
 function accepted(reply: RespReply): RespReply {
   if (reply.kind !== '-') return reply;
   const text = textOf(reply)!;
-  if (text.includes('wrong number of arguments')) {
-    throw new OlderNode(EXIT.ERROR, '--spread-prefixes needs a later version on every node.');
-  }
-  if (codeOf(reply) === 'UNKNOWN_COMMAND') {
-    throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
-  }
   const exit = isDenial(codeOf(reply)) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
   throw new TransferFailure(exit, `a node refused the check: ${text}`);
 }

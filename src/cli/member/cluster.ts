@@ -13,15 +13,6 @@ const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */
 const RETRY_FOR_MS = 10_000;
 
-const OLDER =
-  'runs a version that cannot change members. First upgrade every node, ' +
-  'then run `kv config set feature-level 4`';
-
-function whyMissing(path: string): string {
-  if (path === GROUPS_PATH) return 'runs a version with only one group';
-  return path.startsWith(MEMBERS_PATH) ? OLDER : 'runs a version without this command';
-}
-
 export class MemberApi {
   readonly #caller: HttpCaller;
 
@@ -54,7 +45,7 @@ export class MemberApi {
   }
 
   #call<Body>(call: HttpCall<Body>): Promise<Body | Failure> {
-    const rules = { rankOf, whyMissing: `the node ${whyMissing(call.path)}` };
+    const rules = { rankOf, whyMissing: `the node runs a version without this command` };
     return this.#caller.call({ ...call, ...rules }).catch(asFailure);
   }
 }

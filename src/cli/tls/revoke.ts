@@ -23,7 +23,6 @@ const NO_LABEL = '-';
 const TARGET = "the certificate's file, or its key digest";
 const COLUMNS = [column('KEY DIGEST'), column('HOLDER')];
 const REVOCATIONS: Subject = {
-  name: 'revocations',
   field: 'apex_revocations_revision',
   listing: 'kv tls revoked',
 };

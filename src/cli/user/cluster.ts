@@ -15,14 +15,13 @@ type Info = ReadonlyMap<string, string> | null;
 
 /** What the commands change. */
 export interface Subject {
-  readonly name: string;
   /** The field of INFO that has the revision of its last change. */
   readonly field: string;
   /** The command that shows whether a change was made. */
   readonly listing: string;
 }
 
-const USERS: Subject = { name: 'users', field: 'apex_users_revision', listing: 'kv user list' };
+const USERS: Subject = { field: 'apex_users_revision', listing: 'kv user list' };
 
 export class AdminConnections {
   /** The nodes that could not be asked, each with the reason. */
@@ -66,7 +65,7 @@ export class AdminConnections {
         code === 'UNCERTAIN' ? `${detail}; see ${this.#subject.listing}` : detail,
       );
     });
-    if (reply!.kind === '-') throw errorOf(reply!, this.#subject);
+    if (reply!.kind === '-') throw errorOf(reply!);
     return reply!;
   }
 
@@ -111,13 +110,7 @@ async function infoOf({ connection }: ConnectedNode): Promise<Info> {
   return new Map(lines.map((line) => line.split(':', 2) as [string, string]));
 }
 
-function errorOf(reply: RespReply, { name }: Subject): AccessError {
+function errorOf(reply: RespReply): AccessError {
   const { code, detail } = readRefusal(Buffer.from(reply.value!).toString());
-  if (code === 'UNKNOWN_COMMAND') {
-    return new AccessError(
-      'FEATURE_LEVEL_TOO_LOW',
-      `this node's version or feature level has no ${name}`,
-    );
-  }
   return new AccessError(isErrorCode(code) ? code : 'BAD_FLAG', detail);
 }

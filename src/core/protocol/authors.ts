@@ -5,7 +5,6 @@
  * one has no id, and is encoded once for each login.
  */
 
-import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { encodeAuthor, NO_ID } from '../features/audit/record.ts';
 import type { Login } from './logins.ts';
@@ -69,7 +68,7 @@ export const signed = (author: Uint8Array) => ({
 /** Gives the last row its author, unless it was refused. */
 export function signLast({ requests, call }: ProtocolOut, login: Login): void {
   const isCommand = requests.operation[requests.count - 1] !== 0;
-  if (!isCommand || call.server.offeredLevel() < SINCE.auditTrail) return;
+  if (!isCommand) return;
   const author = call.accessControl.authors.unique(login);
   if (author.length > 0) requests.signLast(author);
 }

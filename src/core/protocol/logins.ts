@@ -20,7 +20,7 @@ import {
 } from '../access/last-admin.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { RefusalLog } from '../access/refusal-log.ts';
-import { applyRule, isIdleWord, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
+import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
 import { isOpenToStrangers } from '../access/strangers.ts';
 import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../access/users.ts';
 import { SINCE } from '../capabilities.ts';
@@ -342,9 +342,6 @@ const secretOf = (rule: string): Secret => ({
 
 /** Removals depend on the user, so apply checks only those. */
 function faultOf(rule: string, vocabulary: Vocabulary): string | null {
-  if (isIdleWord(rule) && vocabulary.level() < SINCE.valkeyRules) {
-    return `${rule} needs feature level 7. It changes nothing, so you can leave it out`;
-  }
   if (!isSecretRule(rule)) {
     const adding = rule.replace(/^-(?=[~%&])/, '').replace(/^!/, '#');
     const name = commandIn(rule);

@@ -12,7 +12,6 @@ import {
   isHalfOpen,
   isOfPromotion,
   isSealed,
-  knowsStandbys,
   type Statuses,
 } from './status.ts';
 import { catchUp, demandNoPromotion, open } from './target.ts';
@@ -66,9 +65,7 @@ function* decide(state: SwitchState, cluster: string, seals: Statuses): Procedur
 
 /** An earlier cut-over has opened some groups, so its claims must still stand. */
 function earlierDecision(seals: Statuses, seen: Statuses): Decision {
-  // Below level 6, a late BEGIN can close an empty group again, and that drops its position.
-  const copies = seen.filter((it) => knowsStandbys(it) || isEnded(it) || !it.isEmpty);
-  demand(hasWholeCopy(copies), 'not-copied');
+  demand(hasWholeCopy(seen), 'not-copied');
   demand(
     seals.every((it) => isSealed(it) && it.count > 0),
     'both-open',

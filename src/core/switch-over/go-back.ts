@@ -6,7 +6,7 @@ import { REJOINER } from '../features/follow/owners.ts';
 import { ask, change, demand, newAttempt, read } from './rounds.ts';
 import { claim, underSeals } from './seals.ts';
 import type { Procedure, SwitchState } from './state.ts';
-import { isFollowing, isOpen, isSealed, knowsStandbys, type Statuses } from './status.ts';
+import { isFollowing, isOpen, isSealed, type Statuses } from './status.ts';
 
 export const isRejoining = (status: Statuses[number]): boolean =>
   isFollowing(status) && status.attempt.startsWith(`${REJOINER}_`);
@@ -14,7 +14,6 @@ export const isRejoining = (status: Statuses[number]): boolean =>
 export function* goBack(state: SwitchState): Procedure<Statuses> {
   const old = yield* read(state, 'target');
   const active = yield* readActive(state);
-  demand(old.every(knowsStandbys), 'target-level');
   demand(old[0]!.cluster !== active[0]!.cluster, 'same-cluster');
   // An earlier run lets a group follow only after it has saved the writes of all groups.
   if (old.some(isFollowing)) return yield* rejoin(state, old);

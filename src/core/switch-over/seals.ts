@@ -2,14 +2,7 @@
 import { assert } from '../../base/assert.ts';
 import { caught, change, demand, newAttempt, read, Stop } from './rounds.ts';
 import type { Procedure, Side, SwitchState } from './state.ts';
-import {
-  type GroupStatus,
-  isOpen,
-  isSealed,
-  knowsStandbys,
-  ownerOf,
-  type Statuses,
-} from './status.ts';
+import { type GroupStatus, isOpen, isSealed, ownerOf, type Statuses } from './status.ts';
 
 interface Sealing {
   readonly side: Side;
@@ -64,8 +57,7 @@ export function* lift(state: SwitchState, side: Side, seals: Statuses): Procedur
  */
 export function sealsFor(source: Statuses, target: Statuses): Statuses {
   const seals = source.filter(isSealed);
-  const isOwn = (seal: GroupStatus): boolean =>
-    knowsStandbys(target[0]!) && ownerOf(seal) === target[0]!.cluster;
+  const isOwn = (seal: GroupStatus): boolean => ownerOf(seal) === target[0]!.cluster;
   return seals.every((seal) => isOwn(seal) || ownerOf(seal) === '') ? seals : seals.filter(isOwn);
 }
 
@@ -77,7 +69,7 @@ export function demandSealedFor(source: Statuses, target: Statuses): void {
 export function* readSource(state: SwitchState, cluster: string): Procedure<Statuses> {
   const source = yield* read(state, 'source');
   demand(
-    source.filter(knowsStandbys).every((it) => it.cluster === cluster),
+    source.every((it) => it.cluster === cluster),
     'source-mixed',
   );
   return source;

@@ -108,7 +108,6 @@ export type Reason =
   | 'half-open'
   | 'target-open'
   | 'target-sealed'
-  | 'target-level'
   | 'promoting'
   | 'promoted'
   | 'replaced'

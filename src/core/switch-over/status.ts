@@ -10,7 +10,7 @@ import { type Mark, type Marks, marksIn, spanOf } from './marks.ts';
 
 export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'count'> {
   readonly group: number;
-  /** The cluster's id. It is empty below feature level 6. */
+  /** The cluster's id. */
   readonly cluster: string;
   readonly marks: Marks;
   /** The keys that the reader's next attempt would close. `isEmpty` is about those. */
@@ -40,7 +40,7 @@ export function statusIn(
 ): GroupStatus {
   const latest: FollowRecord = {
     phase: fields.get('phase') as GroupStatus['phase'],
-    api: (fields.get('api') ?? 'all') as MovedApi,
+    api: fields.get('api') as MovedApi,
     attempt: fields.get('attempt')!,
     count: Number(fields.get('count')),
     position: fields.get('position')!,
@@ -49,11 +49,11 @@ export function statusIn(
     ? readFollowRecord(latin1Bytes(fields.get('earlier')!))
     : latest;
   const isMoving = latest.phase === 'following';
-  // Below feature level 7 a move closes all keys, and one that has begun so goes on so.
-  const api = !fields.has('api') || (isMoving && latest.api === 'all') ? 'all' : wanted;
+  // A move that has begun by closing all keys goes on so.
+  const api = isMoving && latest.api === 'all' ? 'all' : wanted;
   return {
     group,
-    cluster: fields.get('cluster') ?? '',
+    cluster: fields.get('cluster')!,
     phase,
     attempt,
     count,
@@ -69,8 +69,6 @@ export const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'follo
 export const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';
 export const isEnded = ({ phase }: GroupStatus): boolean => phase === 'ended';
 export const isOpen = ({ phase }: GroupStatus): boolean => phase === 'ended' || phase === 'none';
-/** Whether the group has the capability `standby`. Only then does its status name its cluster. */
-export const knowsStandbys = ({ cluster }: GroupStatus): boolean => cluster !== '';
 
 /** The owner of a promotion's attempts. */
 export const PROMOTER = 'promotion';

@@ -11,7 +11,6 @@ import {
   isHalfOpen,
   isOfPromotion,
   isSealed,
-  knowsStandbys,
   type Statuses,
   standingOf,
 } from './status.ts';
@@ -87,9 +86,7 @@ function take(status: GroupStatus, attempt: string): Procedure<boolean> {
   const words = [attempt, status.phase, status.attempt];
   if (status.api !== 'all')
     return change('target', [status], 'MOVEIN', () => [...words, status.api]);
-  if (knowsStandbys(status)) return change('target', [status], 'TAKEOVER', () => words);
-  // BEGIN also closes a group that was opened since it was read, if that group is empty.
-  return change('target', [status], 'BEGIN', () => [attempt]);
+  return change('target', [status], 'TAKEOVER', () => words);
 }
 
 /** Waits until the target has all that the source has now, or until it no longer follows. */

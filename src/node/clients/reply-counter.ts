@@ -3,11 +3,10 @@ import { getU32BE } from '../../base/bytes.ts';
 import { errorRow } from '../../base/errors.ts';
 import type { RefusalLog } from '../../core/access/refusal-log.ts';
 import { statusCode } from '../../core/commands/failures.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { type Counts, errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import type { Server } from '../../core/protocol/resp/server.ts';
-import { readsKeys } from '../../core/protocol/resp/table.ts';
 import { commandRow, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import { SlowStages } from '../metrics/slow-stage.ts';
@@ -20,7 +19,6 @@ export class ReplyCounter {
   readonly #activity: Activity;
   readonly #counts: Counts;
   readonly #server: Server;
-  readonly #rows = new Rows();
   #wall = { turnAt: -1, ms: 0 };
 
   constructor(activity: Activity, server: Server, refusals: RefusalLog) {
@@ -78,11 +76,6 @@ export class ReplyCounter {
     else if (command === REQUEST.READ_CALL) {
       counts.hits += getU32BE(lane.values, lane.valueAt[row]!);
       counts.misses += getU32BE(lane.values, lane.valueAt[row]! + 4);
-    } else if (command === REQUEST.READ) {
-      // Below feature level 4, such a command has one step for each key.
-      if (!readsKeys(counts.commands[slots.tag[at]! & TAG.NUMBER]!.name)) return;
-      this.#rows.begin(lane, row, true);
-      while (this.#rows.hasMore) this.#countLookup(this.#rows.next());
     }
   }
 

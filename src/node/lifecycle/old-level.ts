@@ -8,27 +8,39 @@
  * 3. The catalog's leader proposes the raise, and the other groups copy it (placement/settings.ts).
  *    It does not wait for absent members. Those that are too old for the level count as absent,
  *    because inputs.ts drops their frames. So the quorum that commits the raise can also apply it.
- * 4. A node that has started with old data admits no client until all its replicas are raised.
+ * 4. A node that has started with old data and the flag admits no client until all its replicas are raised.
  * 5. A raised replica takes a snapshot, so that later starts and new members do not begin below the raise.
  */
-import { NOBODY } from '../../base/units.ts';
+import { NOBODY, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { lastIndex } from '../../core/raft/log.ts';
+import { controlEntriesAfter, lastIndex } from '../../core/raft/log.ts';
 import { encodeChanges } from '../../core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { failNode, findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
-import { isServed, levelOf, loggedLevel, tooOld } from '../replication/feature-level.ts';
+import {
+  isServed,
+  levelOf,
+  levelSetBy,
+  loggedLevel,
+  tooOld,
+} from '../replication/feature-level.ts';
 import type { LifecycleView } from './view.ts';
 
-/** Rule 1, once the boot has loaded the groups. */
+/** Call it once the boot has loaded the groups. It applies rules 1 and 4. */
 export function checkStoredLevel(node: LifecycleView): void {
   const { levelMin, raisesLevel } = node.config;
   const level = Math.max(0, ...node.groups.map(loggedLevel));
-  if (level === 0 || level >= levelMin) return;
-  if (raisesLevel) node.oldLevel.isRaising = true;
-  else failNode(node, tooOld(level));
+  if (raisesLevel) node.oldLevel.isRaising = node.groups.some((it) => startsBelow(it, levelMin));
+  else if (level > 0 && level < levelMin) failNode(node, tooOld(level));
+}
+
+/** Whether the replica's snapshot, or else its first entry, has a lower level. */
+function startsBelow(group: Group, levelMin: number): boolean {
+  const [first] = controlEntriesAfter(group.raft.log, ZERO_INDEX);
+  const level = levelOf(group) || (first === undefined ? 0 : levelSetBy(first));
+  return level > 0 && level < levelMin;
 }
 
 /** After apply, and before the node decides whether it admits clients. */

@@ -15,7 +15,7 @@ const PART_MIN = 0.75;
 
 /** Runs on a leader, and looks once for each heartbeat. */
 export function cueFollowers(node: SnapshotsView, group: Group): void {
-  const { raft, store } = group;
+  const { raft } = group;
   const { cues } = group.saving;
   if (cues.heartbeat === raft.heartbeatDeadline) return;
   const share = dueShare(node, group);

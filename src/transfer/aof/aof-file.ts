@@ -1,7 +1,6 @@
 /** One append-only file: perhaps a snapshot in RDB's format, and then commands. */
 
 import type { FileHandle } from 'node:fs/promises';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { Content } from '../files/content.ts';
 import { FileFault } from '../files/records.ts';
@@ -9,7 +8,6 @@ import { CommandStream } from '../follow/command-stream.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
-import { JSON_DOCUMENTS, type LaterData, SEARCH_INDEXES } from '../later-data.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
 import { demandKeys } from '../safety/second-check.ts';
@@ -28,8 +26,6 @@ export class AofFile {
   /** The numbers of keys and commands that the check has found. */
   keys = 0;
   commands = 0;
-  /** The data in the file that needs a recent feature level. */
-  readonly laterData = new Set<LaterData>();
   /** Offsets in the file's content: of the first command, after the last whole command, and of the end. */
   #start = 0;
   end = 0;
@@ -61,10 +57,6 @@ export class AofFile {
     const count = (units: Iterable<Unit>): [] => {
       for (const { changes } of units) {
         this.commands += changes.length;
-        for (const { command } of changes) {
-          if (command.group === 'json') this.laterData.add(JSON_DOCUMENTS);
-          else if (command.group === 'search') this.laterData.add(SEARCH_INDEXES);
-        }
       }
       return [];
     };
@@ -92,9 +84,8 @@ export class AofFile {
   async #checkSnapshot(snapshot: RdbFile): Promise<void> {
     const records = new RdbRecords(snapshot, this.#progress);
     const pass = { label: 'checking', note: () => {}, wants: null, isLast: true };
-    for await (const { part, end } of records.records(pass)) {
+    for await (const { end } of records.records(pass)) {
       if (end === 'last') this.keys++;
-      if (part.type === JSON_TYPE) this.laterData.add(JSON_DOCUMENTS);
     }
     this.#start = snapshot.end;
     if (records.skipped === 0) return;

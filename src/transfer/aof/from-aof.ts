@@ -14,7 +14,6 @@ import { FileFault } from '../files/records.ts';
 import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
 import type { CommandSink } from '../follow/sink.ts';
-import { levelFailure } from '../later-data.ts';
 import { evictionAt } from '../safety/eviction.ts';
 import type { AofFile } from './aof-file.ts';
 
@@ -59,10 +58,6 @@ export class AofImport {
   }
 
   async write(fence: Fence): Promise<void> {
-    for (const { path, laterData } of this.#files) {
-      for (const later of laterData)
-        if ((await fence.level()) < later.level) throw levelFailure(path, later, fence);
-    }
     const clear = (sink: CommandSink) => sink.reset(OWN_KEYS);
     const write = (sink: CommandSink) => this.#replay(sink);
     await fill(fence, { importer: AOF_IMPORTER, clear, write }, this.#progress);

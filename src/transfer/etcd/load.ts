@@ -8,7 +8,7 @@ import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { fill } from '../follow/fill.ts';
 import type { CommandSink } from '../follow/sink.ts';
-import { demandLevel, EtcdWriter, heldTotal } from './target.ts';
+import { EtcdWriter, heldTotal } from './target.ts';
 
 const IMPORTER = 'etcd';
 
@@ -60,7 +60,6 @@ export async function loadWith(
   progress: Progress,
   write: (writer: EtcdWriter) => Promise<Loaded & { readonly mark?: Mark }>,
 ): Promise<void> {
-  demandLevel(fence, await fence.statuses());
   const writeAndCount = async (sink: CommandSink): Promise<void> => {
     const writer = new EtcdWriter(fence, sink.attempt);
     const { revision, keyCount, mark } = await write(writer);

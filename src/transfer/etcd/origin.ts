@@ -10,7 +10,7 @@ import type { Followed } from '../follow/origin.ts';
 import { type Counts, countsOf, totalOf } from '../safety/counts.ts';
 import type { EtcdClient } from './client.ts';
 import { countOf, revisionOf } from './keys.ts';
-import { demandLevel, heldTotal } from './target.ts';
+import { heldTotal } from './target.ts';
 
 export const markAt = ({ clusterId }: EtcdClient, revision: number): Mark => ({
   source: ETCD_SOURCE,
@@ -37,10 +37,9 @@ export function originOf(
   };
 }
 
-/** Reads the target's groups. It throws if they cannot copy an etcd, or follow another kind of source. */
+/** Reads the target's groups. It throws if they follow another kind of source. */
 export async function statusesOf(fence: Fence): Promise<Statuses> {
   const statuses = await fence.statuses();
-  demandLevel(fence, statuses);
   const following = statuses.filter(isFollowing);
   const marks = marksOf(following);
   // An unfinished copy has no marks yet.

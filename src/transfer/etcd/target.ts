@@ -7,7 +7,6 @@ import { isValidKey } from '../../core/features/follow/backup.ts';
 import { type CopyQuery, type EtcdLease, STAMPS_MAX } from '../../core/features/follow/etcd.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { knowsStandbys, type Statuses } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -35,12 +34,6 @@ export function obstacleOf(fields: KeyValue): string | null {
   return isTooLarge
     ? `it is too large, with a name of ${sizeText(key.length)} and a value of ${sizeText(value.length)}`
     : 'its name is empty, or its revisions and version contradict each other';
-}
-
-export function demandLevel({ name }: Fence, statuses: Statuses): void {
-  if (statuses.every(knowsStandbys)) return;
-  const remedy = 'Upgrade it, and run `kv config set feature-level 6` there.';
-  throw new TransferFailure(EXIT.ERROR, `${name} needs feature level 6 to copy an etcd. ${remedy}`);
 }
 
 /** Sends changes in their order. Await each call, because it waits for room. */

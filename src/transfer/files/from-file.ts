@@ -1,18 +1,8 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 
 import { Glob } from '../../base/glob.ts';
-import { SINCE } from '../../core/capabilities.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
-import {
-  hasExpiringFields,
-  hasRedis8State,
-  type Part,
-  REDIS_8_STATE_LOST,
-  whyTooLarge,
-  withoutRedis8State,
-} from '../parts.ts';
+import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
 import type { Declaration } from '../search-indexes.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
@@ -29,9 +19,6 @@ export function formatOfName(path: string): Format | null {
   if (/\.[ct]sv$/i.test(path)) return 'csv';
   return /\.(jsonl?|ndjson)$/i.test(path) ? 'jsonl' : null;
 }
-
-const needsText = ({ name, level }: LaterData): string =>
-  `${name} need feature level ${level}. ${raiseText(level)}`;
 
 const isPast = (ms: number | null): boolean => ms !== null && ms <= Date.now();
 
@@ -109,19 +96,14 @@ export class FileImport {
   /** The pending writes, by database and key. The writes of one batch may be applied in any order. */
   readonly #batch = new Map<string, () => Promise<unknown>>();
   #flushedAt = 0;
-  #level = SINCE.redis8;
 
   constructor(file: RecordSource, wish: FileWish) {
     this.#file = file;
     this.#wish = wish;
   }
 
-  /**
-   * Checks the whole file, and throws FileFault. `level` is the cluster's feature level: 4 has
-   * databases and collections, and 5 has expiring fields.
-   */
-  async check(note: Note, level: number): Promise<void> {
-    this.#level = level;
+  /** Checks the whole file, and throws FileFault. */
+  async check(note: Note): Promise<void> {
     let first: ReadRecord | null = null;
     for await (const record of this.#records('checking', note, this.#wish.isDryRun)) {
       const { line, key, part, end } = record;
@@ -134,31 +116,15 @@ export class FileImport {
       }
       const db = this.#wish.db ?? record.db;
       this.databases.add(db);
-      if (level < SINCE.collections && (db !== 0 || part.type !== 'string')) {
-        const what = db === 0 ? `a ${typeName(part.type)}` : `database ${db}`;
-        throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
-      }
-      const later = LATER_TYPES.get(part.type);
-      if (later !== undefined && level < later.level) throw new FileFault(needsText(later), line);
-      if (level < SINCE.expiringFields && hasExpiringFields(part)) {
-        const remedy = 'kv config set feature-level 5';
-        throw new FileFault(`a field that expires needs feature level 5 (${remedy})`, line);
-      }
-      if (level < SINCE.redis8 && hasRedis8State(part)) note('level 6', REDIS_8_STATE_LOST);
       if (end === 'last') this.keys++;
     }
-    const { pattern, db } = this.#wish;
-    const declares = pattern === '*' && (db ?? 0) === 0 && this.#file.declarations?.length;
-    if (declares && level < SEARCH_INDEXES.level) throw new FileFault(needsText(SEARCH_INDEXES));
   }
 
   async write(writer: KeyWriter, written: WrittenKeys): Promise<void> {
     let upload: Upload | null = null;
     let endsAt: number | null = null;
     const records = this.#records('importing', () => {}, true);
-    for await (const { key, part: read, expiresAt, end, db } of records) {
-      const part =
-        this.#level < SINCE.redis8 && hasRedis8State(read) ? withoutRedis8State(read) : read;
+    for await (const { key, part, expiresAt, end, db } of records) {
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
       const isWhole = end === 'last' && upload === null;

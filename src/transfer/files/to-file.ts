@@ -67,7 +67,7 @@ export class FileExport {
       { send: (commands) => connection.send(commands), refusalOf },
       {
         tells: { remaining: false, exact: true },
-        whyNoCollections: async () => reason,
+        whyNoCollections: reason,
         note: (text) => progress.say(`note: ${text}`),
       },
     );
@@ -103,13 +103,12 @@ export class FileExport {
 
   async #writeKeys(selection: Selection, write: Write): Promise<void> {
     const connection = this.#connection;
-    const isAtLevel = await connection.isAtLevel();
     const readable = await readableOf(connection);
     if (this.#csv === null) this.#held = await this.#readHeld(selection);
-    for (const [db, scope] of await this.#scopes(selection, readable, isAtLevel)) {
+    for (const [db, scope] of await this.#scopes(selection, readable)) {
       connection.database = db;
       const search = { connection, readable, scope, refusalOf };
-      const attached = isAtLevel ? await attachedKeys(search) : new Set<string>();
+      const attached = await attachedKeys(search);
       const shortfall = await findShortfall(
         () => scope.count(this.#reader, this.#progress),
         () => this.#writeDatabase(scope, attached, write),
@@ -166,16 +165,9 @@ export class FileExport {
     return this.exported + this.skipped + this.leased;
   }
 
-  async #scopes({ db, pattern }: Selection, readable: readonly Readable[], isAtLevel: boolean) {
+  async #scopes({ db, pattern }: Selection, readable: readonly Readable[]) {
     const connection = this.#connection;
-    const count = isAtLevel ? DATABASES : 1;
-    if (db !== null && db >= count) {
-      throw new TransferFailure(
-        EXIT.ERROR,
-        `the cluster has no database ${db} below feature level 4.`,
-      );
-    }
-    const wanted = db === null ? Array.from({ length: count }, (_, at) => at) : [db];
+    const wanted = db === null ? Array.from({ length: DATABASES }, (_, at) => at) : [db];
     const all = wanted.map((each) => [each, new Scope(readable, each, pattern)] as const);
     const scopes = new Map(all.filter(([, scope]) => !scope.isEmpty));
     if (scopes.size === 0)

@@ -139,7 +139,7 @@ export class Comparison {
     const wanted = await settingsIn(inTurn(asking(source)));
     const notes = areComplete(wanted)
       ? settingsNotes(differencesOf(wanted, await settingsIn(askingThrough(fence))), fence)
-      : ['note: settings are not compared; that needs feature level 6 and the right `admin`'];
+      : ['note: settings are not compared; that needs the right `admin`'];
     for (const note of notes) this.#progress.say(note);
   }
 
@@ -328,7 +328,6 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
     { send: (commands) => connection.send(commands), refusalOf },
     {
       tells: { remaining: false, exact: true },
-      whyNoCollections: async () => null,
       note: (text) => note(text, text),
     },
   );

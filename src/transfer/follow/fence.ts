@@ -21,9 +21,8 @@ import {
   standingOf,
   statusIn,
 } from '../../core/switch-over/status.ts';
-import { ClusterConnection } from '../connection.ts';
+import { ClusterConnection, oldLevelFailure } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { raiseText } from '../later-data.ts';
 import { type Declaration, declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
@@ -33,8 +32,8 @@ import { throwFailure } from '../writer.ts';
 const REPEATED_AFTER = ['SESSION_EXPIRED', 'APPLIED_RESULT_DROPPED'];
 const ATTEMPTS_MAX = 3;
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
-const NEEDS_LEVEL = 'needs feature level 5. Upgrade, and run `kv config set feature-level 5`.';
-const NEEDS_HIGHER_LEVEL = `needs a higher feature level for this step. ${raiseText(FEATURE_LEVEL_MAX)}.`;
+export const RAISE_TEXT = `Upgrade every node, then run \`kv config set feature-level ${FEATURE_LEVEL_MAX}\``;
+const NEEDS_HIGHER_LEVEL = `needs a higher feature level for this step. ${RAISE_TEXT}.`;
 
 /** A request exceeds a limit of one transaction. Its halves may fit. */
 export class TooLarge extends TransferFailure {
@@ -76,8 +75,8 @@ export class Fence {
   readonly #connect: () => ClusterConnection;
   /** The importers that have begun through this fence, since it last opened the cluster. */
   readonly #importers = new Set<string>();
-  /** Whether the cluster has answered FOLLOW, so that it has at least feature level 5. */
-  #canFollow = false;
+  /** Whether the cluster has shown a feature level at which this version serves. */
+  #isServed = false;
 
   private constructor(
     client: ApexClient,
@@ -110,7 +109,9 @@ export class Fence {
     );
     try {
       const fields = await fence.#fieldsOf(0);
-      fence.#canFollow = true;
+      // A status names its API from level 7 on.
+      if (!fields.has('api')) throw oldLevelFailure(fence.name);
+      fence.#isServed = true;
       fence.ring = keyRing(Number(fields.get('groups')), {
         tagPatterns: fields.get('tagPatterns'),
         spreadPrefixes: fields.get('spreadPrefixes'),
@@ -241,11 +242,6 @@ export class Fence {
     return (await connection.send([['INFO']]).finally(() => connection.close()))[0]!;
   }
 
-  async level(): Promise<number> {
-    const connection = this.#connect();
-    return await connection.level().finally(() => connection.close());
-  }
-
   /** Returns no declarations if the user may not list them. */
   async searchIndexes(): Promise<Declaration[]> {
     const connection = this.#connect();
@@ -257,8 +253,8 @@ export class Fence {
   }
 
   #levelFailure(): TransferFailure {
-    const text = this.#canFollow ? NEEDS_HIGHER_LEVEL : NEEDS_LEVEL;
-    return new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${text}`));
+    if (!this.#isServed) return oldLevelFailure(this.name);
+    return new TransferFailure(EXIT.ERROR, adviceAt(this, `${this.name} ${NEEDS_HIGHER_LEVEL}`));
   }
 
   async #fieldsOf(group: number): Promise<Map<string, string>> {

@@ -13,14 +13,13 @@ import { assert } from '../../base/assert.ts';
 import { EXIT } from '../../base/exit.ts';
 import { readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { type Mark, type Marks, positionOf } from '../../core/switch-over/marks.ts';
 import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { Batcher, type BatchSender, type Refusal, refusalIn, type Units } from '../batcher.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
-import { raiseText } from '../later-data.ts';
 import type { Fence } from './fence.ts';
+import { RAISE_TEXT } from './fence.ts';
 import { commandText } from './units.ts';
 
 export class GroupWriter implements BatchSender {
@@ -115,10 +114,7 @@ export function failureOf({ command, reply, text }: Refusal): Error {
   // The importer sends only commands that this version knows.
   if (code === 'UNKNOWN_COMMAND') {
     const cause = `the cluster's feature level is too low for a change of the source (${text.split(',')[0]})`;
-    return new TransferFailure(
-      EXIT.ERROR,
-      `${cause}. ${raiseText(FEATURE_LEVEL_MAX)}, and start again.`,
-    );
+    return new TransferFailure(EXIT.ERROR, `${cause}. ${RAISE_TEXT}, and start again.`);
   }
   const message = `the cluster refused a change of the source, ${commandText(command)}: ${text}`;
   return accessErrorOf(reply) ?? new TransferFailure(EXIT.ERROR, message);

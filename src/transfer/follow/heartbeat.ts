@@ -58,7 +58,7 @@ export class Heartbeat {
       await this.#report().catch((error) => {
         if (signal.aborted || isPassing(error) || isRefusal(error, 'OTHER_ATTEMPT')) return;
         const text = `${this.#fence.name} cannot show its lag behind ${this.#source}`;
-        this.#note('', `${text}. That needs feature level 6, and the right to run FOLLOW REPORT`);
+        this.#note('', `${text}. That needs the right to run FOLLOW REPORT`);
       });
     }
   }

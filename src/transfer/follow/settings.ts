@@ -100,10 +100,7 @@ export const askingThrough =
   (words) =>
     fence.demand(words.map((word) => Buffer.from(word))).catch(unlessRefused);
 
-/**
- * Reads the settings that the cluster tells. At feature level 5 those are only the settings of
- * eviction and notifications. A cluster with one group has no settings of placement.
- */
+/** Reads the settings that the cluster tells. A cluster with one group has no settings of placement. */
 export async function settingsIn(ask: Ask): Promise<SettingValues> {
   const found = await Promise.all(SETTING_TABLE.map((setting) => assignmentOf(ask, setting)));
   return valuesFrom(found.flat());

@@ -128,10 +128,7 @@ export class CommandSink {
     await this.drain();
   }
 
-  /**
-   * Sends one change at once, outside the units. Returns null if it was refused, as it is below
-   * feature level 6.
-   */
+  /** Sends one change at once, outside the units. Returns null if it was refused. */
   changeCatalog(verb: 'DELUSER' | 'SETTING', ...words: Word[]): Promise<RespReply | null> {
     return this.fence
       .demand(['FOLLOW', verb, `${CATALOG_GROUP}`, this.attempt, ...words])

@@ -1,6 +1,5 @@
 /** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
 
-import { readRefusal } from '../../client/refusals.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
@@ -87,7 +86,7 @@ export class RdbRecords implements RecordSource {
     for (const source of this.libraries) {
       const [reply] = await connection.send([['FUNCTION', 'LOAD', 'REPLACE', source]]);
       if (reply!.kind !== '-') loaded++;
-      else this.#list(nameOf(source), 'library', whyRefused(textOf(reply!)!));
+      else this.#list(nameOf(source), 'library', escapeControls(textOf(reply!)!));
     }
     return loaded;
   }
@@ -153,6 +152,3 @@ function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | nul
 /** Returns the name of a function library, from its source. */
 export const nameOf = (source: Uint8Array): string =>
   /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
-
-const whyRefused = (error: string): string =>
-  readRefusal(error).code === 'UNKNOWN_COMMAND' ? 'needs feature level 5' : escapeControls(error);

@@ -219,7 +219,7 @@ export class RedisCheck {
 
   async #checkKeys(source: Source, database: number, total: number): Promise<void> {
     await source.select(database);
-    const reader = source.reader({ whyNoCollections: async () => null, note: () => {} });
+    const reader = source.reader({ note: () => {} });
     let done = 0;
     for await (const batch of reader.batches(latin1Bytes('*'))) {
       await this.#checkBatch(batch, database);

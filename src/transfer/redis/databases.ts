@@ -1,9 +1,4 @@
-/** Decides which of Redis' databases an import copies, and names what it leaves. */
-import { EXIT } from '../../base/exit.ts';
 import { DATABASES } from '../../core/types.ts';
-import { TransferFailure } from '../failure.ts';
-
-export const NEEDS_LEVEL = 'needs feature level 4 (kv config set feature-level 4)';
 
 export interface Database {
   readonly index: number;
@@ -31,23 +26,13 @@ export interface Plan {
   readonly notes: readonly string[];
 }
 
-/** `hasDatabases` asks the cluster, so it is called only if the answer matters. */
-export async function planOf(
-  { first, others, maySelect }: Survey,
-  wish: Wish,
-  hasDatabases: () => Promise<boolean>,
-): Promise<Plan> {
+export function planOf({ first, others, maySelect }: Survey, wish: Wish): Plan {
   const target = wish.target ?? 0;
   const wantsAll = wish.source === null && wish.target === null;
-  const isAtLevel = (target > 0 || (wantsAll && others.length > 0)) && (await hasDatabases());
-  if (target > 0 && !isAtLevel) {
-    throw new TransferFailure(EXIT.ERROR, `--db ${target} ${NEEDS_LEVEL}.`);
-  }
   const whyLeft = ({ index }: Database): string | null => {
     const alone = `end the URL with /${index} to import them`;
     if (!wantsAll) return alone;
     if (!maySelect) return 'they are left, because Redis refused SELECT. The user needs +select';
-    if (!isAtLevel) return `${alone} into database 0. Keeping them apart ${NEEDS_LEVEL}`;
     return index < DATABASES ? null : `the last one here is 15, so ${alone}, with --db`;
   };
   const taken = others.filter((each) => whyLeft(each) === null);

@@ -1,21 +1,11 @@
 /** Copies the keys of a running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { SINCE } from '../../core/capabilities.ts';
 import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { notesOn } from '../failure.ts';
-import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
 import { KeyChanged } from '../pages.ts';
-import {
-  hasExpiringFields,
-  hasRedis8State,
-  type Part,
-  REDIS_8_STATE_LOST,
-  whyTooLarge,
-  withoutRedis8State,
-} from '../parts.ts';
+import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
 import {
   CHANGED,
   type Expiry,
@@ -29,14 +19,13 @@ import { reportShortfall } from '../safety/second-check.ts';
 import { earlierOf, earliestEnd } from '../safety/written-keys.ts';
 import { declareAll, noteUndeclared, ONLY_DATABASE_0, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime, differenceText } from './clocks.ts';
-import { NEEDS_LEVEL, planOf, type Survey, type Wish } from './databases.ts';
+import { planOf, type Survey, type Wish } from './databases.ts';
 import { indexesOfRedis } from './index-definitions.ts';
 import { CLUSTER_NODES, demandNoOpenSlot } from './slots.ts';
 import type { Source } from './source.ts';
 import type { Target } from './target.ts';
 
 const NAME_BYTES_SHOWN = 40;
-const NEEDS_FIELD_EXPIRY = 'expiring fields need feature level 5';
 
 export class RedisImport {
   copied = 0;
@@ -47,15 +36,11 @@ export class RedisImport {
   readonly #target: Target;
   readonly #progress: Progress;
   readonly #reader: KeyReader;
-  readonly #note: ReturnType<typeof notesOn>;
   #total = 0;
   /** Redis' database that is being copied, or null during the first one. */
   #database: number | null = null;
   #knowsClocks = false;
   #hasNotedClocks = false;
-  #whyNoCollections: Promise<string | null> | null = null;
-  #level: number | null = null;
-  #hasNotedLevel = false;
   /** The shift of the fields' expiry times, or null until the clocks have been compared for fields. */
   #fieldShiftMs: number | null = null;
 
@@ -64,9 +49,7 @@ export class RedisImport {
     this.#source = source;
     this.#target = target;
     this.#progress = progress;
-    this.#note = notesOn(progress);
     this.#reader = source.reader({
-      whyNoCollections: () => (this.#whyNoCollections ??= this.#checkLevel()),
       note: (text) => progress.say(`note: ${text}`),
     });
   }
@@ -74,7 +57,7 @@ export class RedisImport {
   async run(survey: Survey, wish: Wish, pattern: string): Promise<void> {
     const { connection } = this.#target;
     await this.#demandNoOpenSlot();
-    const { copies, notes } = await planOf(survey, wish, () => connection.isAtLevel());
+    const { copies, notes } = planOf(survey, wish);
     for (const note of [...notes, ...survey.notes]) this.#progress.say(`note: ${note}`);
     this.#total = copies.reduce((total, { keys }) => total + keys, 0);
     this.#progress.say(`Redis has ${countText(this.#total, 'key')}`);
@@ -99,9 +82,6 @@ export class RedisImport {
     const { declarations, gap } = await indexesOfRedis(sendingTo(this.#source));
     if (gap !== null) this.#progress.say(`note: ${gap}`);
     if (database !== 0) return noteUndeclared(declarations, ONLY_DATABASE_0, this.#progress);
-    this.#level ??= await this.#target.connection.level();
-    if (declarations.length > 0 && this.#level < SEARCH_INDEXES.level)
-      this.#adviseLevel(SEARCH_INDEXES);
     this.undeclared = await declareAll(
       sendingTo(this.#target.connection),
       declarations,
@@ -118,7 +98,7 @@ export class RedisImport {
   async #copyDatabase(pattern: string): Promise<number> {
     const before = this.copied + this.skipped;
     for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
-      await this.#copySmall(await this.#adapted(await this.#withKnownTypes(items)));
+      await this.#copySmall(await this.#adapted(items));
       for (const each of skipped) this.#skip(each);
       for (const each of large) await this.#copyLarge(each);
       this.#progress.show(this.#counts, 0, 0);
@@ -136,67 +116,19 @@ export class RedisImport {
     return `copied ${this.copied} of about ${countText(this.#total, 'key')}, skipped ${this.skipped}`;
   }
 
-  async #checkLevel(): Promise<string | null> {
-    if (await this.#target.connection.isAtLevel()) return null;
-    this.#progress.say(
-      `note: only strings are copied. Any other type ${NEEDS_LEVEL}; then import again`,
-    );
-    return 'needs feature level 4';
-  }
-
-  /** Leaves out the items whose type the cluster's feature level lacks. */
-  async #withKnownTypes(items: readonly Item[]): Promise<readonly Item[]> {
-    if (!items.some(({ parts }) => LATER_TYPES.has(parts[0]!.type))) return items;
-    const known: Item[] = [];
-    for (const item of items) {
-      if (!(await this.#skipIfUnknown(item.key, item.parts[0]!.type))) known.push(item);
-    }
-    return known;
-  }
-
-  /** Returns true if it has skipped the key, because the cluster's feature level lacks its type. */
-  async #skipIfUnknown(key: Uint8Array, type: string): Promise<boolean> {
-    const later = LATER_TYPES.get(type);
-    if (later === undefined) return false;
-    this.#level ??= await this.#target.connection.level();
-    if (this.#level >= later.level) return false;
-    this.#adviseLevel(later);
-    this.#skip({ key, type, reason: `needs feature level ${later.level}` });
-    return true;
-  }
-
-  #adviseLevel({ name, level }: LaterData): void {
-    const text = `${name} need feature level ${level}. ${raiseText(level)}, and import again`;
-    this.#note(name, text);
-  }
-
-  /** Skips the hashes that the cluster cannot take. */
+  /** Gives the hashes whose fields expire the times of the cluster's clock. */
   async #adapted(items: readonly Item[]): Promise<Item[]> {
     const adapted = items.filter(({ parts }) => !hasExpiringFields(parts[0]!));
-    for (const [at, item] of adapted.entries()) {
-      if (!item.parts.some(hasRedis8State)) continue;
-      adapted[at] = {
-        ...item,
-        parts: await Promise.all(item.parts.map((it) => this.#atLevel(it))),
-      };
-    }
     for (const item of items.filter(({ parts }) => hasExpiringFields(parts[0]!))) {
-      const part = await this.#byClusterClock(item.key, item.parts[0]!);
-      if (part === null) this.#skip({ key: item.key, type: 'hash', reason: NEEDS_FIELD_EXPIRY });
-      else adapted.push({ ...item, parts: [part] });
+      adapted.push({ ...item, parts: [await this.#byClusterClock(item.key, item.parts[0]!)] });
     }
     return adapted;
   }
 
-  /**
-   * Fields keep their time, or their remaining time if the clocks differ. Returns null if the
-   * cluster cannot expire fields.
-   */
-  async #byClusterClock(key: Uint8Array, part: Part): Promise<Part | null> {
-    if (!hasExpiringFields(part)) return await this.#atLevel(part);
+  /** Fields keep their time, or their remaining time if the clocks differ. */
+  async #byClusterClock(key: Uint8Array, part: Part): Promise<Part> {
+    if (!hasExpiringFields(part)) return part;
     const { connection } = this.#target;
-    this.#level ??= await connection.level();
-    if (this.#level < SINCE.expiringFields) return null;
     if (this.#fieldShiftMs === null) {
       const field = part.elements[2 * part.expiresAt.findIndex((ms) => ms !== null)]!;
       const redis = await this.#source.readFieldClock(key, field);
@@ -209,15 +141,6 @@ export class RedisImport {
     const shifted = (ms: number): number =>
       Math.max(0, Math.min(ms + shiftMs, Number.MAX_SAFE_INTEGER));
     return { ...part, expiresAt: part.expiresAt.map((ms) => (ms === null ? ms : shifted(ms))) };
-  }
-
-  async #atLevel(part: Part): Promise<Part> {
-    if (!hasRedis8State(part)) return part;
-    this.#level ??= await this.#target.connection.level();
-    if (this.#level >= SINCE.redis8) return part;
-    if (!this.#hasNotedLevel) this.#progress.say(`note: ${REDIS_8_STATE_LOST}`);
-    this.#hasNotedLevel = true;
-    return withoutRedis8State(part);
   }
 
   #noteClocks(ahead: number): void {
@@ -243,7 +166,6 @@ export class RedisImport {
   }
 
   async #copyLarge({ key, type, length, parts }: LargeKey): Promise<void> {
-    if (await this.#skipIfUnknown(key, type)) return;
     const upload = this.#target.begin(key);
     const name = printable(key.subarray(0, NAME_BYTES_SHOWN));
     let reason: string | null = null;
@@ -252,8 +174,8 @@ export class RedisImport {
     try {
       for await (const read of parts) {
         const part = await this.#byClusterClock(key, read);
-        reason = part === null ? NEEDS_FIELD_EXPIRY : whyTooLarge(key, part);
-        if (part === null || reason !== null || 'value' in part) break;
+        reason = whyTooLarge(key, part);
+        if (reason !== null || 'value' in part) break;
         await upload.add(part);
         fieldsEndAt = earliestEnd(fieldsEndAt, part);
         if (part.type === 'stream') count += part.entries.length;

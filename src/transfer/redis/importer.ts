@@ -37,7 +37,6 @@ import { demandKeys } from '../safety/second-check.ts';
 import type { SourceWatch } from '../safety/secured-sources.ts';
 import { bytesOfWords, commandsBetween, sendingTo } from '../search-indexes.ts';
 import { aheadMs, clockByTime } from './clocks.ts';
-import { demandFit } from './fit.ts';
 import { indexesOfRedis, type RedisIndexes } from './index-definitions.ts';
 import { withExactTimes } from './old-expiry.ts';
 import type { Master, RedisOrigin } from './origin.ts';
@@ -68,7 +67,7 @@ export interface Following {
 export async function followRedis(following: Following, progress: Progress) {
   const { origin, fence, isForced, logins } = following;
   await checkSource(origin, fence, progress);
-  await demandFit(origin, fence);
+  await demandIndexesFit(origin, fence);
   const feed: Feed = {
     origin,
     retryMs: RETRY_MS,
@@ -392,4 +391,13 @@ function throwFault(error: unknown): never {
     EXIT.ERROR,
     `cannot follow Redis at ${place}: ${error.message}.${advice}`,
   );
+}
+
+/** Throws if a search index of Redis would span several groups. */
+async function demandIndexesFit(origin: RedisOrigin, fence: Fence): Promise<void> {
+  const [master] = await origin.masters();
+  const { declarations } = await origin.using(master!.address, (redis) =>
+    indexesOfRedis(sendingTo(redis)),
+  );
+  for (const words of declarations) groupFor(fence.ring, words);
 }

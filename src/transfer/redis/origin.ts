@@ -210,7 +210,7 @@ export class RedisOrigin implements Origin {
         const { first, others } = await source.open(this.access.password);
         yield {
           databases: [first, ...others],
-          reader: source.reader({ whyNoCollections: async () => null, note: () => {} }),
+          reader: source.reader({ note: () => {} }),
           select: (database) => source.select(database),
           // Another master of a Redis Cluster answers with MOVED.
           missing: async (keys) => {

@@ -23,7 +23,7 @@ interface Overwriting extends Pick<Plan, 'copies'> {
   readonly progress: Progress;
 }
 
-/** Only an admin at feature level 5 learns what the cluster has followed. Other imports pass. */
+/** Only an admin learns what the cluster has followed. Other imports pass. */
 export async function guardImport(
   job: Overwriting,
   openFence: () => Promise<Fence>,
@@ -67,7 +67,7 @@ async function openingRevision(fence: Fence, { group, attempt }: GroupStatus): P
 async function countNewer(job: Overwriting, fence: Fence, opened: readonly number[]) {
   const { source, cluster, progress } = job;
   // The copy prints the notes, when it reads the same keys.
-  const ofRedis = source.reader({ whyNoCollections: async () => null, note() {} });
+  const ofRedis = source.reader({ note() {} });
   const ofCluster = readerOf(cluster, progress);
   let [seen, newer] = [0, 0];
   for (const { index, target } of job.copies) {

@@ -31,6 +31,10 @@ export class Target {
   static async open(to: readonly Address[], timeoutMs: number, access: Access): Promise<Target> {
     const connection = new ClusterConnection(to, timeoutMs, access);
     await connection.open('--to');
+    await connection.demandServedLevel('the cluster').catch((error) => {
+      connection.close();
+      throw error;
+    });
     return new Target(connection, await KeyWriter.open(to, timeoutMs, access));
   }
 

@@ -5,7 +5,7 @@ import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import type { Notice, Reason, Refusal } from '../../core/switch-over/state.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { Overtaken, TransferFailure } from '../failure.ts';
-import { adviceAt, commandText, goBackText, reversed, statusText, type Wording } from './advice.ts';
+import { commandText, goBackText, reversed, statusText, type Wording } from './advice.ts';
 
 function textsOf(wording: Wording): Record<Reason, string> {
   const [source, target] = [wording.source.name, wording.target.name];
@@ -30,11 +30,7 @@ function textsOf(wording: Wording): Record<Reason, string> {
       `${target} has the data of another source than the cluster that answers at ${source}. Check both addresses, and swap them if ${source} is the standby. ` +
       `If ${source} was formed again and the old cluster is gone, keep clients away from it and run ${promote}.`,
     'follows-cluster': `${target} follows another cluster, not ${source}. Use that cluster's apex:// URL.`,
-    'holds-keys':
-      api === 'all'
-        ? `${target} holds keys already. ${beforeEmptying} a new cluster, or empty this one with FLUSHALL and delete etcd's keys.`
-        : `${target} holds keys already, and below feature level 7 a move needs a cluster without keys of either API. ` +
-          'Upgrade it and run `kv config set feature-level 7` there, or use a new cluster.',
+    'holds-keys': `${target} holds keys already. ${beforeEmptying} a new cluster, or empty this one with FLUSHALL and delete etcd's keys.`,
     'holds-keys-of-api':
       api === 'etcd'
         ? `${target} holds keys already in etcd's API. Use a new cluster, or delete them with \`etcdctl del --prefix ''\`. Its Redis keys can stay.`
@@ -57,10 +53,6 @@ function textsOf(wording: Wording): Record<Reason, string> {
     'target-sealed':
       `${target} is sealed, because its clients have moved away. ${insteadOfSealed}. ` +
       `To let it take writes as it is, run ${reopenTarget}.`,
-    'target-level': adviceAt(
-      wording.target,
-      `${target} needs feature level 6 to become a standby of ${source} again. Upgrade it, and run \`kv config set feature-level 6\`.`,
-    ),
     promoting: `a promotion has begun at ${target}, so it may lack leases of ${source}. End it with ${promote}.`,
     promoted: `${target} was promoted, and may lack writes of ${source}. To save those and make ${source} its standby, run ${goBackText(wording)}.`,
     replaced: `another importer has taken over ${target}, or it was cut over.`,

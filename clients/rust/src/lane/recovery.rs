@@ -60,25 +60,6 @@ pub struct Drain {
     retry_after: Duration,
 }
 
-/// A version without feature level 4 knows neither CALL nor the database bits, and cannot say so.
-fn explained(header: Header, error: Error) -> Error {
-    match error.code() {
-        "UNKNOWN_COMMAND" if header.command == wire::AUTH => {
-            let message = "a login needs feature level 4; upgrade the cluster";
-            Error::not_applied("FEATURE_LEVEL_TOO_LOW", message)
-        }
-        "UNKNOWN_COMMAND" if wire::has_words(header.command) => {
-            let message = "a generic call needs feature level 4; upgrade the cluster";
-            Error::not_applied("FEATURE_LEVEL_TOO_LOW", message)
-        }
-        "MALFORMED" if header.flags >> wire::DATABASE_SHIFT != 0 => {
-            let hint = "a database other than 0 needs feature level 4; is the cluster upgraded?";
-            Error::not_applied("MALFORMED", format!("{} ({hint})", error.message()))
-        }
-        _ => error,
-    }
-}
-
 impl Lane {
     pub fn receive(&mut self, bytes: &[u8], now: Instant) {
         if let Some(connection) = &mut self.connection {
@@ -149,7 +130,7 @@ impl Lane {
                 let reason = format!("the greeting got {error}");
                 let is_told = header.command == wire::AUTH
                     || ["TLS_", "AUTH_"].iter().any(|start| error.code().starts_with(start));
-                let refusal = is_told.then(|| explained(header, error));
+                let refusal = is_told.then_some(error);
                 self.end_connection(&reason, refusal, retry_after, now);
             }
             // Only now, so that a node which requires TLS never gets a password without it.
@@ -208,7 +189,7 @@ impl Lane {
                 }
             }
             Reply::Failure { error, retry_after } => {
-                self.on_failure(flight, explained(flight.header, error), now);
+                self.on_failure(flight, error, now);
                 if let Some(drain) = &mut self.drain {
                     drain.retry_after = drain.retry_after.max(retry_after);
                 }

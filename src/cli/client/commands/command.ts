@@ -4,7 +4,7 @@ import type { Arguments } from '../arguments.ts';
 import type { KeyCondition, RawReply, Row, SingleRequest, Step, Word } from '../connect.ts';
 import { type Reply, replyOf, replyOfCall } from '../reply.ts';
 
-/** Goes to the node as its words. It needs feature level 4, unless the node answers it. */
+/** Goes to the node as its words. */
 export interface Call {
   readonly kind: 'call';
   readonly words: readonly Word[];
@@ -22,7 +22,7 @@ export interface Steps {
   readonly steps: readonly Step[];
   /** Gets one row for each step. */
   readonly reply: (rows: readonly Row[]) => Reply;
-  /** Does the same outside of MULTI, and needs no feature level. */
+  /** Does the same outside of MULTI. */
   readonly request: SingleRequest | null;
   /** Does the same in a transaction that has other calls. Null: Redis has no words for it. */
   readonly call: Call | null;

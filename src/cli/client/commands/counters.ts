@@ -1,4 +1,4 @@
-/** The integer counters. They have a frame of their own, so they work at every feature level. */
+/** The integer counters. They have a frame of their own. */
 
 import { toBytes } from '../../../terminal/quoting.ts';
 import { I64_MAX } from '../arguments.ts';

@@ -3,9 +3,8 @@
  *
  * 1. Every command gets exactly one row, so replies keep their order. A row without an operation
  *    is answered by the node.
- * 2. From feature level 4 on, a command on keys is sent as its words. Below, it is translated into
- *    a transaction's steps here. Steps know only strings, so they are no fallback at later levels.
- * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation at every level.
+ * 2. A command on keys is sent as its words.
+ * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation instead.
  * 4. Plain GET and SET skip the table. Most other commands on keys go straight into their row.
  */
 
@@ -34,7 +33,7 @@ import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue, isExec } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
 import { trackKeys } from './commands/tracking.ts';
-import { guardSteps, guardWords } from './commands/watch.ts';
+import { guardWords } from './commands/watch.ts';
 import { type AnyCommand, refuse, WAIT } from './local.ts';
 import { withReceivers } from './receivers.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
@@ -184,13 +183,10 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const isUntouched = state.isNoTouch && command.isUse;
   const isNative =
     !isUntouched && hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
-  const prefersWords = call.server.takesWords();
-  if (command.level < SINCE.commandWords && (!prefersWords || (isNative && watch === null))) {
+  if (command.level < SINCE.commandWords && isNative && watch === null) {
     const reply = command.translate!(call, state);
     const isOneStep = payload.count <= 1 && !payload.hasLongKey;
-    if (call.targetDatabase === call.database && (!prefersWords || isOneStep)) {
-      return watch === null ? reply : guardSteps(call, watch, reply);
-    }
+    if (isOneStep && call.targetDatabase === call.database) return reply;
     payload.clear();
   }
   if (hasLongKey(command, args) && !takesStoredLongKeys(command, args, call.server.level())) {
@@ -245,8 +241,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.accessControl.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
-  const level = call.server.level();
-  if (level < Math.max(command.level, SINCE.commandWords)) return false;
+  if (call.server.level() < command.level) return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
@@ -259,9 +254,8 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   requests.lone.database = state.database;
   requests.lone.isResp3 = state.isResp3;
   const { login } = state;
-  const isSigned = isWritingScript && level >= SINCE.auditTrail;
-  if (isSigned && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
-  requests.pushWords(state.connection, frame, args, isSigned ? login.scriptAuthor : null);
+  if (isWritingScript && login.scriptUser !== login.user) call.accessControl.authors.renew(login);
+  requests.pushWords(state.connection, frame, args, isWritingScript ? login.scriptAuthor : null);
   describeRow(state, requests, REPLIES);
   call.lone = command;
   call.database = state.database;
@@ -293,7 +287,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   frame.valueBytes = 0;
   if (list.commands + list.conditions > 0) {
     const isUntouched = state.isNoTouch && (list.flags & MAY_USE_KEYS) !== 0;
-    if (isUntouched && call.server.level() >= SINCE.clientControl) list.askForNoTouch();
+    if (isUntouched) list.askForNoTouch();
     list.finish(rights);
     frame.command = (list.flags & COMMAND.WRITES) === 0 ? REQUEST.READ_CALL : REQUEST.CALL;
     frame.database = 0;

@@ -19,12 +19,10 @@ export interface Outage {
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
-  /** Commands above this feature level are unknown to clients. It is at least 4. */
+  /** Commands above this feature level are unknown to clients. */
   offeredLevel(): number;
   /** The highest level that this node has seen, even while `level` is 0. 0: it has seen none. */
   leastLevel(): number;
-  /** Whether commands go to the store as words, not as steps. It is valid while `level` is 0 too. */
-  takesWords(): boolean;
   status(): ServerStatus;
   members(): readonly ListedMember[];
   /** Returns 32 bits that nobody can guess. Null: the machine runs without a node. */
@@ -168,7 +166,6 @@ export const NO_SERVER: Server = {
   level: () => 0,
   offeredLevel: () => FEATURE_LEVEL_MAX,
   leastLevel: () => 0,
-  takesWords: () => false,
   members: () => [],
   secretWord: null,
   outage: { saysLoading: false, isStarting: false },

@@ -3,7 +3,6 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
 import type { Rights } from '../../access/rights.ts';
-import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList } from '../../commands/payload.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
@@ -253,11 +252,7 @@ export class Call implements Translation {
     this.#random = random;
   }
 
-  /** A node that does not know the level yet accepts any database. The leader checks each command. */
-  get databases(): number {
-    const level = this.server.level();
-    return level > 0 && level < SINCE.databases ? 1 : DATABASES;
-  }
+  readonly databases = DATABASES;
 
   random(): number {
     return nextWord(this.#random!);

@@ -7,9 +7,9 @@ import { FEATURE_LEVEL_MAX } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
-import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
+import { hasKeys } from '../../commands/row.ts';
 import { ABSENT_COMMANDS } from './absent.ts';
-import { ACL_COMMANDS, aclQueryCommands, EARLIER_ACL_COMMANDS } from './commands/acl.ts';
+import { ACL_COMMANDS, aclQueryCommands } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { CLUSTER_COMMANDS } from './commands/cluster.ts';
@@ -22,12 +22,7 @@ import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
 import { SENTINEL_COMMANDS } from './commands/sentinel.ts';
-import {
-  EARLIER_COMMANDS,
-  LOCAL_SCRIPT_COMMANDS,
-  REPORT_COMMANDS,
-  SERVER_COMMANDS,
-} from './commands/server.ts';
+import { LOCAL_SCRIPT_COMMANDS, REPORT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
@@ -58,10 +53,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...describingCommands((level) => indexAt(level)),
 ];
 
-const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(
-  [...COMMANDS, ...EARLIER_COMMANDS, ...EARLIER_ACL_COMMANDS],
-  helpCommands,
-);
+const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(COMMANDS, helpCommands);
 
 const BY_NAME = new Map(indexAt(FEATURE_LEVEL_MAX).commands.map((row) => [row.name, row]));
 const NAMES = new Set(
@@ -80,13 +72,6 @@ export const actsAsAdmin = (rights: Rights): boolean =>
 
 /** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
 const KEYLESS_WORDS_MAX = 65_536;
-
-const KEY_READERS: ReadonlySet<string> = new Set(
-  COMMANDS.filter((row) => hasFlag(row, COMMAND.READS) && hasKeys(row)).map(({ name }) => name),
-);
-
-/** Whether the command only reads the keys that it names. */
-export const readsKeys = (name: string): boolean => KEY_READERS.has(name);
 
 /** The name of the command, whatever the number of words. Empty: it is unknown. */
 export const nameOf = (args: Arguments, level: number): string =>

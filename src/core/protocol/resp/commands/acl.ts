@@ -1,10 +1,5 @@
 /** The ACL commands that a node answers. Those on the users are in commands/users.ts. */
-import {
-  CATEGORY_NAMES,
-  CLASS_CATEGORIES,
-  MODULE_CATEGORIES,
-  rulingCategories,
-} from '../../../access/categories.ts';
+import { CATEGORY_NAMES, rulingCategories } from '../../../access/categories.ts';
 import { type Denied, explainDenial } from '../../../access/check.ts';
 import type { RefusalEntry } from '../../../access/refusal-log.ts';
 import { EVERY_DATABASE } from '../../../access/rights.ts';
@@ -69,17 +64,12 @@ const categories =
   (index: IndexOf): Answer =>
   (call) => {
     const { args } = call;
-    const level = call.server.offeredLevel();
-    const isKnown = (name: string): boolean =>
-      level >= SINCE.json || !MODULE_CATEGORIES.includes(name);
-    const names = CATEGORY_NAMES.filter(isKnown);
-    if (args.count === 2) return listOf(names);
+    if (args.count === 2) return listOf(CATEGORY_NAMES);
     if (args.count > 3) return wrongSubcommand(args, 'ACL');
     const category = args.quoted(2).toLowerCase();
-    if (!names.includes(category)) return error(`ERR Unknown category '${args.quoted(2)}'`);
-    const rows = index().commands.filter(
-      (row) => isKnown(row.group) && rulingCategories(row).includes(category),
-    );
+    if (!CATEGORY_NAMES.includes(category))
+      return error(`ERR Unknown category '${args.quoted(2)}'`);
+    const rows = index().commands.filter((row) => rulingCategories(row).includes(category));
     return inOrder(call, listOf(rows.map(({ name }) => name)));
   };
 
@@ -183,10 +173,3 @@ export const aclQueryCommands = (index: IndexOf): readonly AnyCommand[] =>
     ['ACL|LOG [count | RESET]', -2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, log,
       'Returns the newest logins and commands that this node has refused'],
   ]);
-
-/** As feature level 4 has it. */
-// biome-ignore format: a table
-export const EARLIER_ACL_COMMANDS = localCommands('server', [
-  ['ACL|CAT', 2, LOCAL, NO_KEY, () => listOf([...CLASS_CATEGORIES.keys()]),
-    'Lists the categories that rules can name'],
-]);

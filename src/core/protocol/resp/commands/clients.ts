@@ -165,9 +165,8 @@ function nodeIn({ args, activity }: Call, word: number): number | null {
 }
 
 const list: Answer = (call, { connection }) => {
-  const { args, activity, server } = call;
-  const namesNode =
-    args.count >= 4 && args.is(2, 'NODE') && server.offeredLevel() >= SINCE.discovery;
+  const { args, activity } = call;
+  const namesNode = args.count >= 4 && args.is(2, 'NODE');
   const node = namesNode ? nodeIn(call, 3) : ALL_NODES;
   if (node === null) return error("ERR NODE takes a node's id, THIS or ALL");
   const filters = readFilters(call, namesNode ? 4 : 2, connection, false);
@@ -202,15 +201,8 @@ const asInteger: Counted = (count) => (out) => out.integer(count);
 const asStatus: Counted = (count) => (count > 0 ? OK : error('ERR No such client'));
 
 /** `victims` are clients of other nodes. The count also has those that `killOwn` closes. */
-function killElsewhere(
-  { server }: Call,
-  victims: readonly number[],
-  killOwn: () => number,
-  counted: Counted,
-): Reply {
+function killElsewhere(victims: readonly number[], killOwn: () => number, counted: Counted): Reply {
   if (victims.length === 0) return (out, rows) => counted(killOwn())(out, rows);
-  if (victims.length > 1 && server.level() < SINCE.clientControl)
-    return refusal('FEATURE_LEVEL_TOO_LOW');
   const nodes = [...new Set(victims.map(nodeOfClient))];
   const node = nodes.length === 1 ? nodes[0]! : ALL_NODES;
   return asking({ kind: 'KILL', node, text: victims.join(' ') }, (answers) => (out, rows) => {
@@ -249,7 +241,7 @@ function killEverywhere(
     const victims = lines.map(fieldsIn).map(({ id }) => Number(id));
     const gap = gapIn(lists);
     const partly: Counted = (count) => error(`ERR ${count} clients were closed, but ${gap}.`);
-    return killElsewhere(call, victims, killOwn, gap === null ? counted : partly);
+    return killElsewhere(victims, killOwn, gap === null ? counted : partly);
   });
 }
 
@@ -258,7 +250,7 @@ function addressFilter(wanted: string): Filters {
 }
 
 const kill: Answer = (call, { connection }) => {
-  const { args, activity, server } = call;
+  const { args, activity } = call;
   const isOldForm = args.count === 3;
   const filters = isOldForm
     ? addressFilter(args.quoted(2))
@@ -267,7 +259,7 @@ const kill: Answer = (call, { connection }) => {
   const { tests, onlyIds, names } = filters;
   const counted = isOldForm ? asStatus : asInteger;
   // A user is the same at every node. An address such as 127.0.0.1:50000 is not, so an own match wins.
-  const isOfUser = names.has('USER') && server.level() >= SINCE.clientControl;
+  const isOfUser = names.has('USER');
   const isOwnAddress =
     (names.has('ADDR') || names.has('LADDR')) && findClients(activity, tests).length > 0;
   const reachesAll = (coversCluster(call) || isOfUser) && !isOwnAddress;
@@ -276,7 +268,7 @@ const kill: Answer = (call, { connection }) => {
   const own = nodeOfClient(activity.clients.idOffset);
   const others = reachesAll ? onlyIds.filter((id) => ![0, own].includes(nodeOfClient(id))) : [];
   const killOwn = (): number => killAll(activity, tests, connection);
-  return inOrder(call, killElsewhere(call, others, killOwn, counted));
+  return inOrder(call, killElsewhere(others, killOwn, counted));
 };
 
 const pause: Answer = ({ args, activity, server, accessControl }, { login }) => {

@@ -7,7 +7,7 @@
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { DEFAULT_USER } from '../../../access/record.ts';
 import { storeCommand } from '../../../apply/table.ts';
-import { SINCE } from '../../../capabilities.ts';
+import { SERVED_LEVEL_MIN } from '../../../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { readClasses } from '../../../commands/events.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
@@ -28,16 +28,10 @@ import type { Call } from '../state.ts';
 export const IMMUTABLE = "can't set immutable config";
 export const NO_SIZE = 'argument must be a memory value';
 
-/** Redis has these too. CONFIG GET has them at every level, and the right to CONFIG SET suffices. */
+/** Redis has these too. The right to CONFIG SET suffices for them. */
 const OF_REDIS = ['maxmemory', 'maxmemory-policy', 'timeout', 'maxclients'];
 
 const isOfEviction = ({ key }: Setting): boolean => EVICTION_SETTINGS.some((it) => it === key);
-
-/** The first feature level that has a command for the setting. */
-const levelOf = (setting: Setting): number =>
-  setting.store === 'notify' || isOfEviction(setting)
-    ? setting.level
-    : Math.max(SINCE.allSettings, setting.level);
 
 const UNSURE = 'this node is starting or has no leader. Try again';
 
@@ -46,7 +40,7 @@ const hasLevel = ({ server }: Call, level: number): boolean =>
 
 export function isInConfig({ server }: Call, setting: Setting): boolean {
   if (setting.store === 'placement' && !server.directory.stores()?.policy) return false;
-  return OF_REDIS.includes(setting.name) || server.offeredLevel() >= levelOf(setting);
+  return server.offeredLevel() >= setting.level;
 }
 
 /** Returns a function that gives the value of a setting that is now in force on this node. */
@@ -62,7 +56,7 @@ export function localTexts({ server }: Call): (setting: Setting) => string {
 /** Adds the command that reads the setting from the store. False: `localTexts` must do. */
 export function askStore(call: Call, setting: Setting): boolean {
   const { server } = call;
-  if (!call.mayAskStore || !hasLevel(call, levelOf(setting))) return false;
+  if (!call.mayAskStore || !hasLevel(call, setting.level)) return false;
   // A node with few file descriptors has a lower limit than the cluster.
   const { maxclients } = server.directory.named();
   if (setting.key === 'maxclients' && server.status().connectionsMax < maxclients) return false;
@@ -114,14 +108,14 @@ export class ClusterChange {
     if (args.bytes[word]! > PASSWORD_BYTES_MAX)
       return `a password has at most ${PASSWORD_BYTES_MAX} bytes`;
     this.#password = latin1(args.view(word));
-    return this.#obstacleAt(SINCE.users, 'ACL SETUSER');
+    return this.#obstacleAt(SERVED_LEVEL_MIN, 'ACL SETUSER');
   }
 
   #obstacleTo(setting: Setting): string | null {
     if (setting.isFixed) return IMMUTABLE;
     if (setting.key === 'featureLevel') return 'use kv config set, which checks every member first';
     const command = isOfEviction(setting) ? 'EVICTION' : wordsToSet([setting, ''])[0];
-    return this.#obstacleAt(levelOf(setting), `${command} SET`);
+    return this.#obstacleAt(setting.level, `${command} SET`);
   }
 
   #obstacleAt(level: number, command: string): string | null {

@@ -6,7 +6,6 @@
 import { Glob } from '../../../../base/glob.ts';
 import { parseLargeSize } from '../../../../base/quantities.ts';
 import { encodeUtf8 } from '../../../../base/text.ts';
-import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { spanOf } from '../../../commands/collection.ts';
 import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
@@ -88,7 +87,6 @@ const CONSTANTS = {
   save: '',
 };
 
-/** They came with LATENCY, at feature level 5. */
 const LATENCY_SETTINGS: Readonly<Record<string, NodeSetting>> = {
   'latency-monitor-threshold': count({
     get: ({ activity }) => `${activity.counts.latency.thresholdMs}`,
@@ -159,9 +157,7 @@ const PASSWORD = 'requirepass';
 function offered(call: Call, name: string): NodeSetting | Setting | null {
   const setting = SETTINGS.get(name) ?? null;
   if (setting !== null && 'store' in setting) return isInConfig(call, setting) ? setting : null;
-  return name in LATENCY_SETTINGS && call.server.offeredLevel() < SINCE.serverReports
-    ? null
-    : setting;
+  return setting;
 }
 
 const get: Answer = (call) => {

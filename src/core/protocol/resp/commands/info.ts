@@ -1,20 +1,19 @@
 /** INFO. Figures that we do not have are left out. */
 
-import { FEATURE_LEVEL_MAX, SINCE } from '../../../capabilities.ts';
+import { FEATURE_LEVEL_MAX } from '../../../capabilities.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
 import { redisVersionAt } from '../../../features/settings/redis-version.ts';
 import type { ProcessFacts } from '../../../process-facts.ts';
-import { TX } from '../../../transaction.ts';
-import { DATABASES, STATUS } from '../../../types.ts';
+import { DATABASES } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
 import { type Answer, inOrder } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, Server, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
-import { moduleLines } from './modules.ts';
+import { MODULE_LINES } from './modules.ts';
 import { replicationFields } from './role.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
@@ -69,7 +68,7 @@ function sectionsOf(
   const incomplete = status.incompleteness();
   const isCluster = clusterMode === 'on';
   const { Server, Memory, Persistence, CPU } = processFields(status.process());
-  const Modules = moduleLines(server.offeredLevel());
+  const Modules = MODULE_LINES;
   return {
     Server: {
       redis_version: redisVersionAt(level || FEATURE_LEVEL_MAX),
@@ -191,17 +190,13 @@ function keyspaceOf(databases: readonly DatabaseStatus[]): Fields {
 /** Returns 0 while the node is not sure of the level. It then offers the commands of all levels. */
 function certainLevel(server: Server): number {
   const level = server.level();
-  return Math.max(level, SINCE.commandWords) === server.offeredLevel() ? level : 0;
+  return level === server.offeredLevel() ? level : 0;
 }
 
 const DBSIZE = Arguments.of([latin1Bytes('DBSIZE')]);
 
 /** Asks the store for the number of keys. Returns how to read that of each database in turn. */
-function countKeys({ server, list, payload, database }: Call): (rows: Rows, at: number) => number {
-  if (!server.takesWords() && database === 0) {
-    payload.addWithKey(TX.COUNT);
-    return (rows, at) => (at === 0 && rows.next() === STATUS.VALUE ? rows.number() : 0);
-  }
+function countKeys({ list }: Call): (rows: Rows) => number {
   for (let at = 0; at < DATABASES; at++) list.add(DBSIZE, READS | SPANS_KEYS, at, false);
   return (rows) => rows.nextInteger();
 }
@@ -218,7 +213,7 @@ export const info: Answer = (call) => {
     activity.clients.updateCounts();
     let status = server.status();
     if (count !== null) {
-      const databases = status.databases.map((own, at) => ({ ...own, keys: count(rows, at) }));
+      const databases = status.databases.map((own) => ({ ...own, keys: count(rows) }));
       status = { ...status, databases };
     }
     const texts: string[] = [];

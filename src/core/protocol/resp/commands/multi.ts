@@ -13,7 +13,6 @@
 
 import { hasLongKey } from '../../../apply/table.ts';
 import { WORK } from '../../../budget/budget.ts';
-import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { CommandList } from '../../../commands/payload.ts';
 import {
@@ -34,7 +33,7 @@ import { type Answer, type AnyCommand, localCommands, refuse } from '../local.ts
 import { type ExecPart, LOCAL_WORK_MAX, LongExec } from '../long-exec.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Queue, RespState, Watch } from '../state.ts';
-import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
+import { addConditions, unwatch, watch } from './watch.ts';
 
 /** Roughly the memory of a queued command, without its words. */
 const QUEUED_BYTES = 96;
@@ -227,55 +226,12 @@ function counted(call: Call, { login }: RespState, { numbers }: Queue, reply: Re
 
 /** Returns how to write the elements of EXEC's reply. */
 function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply[] {
-  const parts = call.server.takesWords() ? null : trySteps(call, queue, watched);
-  if (parts !== null) return parts;
-  call.payload.clear();
   if (watched !== null) addConditions(call, watched);
   call.list.append(queue.list);
   const { replies } = queue;
   if (queue.localWork > 0) return replies.map((own) => own ?? NEXT_REPLY);
   return replies.length === 0 ? [] : [REPLIES];
 }
-
-/** Translates the queue. Null: it needs feature level 4. */
-function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): Reply[] | null {
-  const { payload, database, listReader: reader } = call;
-  if (watched !== null && !tryAddChecks(call, watched)) return null;
-  list.finish();
-  reader.begin(list.bytes, 0, list.used);
-  const random = () => call.random();
-  const step = {
-    args: reader.args,
-    payload,
-    database,
-    databases: call.databases,
-    targetDatabase: database,
-    needsRows: true,
-    random,
-  };
-  const parts: Reply[] = [];
-  for (const own of replies) {
-    const command = own === null ? reader.next() : null;
-    if (command !== null && (command.level >= SINCE.commandWords || reader.database !== database))
-      break;
-    const { count } = payload;
-    const reply = own ?? command!.translate!(step);
-    parts.push(withOwnRows(reply, payload.count - count));
-  }
-  reader.end();
-  call.needsRows = true;
-  const isWhole = parts.length === replies.length && step.targetDatabase === database;
-  return isWhole ? parts : null;
-}
-
-/** The reply sees only the rows of its own steps. */
-const withOwnRows =
-  (reply: Reply, count: number): Reply =>
-  (out, rows) => {
-    rows.end = rows.after(count);
-    reply(out, rows);
-    rows.at = rows.end;
-  };
 
 const inArray =
   (count: number, parts: readonly Reply[]): Reply =>

@@ -164,7 +164,7 @@ const failover: Answer = (call, { login }) => {
   if (args.count > 4 || (args.count === 4 && !args.is(3, 'COORDINATED'))) return SYNTAX_ERROR;
   serviceOf(call);
   const node = server.directory.topology().master?.id;
-  if (node === undefined || server.level() < SINCE.sentinelControl) return refuse(call, NO_LEADER);
+  if (node === undefined || server.level() === 0) return refuse(call, NO_LEADER);
   accessControl.report(login, 'change-requested', 'SENTINEL FAILOVER');
   const reply = (answers: Answers): Reply =>
     FAILOVER_REPLIES.get(answers.get(node)) ?? silent(node);

@@ -1,9 +1,8 @@
 /** The small commands about the server. */
 
 import { SINCE } from '../../../capabilities.ts';
-import { error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
+import { error, NOT_AN_INTEGER } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
-import { flushFault } from '../../../features/scripts/functions/changes.ts';
 import { type Answer, localCommands, timeoutFault } from '../local.ts';
 import { NO_CLUSTER } from './cluster.ts';
 import { info } from './info.ts';
@@ -65,11 +64,6 @@ const memoryStats: Answer =
     }
   };
 
-const functionFlush: Answer = ({ args }) => {
-  const fault = flushFault(args);
-  return fault === null ? OK : error(fault);
-};
-
 const NOT_BUSY = error('NOTBUSY No scripts in execution right now.');
 
 // biome-ignore format: a table
@@ -99,11 +93,4 @@ export const REPORT_COMMANDS = translated<Answer>('server', SINCE.serverReports,
     'Counts the disks that have synced every acknowledged write'],
   ['ROLE', 1, LOCAL, NO_KEY, role, 'Says whether the node reports as a master or as a replica'],
   ['MEMORY|STATS', 2, LOCAL, NO_KEY, memoryStats, 'Counts the keys and their bytes'],
-]);
-
-/** Only below feature level 5, which has another row of this name. */
-// biome-ignore format: a table
-export const EARLIER_COMMANDS = localCommands('server', [
-  ['FUNCTION|FLUSH [ASYNC | SYNC]', -2, LOCAL, NO_KEY, functionFlush,
-    'Succeeds: there are no functions'],
 ]);

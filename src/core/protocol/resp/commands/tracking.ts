@@ -1,6 +1,5 @@
 /** CLIENT TRACKING and its relatives, and the keys that a tracked connection reads. */
 
-import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
 import {
   error,
@@ -116,8 +115,6 @@ const tracking: Answer = (call, state) => {
     const fault = modeFault(options, old) ?? prefixFault(options.prefixes, old?.prefixes ?? []);
     if (fault !== null) return error(`ERR ${fault}`);
     if (!server.watching.isEnabled) return refusal('WATCH_DISABLED');
-    const level = server.level();
-    if (level > 0 && level < SINCE.changeFeeds) return refusal('FEATURE_LEVEL_TOO_LOW');
   }
   state.tracking = isOn ? trackingOf(options, old) : null;
   if (server.watching.track(state)) return OK;
@@ -176,13 +173,12 @@ const trackinginfo: Answer = (call, { tracking: own }) => {
 interface Keys {
   readonly read: string[];
   readonly written: string[];
-  /** The store tells which keys a script has read. Below level 5 its declared keys stand for them. */
-  readonly asksStore: boolean;
 }
 
 function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
   const isWrite = hasFlag(command, COMMAND.WRITES);
-  const isRead = hasFlag(command, COMMAND.SCRIPT) ? !keys.asksStore : !isWrite;
+  // The store tells which keys a script has read.
+  const isRead = !isWrite && !hasFlag(command, COMMAND.SCRIPT);
   someKey(command, args, (_, word) => {
     if (args.bytes[word]! > STORED_KEY_BYTES_MAX) return false;
     if (isRead) keys.read.push(args.text(word));
@@ -193,11 +189,7 @@ function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
 
 /** The keys of the request that the command has made. `queue`: what EXEC has sent. */
 function keysOf(call: Call, command: AnyCommand, queue: Queue | null): Keys {
-  const keys: Keys = {
-    read: [],
-    written: [],
-    asksStore: call.server.level() >= SINCE.moreInScripts,
-  };
+  const keys: Keys = { read: [], written: [] };
   if (call.payload.count + call.list.commands === 0) return keys;
   if (!hasFlag(command, COMMAND.LOCAL)) addKeys(keys, command, call.args);
   else if (queue !== null) {
@@ -229,13 +221,13 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   if (!isKnown || !command.name.startsWith('client|')) own.isException = false;
   const wantsReads = mode === 'default' || mode === (isException ? 'optin' : 'optout');
   if (!isKnown || (!wantsReads && !own.noLoop && mode !== 'bcast')) return reply;
-  const { read, written, asksStore } = keysOf(call, command, queue);
+  const { read, written } = keysOf(call, command, queue);
   const { watching } = call.server;
   if (wantsReads && read.length > 0) watching.noteReads(state, read);
   const hasScripts = (call.list.flags & COMMAND.SCRIPT) !== 0;
   // BCAST registers no keys, but its invalidations must wait for the read's reply too.
   if (mode === 'bcast' && (read.length > 0 || hasScripts)) watching.noteReads(state, []);
-  const tracked = wantsReads && hasScripts ? trackScripts(call, state, asksStore, reply) : reply;
+  const tracked = wantsReads && hasScripts ? trackScripts(call, state, reply) : reply;
   if (!own.noLoop || written.length === 0) return tracked;
   const noteRevision = watching.noteWrites(state, written);
   return (out, rows) => {
@@ -244,14 +236,12 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   };
 }
 
-function trackScripts({ server, list }: Call, state: RespState, asksStore: boolean, reply: Reply) {
-  // A node that does not know its level yet cannot ask, and must not promise less than level 5.
-  if (!asksStore && server.level() > 0) return reply;
+function trackScripts({ server, list }: Call, state: RespState, reply: Reply) {
   const noteKeys = server.watching.noteScripts(state);
   const { commands } = list;
-  if (asksStore) list.askForReadKeys();
+  list.askForReadKeys();
   return ((out, rows) => {
-    if (rows.status === STATUS.VALUE) noteKeys(asksStore ? takeReadKeys(rows, commands) : null);
+    if (rows.status === STATUS.VALUE) noteKeys(takeReadKeys(rows, commands));
     reply(out, rows);
   }) satisfies Reply;
 }

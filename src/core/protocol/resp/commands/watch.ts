@@ -10,19 +10,11 @@
  * waits for that check.
  */
 
-import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { CONDITION_KIND } from '../../../commands/payload.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../../commands/row.ts';
-import {
-  CONDITION,
-  hasTarget,
-  NO_SUCH_REVISION,
-  TX,
-  TX_COMMAND_BYTES,
-  usesKey,
-} from '../../../transaction.ts';
-import { STATUS } from '../../../types.ts';
+import { CONDITION, NO_SUCH_REVISION, TX, TX_COMMAND_BYTES } from '../../../transaction.ts';
 import type { Answer, AnyCommand } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Watch } from '../state.ts';
@@ -87,17 +79,6 @@ export function addConditions(call: Call, { revisions }: Watch): void {
   }
 }
 
-/** Adds the conditions as steps. False: a key is in another database than the call. */
-export function tryAddChecks(call: Call, { revisions }: Watch): boolean {
-  for (const [name, revision] of revisions) {
-    if (name.charCodeAt(0) !== call.database) return false;
-    call.payload.addWithKey(TX.CHECK, keyOf(name));
-    call.payload.condition(CONDITION.REVISION).second(revision);
-  }
-  call.conditions = revisions.size;
-  return true;
-}
-
 /** The reply to a command's words, with the check above. The store observes the missing keys. */
 export function guardWords(call: Call, watched: Watch, command: AnyCommand): Reply {
   const missing = new Set<string>();
@@ -121,42 +102,4 @@ export function guardWords(call: Call, watched: Watch, command: AnyCommand): Rep
     watched.isBroken ||= rows.isTouched;
     REPLIES(out, rows);
   };
-}
-
-/** Extends the reply to steps by the check above, if they use a key that was missing at WATCH. */
-export function guardSteps(call: Call, watched: Watch, reply: Reply): Reply {
-  const operations = operationsOnMissingKeys(call, watched);
-  if (operations.size === 0) return reply;
-  call.blocks = true;
-  call.needsRows = true;
-  return (out, rows) => {
-    const { at } = rows;
-    for (let row = 0; rows.hasMore; row++) {
-      const status = rows.next();
-      if (!operations.has(row)) continue;
-      // A SET with a past expiry leaves no revision, but Redis counts it as a change.
-      const wasSet = operations.get(row) === TX.SET && status === STATUS.OK;
-      watched.isBroken ||= wasSet || rows.revision !== 0;
-    }
-    rows.at = at;
-    reply(out, rows);
-  };
-}
-
-/** By position in the payload. */
-function operationsOnMissingKeys(
-  { payload, reader, database }: Call,
-  { revisions }: Watch,
-): Map<number, number> {
-  const wasMissing = (at: number, bytes: number): boolean =>
-    revisions.get(nameOf(database, latin1(payload.bytes.subarray(at, at + bytes)))) === 0;
-  const operations = new Map<number, number>();
-  reader.begin(payload.bytes, 0, payload.used);
-  for (let row = 0; reader.next(); row++) {
-    const { operation } = reader;
-    const byKey = usesKey(operation) && wasMissing(reader.keyAt, reader.keyBytes);
-    const byTarget = hasTarget(operation) && wasMissing(reader.valueAt, reader.valueBytes);
-    if (byKey || byTarget) operations.set(row, operation);
-  }
-  return operations;
 }

@@ -12,8 +12,8 @@
 #   --lock-seconds N      the least duration of the scenario `lock`. Default: 5
 #   --read-leases on|off  for all scenarios without an older release. Default: on for some
 #   --net-thread on|off   for the same scenarios. Default: on at nodes 1 and 3
-#   --short               `upgrade` starts only from the oldest release with one group, and from the
-#                         latest with four. `released-data` restarts and lists one node instead of all
+#   --short               `upgrade` has only four groups, and `raise` only the oldest release with groups.
+#                         `released-data` restarts and lists one node instead of all
 #
 # Exits with 0 on success, with 2 for a wrong flag, and otherwise with 1.
 set -eu

@@ -66,7 +66,7 @@ describe('a store', () => {
 
 function startAtLevel4(groupCount: number): Scenario {
   const settings = { ...DEFAULT_SETTINGS, featureLevel: 4, groupCount };
-  const scenario = startScenario(3, { settings }, { clients: 0 });
+  const scenario = startScenario(3, { settings, levelMin: 4 }, { clients: 0 });
   scenario.request((client) => client.put('first', ''));
   scenario.converge();
   return scenario;

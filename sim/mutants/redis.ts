@@ -41,19 +41,6 @@ export const REDIS_MUTANTS = mutantsOf('cluster', [
     ],
   },
   {
-    id: 'RESP4',
-    tier: 2,
-    violates: ['LIN'],
-    note: 'a watched key that the connection creates and deletes counts as unchanged',
-    edits: [
-      {
-        file: `${RESP}/commands/watch.ts`,
-        find: 'watched.isBroken ||= wasSet || rows.revision !== 0;',
-        replace: '',
-      },
-    ],
-  },
-  {
     id: 'ABSENT1',
     tier: 2,
     violates: ['LIN', 'SMS'],

@@ -220,13 +220,6 @@ export function encodeCommand(command: {
   return bytes;
 }
 
-/** A copy of a valid command that has no key of its own. An empty author removes the one it had. */
-export function withAuthor(command: Uint8Array, author: Uint8Array): Uint8Array {
-  const view = newCommandView();
-  readCommand(command, 0, command.length, view);
-  return rewritten(view, author, command.subarray(view.valueAt, view.valueAt + view.valueBytes));
-}
-
 /** A command with the operation, flags, database and session of `head`. */
 export function rewritten(head: CommandView, author: Uint8Array, value: Uint8Array): Uint8Array {
   const { AUTHOR, SESSION } = COMMAND_FLAG;

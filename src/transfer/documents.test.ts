@@ -55,7 +55,7 @@ test('the commands of an append-only file are replayed, also JSON.MSET across gr
   expect(await node.run('JSON.MGET a b e f .n')).toEqual(['2', '1', '1', null]);
 });
 
-test('a faulty document and too low a feature level are named before anything is written', async () => {
+test('a faulty document and a cluster below level 7 are refused before anything is written', async () => {
   const { node } = await filled();
   const old = await LoneNode.boot({ featureLevel: 6 });
   const importing = async (target: LoneNode, value: string) => {
@@ -65,23 +65,10 @@ test('a faulty document and too low a feature level are named before anything is
   };
   expect(await importing(node, '"[1,"')).toContain('invalid JSON at offset 3');
   expect(await importing(node, '{}')).toContain('must be quoted');
-  expect(await importing(old, '"{}"')).toContain('need feature level 7');
-  const { listed } = await kv(old, `import redis://${node.hostPort}`);
-  expect(listed).toContain('small\tJSON document\tneeds feature level 7\n');
-  await expect(old.restore(await node.backUp())).rejects.toThrow('JSON documents');
+  expect(await importing(old, '"{}"')).toContain('--raise-level');
+  expect((await kv(old, `import redis://${node.hostPort}`)).said).toContain('--raise-level');
+  await expect(old.restore(await node.backUp())).rejects.toThrow('below feature level 7');
   expect(await old.run('DBSIZE')).toBe(0);
-});
-
-test('too low a feature level for Bloom filters is named, and leaves the cluster open', async () => {
-  const [node, old] = [await LoneNode.boot(), await LoneNode.boot({ featureLevel: 6 })];
-  const items = Array.from({ length: 4000 }, (_, n) => n).join(' ');
-  await node.run('BF.ADD small a', `BF.INSERT large CAPACITY 10000000 ITEMS ${items}`, 'SET s 1');
-  await expect(old.restore(await node.backUp())).rejects.toThrow('Bloom filters, which need');
-  const { listed } = await kv(old, `import redis://${node.hostPort}`);
-  for (const key of ['small', 'large']) {
-    expect(listed).toContain(`${key}\tBloom filter\tneeds feature level 7\n`);
-  }
-  expect(await old.run('KEYS *')).toEqual(['s']);
 });
 
 test('a backup restores them, as a whole and by a pattern', async () => {

@@ -41,8 +41,6 @@ test.each(['all.jsonl', 'redis://'])(
     await target.run('FT.ALTER docs SCHEMA ADD $.n NUMERIC');
     const listed = 'docs\tsearch index\tthe cluster has another one of this name\n';
     expect(await kv(target, `import ${path}`)).toMatchObject({ exit: 1, listed });
-    const older = await kv(await LoneNode.boot({ featureLevel: 6 }), `import ${path}`);
-    expect(older).toMatchObject({ exit: 1, said: expect.stringContaining('feature-level 7') });
   },
 );
 

@@ -105,13 +105,6 @@ test.each([
   },
 );
 
-test("an error's remedy is about the cluster that has refused", async () => {
-  const { node, address } = await start({ featureLevel: 4 });
-  await pasteWell(adviceIn(await kv('audit', '--to', address), 'config set'));
-  expect(settingsOf(node).featureLevel).toBe(FEATURE_LEVEL_MAX);
-  expect(await kv('audit', '--to', address)).not.toContain('FEATURE_LEVEL_TOO_LOW');
-});
-
 test('kv user revoke says how to take the remaining keys', async () => {
   const { node, address } = await start();
   await node.run('ACL SETUSER app on nopass ~* +@all');

@@ -47,8 +47,8 @@ test('CLIENT LIST shows Redis clients and native ones, and KILL closes either', 
       `id=${id} addr=redis laddr= name=job .*flags=xe .*multi=1 .*cmd=get .*lib-name=lib `,
     ),
   );
-  expect(list).toMatch(/addr=tool .* cmd=set .* resp=0 .* tot-cmds=1\n/);
-  expect(client.ask('CLIENT INFO', 'PING')[0]).toMatch(/flags=N .*cmd=client\|info .*lib-ver=\n/);
+  expect(list).toMatch(/addr=tool .* cmd=set .* resp=0 .* tot-cmds=1\b/);
+  expect(client.ask('CLIENT INFO', 'PING')[0]).toMatch(/flags=N .*cmd=client\|info .*lib-ver=\s/);
   expect(call(native, 'CLIENT', 'LIST', 'ID', id)).toMatch(/^=\d+\r\ntxt:id=\d+ .*job.*\n\r\n$/);
   expect(
     client.ask(`CLIENT KILL ID ${id}`, 'CLIENT KILL tool', 'CLIENT KILL tool', 'CLIENT KILL ID 0'),

@@ -130,25 +130,22 @@ test.each([1, 2000])(
   },
 );
 
-test.each([4, 6])(
-  'at level %d, one element of a large collection is a conflict',
-  async (featureLevel) => {
-    const node = await LoneNode.boot({ featureLevel });
-    const pairs = Array.from({ length: 2400 }, (_, at) => at);
-    await node.run(['HSET', 'hash', ...pairs], ['ZADD', 'zset', ...pairs], 'HSET small a 1');
-    const job = {
-      plan: await node.backUp(),
-      progress: new Transcript(),
-      pattern: Buffer.from('*'),
-    };
-    const choices = { database: null, overwrites: false, isDryRun: false, move: null };
-    const target = new Target(node.client);
-    const restore = () => restoreMatching({ ...job, ...choices, target, allowsJobLoss: true });
-    expect(await restore()).toEqual({ ...NONE, equal: 3 });
-    await node.run('HSET hash 2000 other', 'ZINCRBY zset 0.5 2001');
-    expect(await restore()).toEqual({ ...NONE, equal: 1, conflict: 2 });
-  },
-);
+test('one element of a large collection is a conflict', async () => {
+  const node = await LoneNode.boot();
+  const pairs = Array.from({ length: 2400 }, (_, at) => at);
+  await node.run(['HSET', 'hash', ...pairs], ['ZADD', 'zset', ...pairs], 'HSET small a 1');
+  const job = {
+    plan: await node.backUp(),
+    progress: new Transcript(),
+    pattern: Buffer.from('*'),
+  };
+  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
+  const target = new Target(node.client);
+  const restore = () => restoreMatching({ ...job, ...choices, target, allowsJobLoss: true });
+  expect(await restore()).toEqual({ ...NONE, equal: 3 });
+  await node.run('HSET hash 2000 other', 'ZINCRBY zset 0.5 2001');
+  expect(await restore()).toEqual({ ...NONE, equal: 1, conflict: 2 });
+});
 
 test.each([
   ['RPUSH jobs old', 'RPUSH jobs new'],

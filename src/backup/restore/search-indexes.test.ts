@@ -42,8 +42,6 @@ test('a restore declares the search indexes that fit its groups, and leaves out 
   });
   expect(progress.lines.join()).toMatch(/search index books is left out.*alias shelf is left out/);
   expect(await found(spread, '{a}i')).toBe(1);
-  const older = await LoneNode.boot({ featureLevel: 6 });
-  await expect(older.restore(plan)).rejects.toThrow(/search indexes, which need level 7/);
 });
 
 test('an index of a later group is refused before the cluster is closed', async () => {

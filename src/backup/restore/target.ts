@@ -1,6 +1,6 @@
 /** The cluster that a restore writes to. The client's session applies each request exactly once. */
 import { type ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
-import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
+import { isErrorCode } from '../../base/errors.ts';
 import { readRefusal } from '../../client/refusals.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
@@ -137,11 +137,10 @@ export class Target {
       const result = await this.#client
         .callEncoded(payload)
         .catch(asBackupError)
-        .catch(expecting('FORBIDDEN', 'TRANSACTION_TOO_LARGE', ...UNKNOWN));
+        .catch(expecting('FORBIDDEN', 'TRANSACTION_TOO_LARGE'));
       if (!(result instanceof BackupError)) return new RespReader().receive(result.value);
       // The reader expects these as replies, and then does without a command or asks for less.
-      const start = UNKNOWN.includes(result.code) ? 'unknown command' : result.code;
-      const reply = `-ERR ${start} ${result.detail.replace(/\s/g, ' ')}\r\n`;
+      const reply = `-ERR ${result.code} ${result.detail.replace(/\s/g, ' ')}\r\n`;
       return new RespReader().receive(Buffer.from(reply.repeat(commands.length)));
     };
     const refusalOf = (command: string, reply: RespReply): BackupError => {
@@ -152,9 +151,6 @@ export class Target {
     return new KeyReader({ send, refusalOf }, { tells, note() {} });
   }
 }
-
-/** A released node does not know a newer command, and a newer node refuses it below its level. */
-const UNKNOWN: readonly ErrorCode[] = ['WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW'];
 
 function failureOf(command: string, text: string): BackupError {
   return readRefusal(text).code === 'CLUSTER_NOT_EMPTY'

@@ -4,7 +4,6 @@
  */
 
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import { isEtcdRule } from '../../core/access/etcd-rules.ts';
 import { accountIn, isAdmin, linesInForce } from '../../core/access/in-force.ts';
 import { promotedLines } from '../../core/access/promotion.ts';
 import { linesOf, nameIn, readLine } from '../../core/access/record.ts';
@@ -129,10 +128,6 @@ const isOpenForEtcd = (line: string): boolean =>
 /** Whether this line would let anonymous clients into an API that the `own` lines keep closed. */
 export const wouldOpen = (own: readonly string[], line: string): boolean =>
   [isOpen, isOpenForEtcd].some((opens) => opens(line) && !own.some(opens));
-
-/** Whether these lines have etcd's rules, which a cluster without the capability `etcdUsers` refuses. */
-export const haveEtcdRules = (lines: readonly string[]): boolean =>
-  lines.some((line) => readLine(line).rules.some(isEtcdRule));
 
 /**
  * Of another cluster's lines, those to set. They never let anonymous clients into a closed cluster, and

@@ -71,9 +71,6 @@ test.each([1, 4])(
     const plan = await source.backUp();
     expect(await target.restore(plan)).toMatchObject({ libraries: 1 });
     for (const key of 'abcdefgh') expect(await target.run(`FCALL f 1 ${key}`)).toBe('restored');
-    const older = await LoneNode.boot({ featureLevel: 4 });
-    await expect(older.restore(plan)).rejects.toEqual(code('FEATURE_LEVEL_TOO_LOW'));
-    expect(await older.run('SET k v')).toBe('OK');
   },
 );
 
@@ -212,8 +209,6 @@ test("a restore counts collections by the target's feature level", async () => {
   const source = await LoneNode.boot({ featureLevel: 5 });
   await source.run(['RPUSH', 'list', ...Array.from({ length: 5000 }, () => 'v')]);
   const plan = await source.backUp();
-  const older = await LoneNode.boot({ featureLevel: 5, quotaBytes: 60_000 });
-  await expect(older.restore(plan, { isDryRun: true })).rejects.toEqual(code('QUOTA_EXCEEDED'));
   const newer = await LoneNode.boot({ quotaBytes: 60_000 });
   expect(await newer.restore(plan)).toMatchObject({ keys: 1 });
 });
@@ -227,11 +222,9 @@ test('a restore to an earlier moment also takes the later revocations', async ()
   const { time } = await source.backUp(place, 'early.apexkv');
   await until(async () => (await new Target(source.client).status(0)).time > time);
   await source.run(late!);
-  const latest = await source.backUp(place, 'late.apexkv');
+  await source.backUp(place, 'late.apexkv');
   await target.restore(planAt(await archiveIn(place), time, null));
   expect(await target.run('CERTIFICATE REVOKED')).toEqual(all);
-  const older = await LoneNode.boot({ featureLevel: 5 });
-  await expect(older.restore(latest)).rejects.toEqual(code('FEATURE_LEVEL_TOO_LOW'));
 });
 
 test('a dry run, a cluster with keys and a small quota leave the cluster as it was', async () => {
@@ -328,10 +321,10 @@ test.each([1, 4])(
 );
 
 test.each([
-  [4, 5],
-  [5, 4],
-  [5, 6],
-  [6, 5],
+  [4, 7],
+  [5, 8],
+  [6, 7],
+  [8, 7],
 ])('an archive of feature level %d restores into level %d', async (from, to) => {
   const [source, place] = [await LoneNode.boot({ featureLevel: from }), new MemoryPlace()];
   const target = await LoneNode.boot({ featureLevel: to, awaitsRestore: to > from });

@@ -71,52 +71,42 @@ test("a standby takes its source's revocations at once, and keeps its own", asyn
   expect(await target.run('CERTIFICATE REVOKED')).toEqual(all);
 });
 
-test.each([5, 6])(
-  'at level %d, an importer removes no user after a promotion',
-  async (featureLevel) => {
-    const [node, progress] = [
-      await LoneNode.boot({ featureLevel, groupCount: 2 }),
-      new Transcript(),
-    ];
-    await node.run(...add('early', 'late'));
-    const address = node.address();
-    const fence = await Fence.open([address], TIMEOUT_MS, ANONYMOUS);
-    const sink = await CommandSink.begin(fence);
-    await removeUsers(sink, ['early'], progress);
-    const reply = await sink.changeCatalog('SETTING', 'cluster-mode', 'on');
-    expect(reply !== null).toBe(featureLevel === 6);
-    await node.run(`FOLLOW PROMOTE 0 ${sink.attempt} 9`);
-    await expect(removeUsers(sink, ['late'], progress)).rejects.toThrow(Overtaken);
-    await fence.close();
-    expect(await node.run('ACL USERS')).toEqual(['default', 'late']);
-  },
-);
+test('an importer removes no user after a promotion', async () => {
+  const [node, progress] = [await LoneNode.boot({ groupCount: 2 }), new Transcript()];
+  await node.run(...add('early', 'late'));
+  const address = node.address();
+  const fence = await Fence.open([address], TIMEOUT_MS, ANONYMOUS);
+  const sink = await CommandSink.begin(fence);
+  await removeUsers(sink, ['early'], progress);
+  const reply = await sink.changeCatalog('SETTING', 'cluster-mode', 'on');
+  expect(reply).not.toBeNull();
+  await node.run(`FOLLOW PROMOTE 0 ${sink.attempt} 9`);
+  await expect(removeUsers(sink, ['late'], progress)).rejects.toThrow(Overtaken);
+  await fence.close();
+  expect(await node.run('ACL USERS')).toEqual(['default', 'late']);
+});
 
 test.each([
-  [6, 'promotion', `${OWN} ${THEIRS}`, /replace: app \(password\)\n.*keep their password.*: admin/],
-  [6, 'cut-over', THEIRS, /replace: admin \(password\), app \(password\)/],
-  [5, 'promotion', THEIRS, /take the source's passwords.*: admin, app/],
-] as const)(
-  'at level %d, a %s names the users that it changes',
-  async (featureLevel, step, passwords, note) => {
-    const [node, progress] = [await LoneNode.boot({ featureLevel }), new Transcript()];
-    await node.run(`ACL SETUSER admin on ${OWN} ~* +@all`, `ACL SETUSER app on ${OWN} ~* +@read`);
-    const listed = async () => ((await node.run('ACL LIST')) as string[]).join('\n');
-    const theirs = (await listed()).replaceAll(OWN!, THEIRS!).replace(/^user (\S+)/gm, '$1 0');
-    const fence = await Fence.open([node.address()], TIMEOUT_MS, ANONYMOUS);
-    const sink = await CommandSink.begin(fence);
-    sink.write(0, ['FOLLOW', 'USERS', theirs], 0);
-    await sink.drain();
-    await announceUsers(fence, step, progress);
-    await fence.close();
-    await node.run(
-      step === 'promotion' ? `FOLLOW PROMOTE 0 ${sink.attempt} 9` : `FOLLOW END 0 ${sink.attempt}`,
-    );
-    expect(progress.lines.join('\n')).toMatch(note);
-    expect(await listed()).toContain(`admin on ${passwords} ~`);
-    expect(await listed()).toContain(`app on ${THEIRS} ~`);
-  },
-);
+  ['promotion', `${OWN} ${THEIRS}`, /replace: app \(password\)\n.*keep their password.*: admin/],
+  ['cut-over', THEIRS, /replace: admin \(password\), app \(password\)/],
+] as const)('a %s names the users that it changes', async (step, passwords, note) => {
+  const [node, progress] = [await LoneNode.boot(), new Transcript()];
+  await node.run(`ACL SETUSER admin on ${OWN} ~* +@all`, `ACL SETUSER app on ${OWN} ~* +@read`);
+  const listed = async () => ((await node.run('ACL LIST')) as string[]).join('\n');
+  const theirs = (await listed()).replaceAll(OWN!, THEIRS!).replace(/^user (\S+)/gm, '$1 0');
+  const fence = await Fence.open([node.address()], TIMEOUT_MS, ANONYMOUS);
+  const sink = await CommandSink.begin(fence);
+  sink.write(0, ['FOLLOW', 'USERS', theirs], 0);
+  await sink.drain();
+  await announceUsers(fence, step, progress);
+  await fence.close();
+  await node.run(
+    step === 'promotion' ? `FOLLOW PROMOTE 0 ${sink.attempt} 9` : `FOLLOW END 0 ${sink.attempt}`,
+  );
+  expect(progress.lines.join('\n')).toMatch(note);
+  expect(await listed()).toContain(`admin on ${passwords} ~`);
+  expect(await listed()).toContain(`app on ${THEIRS} ~`);
+});
 
 test("a standby's backup has the source's users, and a comparison sees indexes and functions", async () => {
   const { source, target, progress, sides, follow, differences, ended } = await start(1, 3);

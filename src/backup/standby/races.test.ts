@@ -4,12 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Overtaken } from '../../transfer/failure.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
-import { LoneNode } from '../testing/backup-stage.ts';
 import {
   allOfEtcd,
   beforeChange,
   etcd,
-  numbers,
   putEtcd,
   start,
   TIMEOUT_MS,
@@ -121,17 +119,4 @@ test('a cut-over fails if the source has taken writes during its wait', async ()
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   expect(`${await target.run('GET late')}`).toBe('1');
   await ended();
-});
-
-test('at level 5 a group that was closed again does not hide an emptied target', async () => {
-  const target = await LoneNode.boot({ featureLevel: 5, groupCount: 2 });
-  const { source, sides, progress, follow, ended } = await start(1, target);
-  await source.run('SET key 1');
-  await follow();
-  await cutOverFrom(sides, progress, TIMEOUT_MS);
-  await ended();
-  await target.run('FLUSHALL');
-  await sides.fence.demand(['FOLLOW', 'BEGIN', '1', 'late_1']);
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/has none of the 1 key/);
-  await target.run(...numbers(8).map((n) => `SET open${n} 1`));
 });

@@ -40,13 +40,12 @@ async function passed(featureLevel: number, groupCount = 1) {
 }
 
 test('a running importer stops, the mismatch stays on record, and force replaces the copy', async () => {
-  const { source, target, sides, progress, follow, ended, putBack } = await followed(6);
+  const { source, target, sides, progress, follow, ended, putBack } = await followed(7);
   const ending = expect(ended()).rejects.toThrow(DIVERGED);
   await putBack();
   await write(source, 'new', 40);
   await ending;
   expect(troubleAt(target)).toBe('SOURCE_DIVERGED');
-  // Below level 7 the source can no longer tell once it has dropped its log.
   await source.compact();
   await expect(follow()).rejects.toThrow(DIVERGED);
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(DIVERGED);
@@ -60,7 +59,7 @@ test('a running importer stops, the mismatch stays on record, and force replaces
   expect(await keysAt(target)).toEqual(await keysAt(source));
 });
 
-test('at level 7 a compacted log tells too, also for the marks of an earlier version', async () => {
+test('a compacted log tells too, also for the marks of an earlier version', async () => {
   const { source, target, sides, progress, follow } = await passed(7, 3);
   await source.compact();
   const sink = await CommandSink.begin(sides.fence);
@@ -75,7 +74,7 @@ test('at level 7 a compacted log tells too, also for the marks of an earlier ver
 });
 
 test('a source that cannot tell has all of its keys sent again', async () => {
-  const { source, progress, follow, differences } = await passed(6);
+  const { source, progress, follow, differences } = await passed(7);
   await source.compact();
   await follow();
   expect(progress.lines.join()).toContain('so all keys of that group are sent again');

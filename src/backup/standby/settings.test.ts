@@ -54,16 +54,6 @@ test('a switch-over stops for the prefix *, which evicts the queues that no scop
   await cutOverFrom(sides, progress, TIMEOUT_MS);
 });
 
-test('a switch-over sees the eviction of a standby at level 5', async () => {
-  const old = await LoneNode.boot({ featureLevel: 5 });
-  const { sides, progress, follow } = await start(1, old);
-  await old.run('EVICTION SET maxmemory-policy volatile-ttl');
-  await follow();
-  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(
-    /maxmemory-policy \(noeviction/,
-  );
-});
-
 test("a promotion names the differences from the source's last settings", async () => {
   const { source, target, sides, progress, follow, caughtUp, ended } = await start(1, 1);
   await follow();

@@ -116,14 +116,13 @@ export async function announceUsers(
   progress: Progress,
 ) {
   const [own, awaiting] = [await usersIn(fence).catch(unlessRefused), await awaitingIn(fence)];
-  if (own === null) return progress.say("note: the source's users replace those of the same name");
+  if (own === null || awaiting === null)
+    return progress.say("note: the source's users replace those of the same name");
   const name = (which: string, users: readonly string[]): void => {
     if (users.length > 0)
       progress.say(`note: users of ${fence.name} ${which}: ${users.join(', ')}`);
   };
-  const others = absentFrom(awaiting ?? [], own).filter((it) => it !== DEFAULT_USER);
-  if (awaiting === null)
-    return name("that take the source's passwords and rights, if it has them too", others);
+  const others = absentFrom(awaiting, own).filter((it) => it !== DEFAULT_USER);
   const lines = step === 'promotion' ? promotedLines({ own, awaiting }) : awaiting;
   const keeping = lines.filter((line, at) => line !== awaiting[at]);
   const replaced = lines.filter((line) => !keeping.includes(line));

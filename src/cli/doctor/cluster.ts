@@ -65,7 +65,7 @@ export function judgeCluster({ self, members: all, groups = null }: ClusterExami
     }
     if (one.problems.length === 0) to.note('health', one.node, 'ready');
   }
-  const silent = members.filter((one) => one.examination === null && one.olderVersion === null);
+  const silent = members.filter((one) => one.examination === null);
   for (const { node, address } of silent) {
     to.find('NO_ANSWER', node, `node ${self} gets no report from the HTTP port of ${address}`);
   }
@@ -180,11 +180,10 @@ function judgeVersions(
   members: readonly ExaminedMember[],
   examined: readonly Examination[],
 ): void {
-  const answering = members.filter((one) => one.examination ?? one.olderVersion);
-  const versions = Map.groupBy(answering, ({ examination: it, olderVersion }) =>
-    it === null
-      ? `an older build of ${olderVersion}`
-      : `${it.version} (up to level ${it.levelMax})`,
+  const answering = members.filter((one) => one.examination);
+  const versions = Map.groupBy(
+    answering,
+    ({ examination: it }) => `${it!.version} (up to level ${it!.levelMax})`,
   );
   if (versions.size > 1) to.find('VERSIONS_DIFFER', null, `the nodes run ${listed(versions)}`);
   const level = Math.max(0, ...examined.map(({ settings }) => settings?.featureLevel ?? 0));

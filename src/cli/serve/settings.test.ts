@@ -136,21 +136,15 @@ test('a flag or a variable gives each setting to a new cluster', async () => {
 test('no cluster forms with settings that contradict each other', () => {
   expect(formationProblem({ maxmemory: 2 ** 31 })?.detail).toMatch(/Raise --quota/);
   expect(formationProblem({ maxmemory: 2 ** 31, quota: 2 ** 30, groups: 2 })).toBeNull();
-  expect(formationProblem({ timeout: 1, featureLevel: 5 })?.detail).toMatch(/level 6/);
 });
 
-test('a setting waits for its feature level, and 512MB keeps its meaning at each entrance', async () => {
-  const node = await boot('--feature-level', '5');
+test('512MB keeps its meaning at each entrance', async () => {
+  const node = await boot('--feature-level', '7');
   const redis = connect(node);
-  expect(await http(node)).not.toHaveProperty('timeout');
-  expect(await kv(node, 'config', 'set', 'timeout', '9m')).toMatch(/feature level to 6/);
-  expect(await redis('CONFIG', 'SET', 'timeout', '9m')).toMatch(/needs feature level 6/);
   expect(await redis('CONFIG', 'SET', 'timeout', '0', 'maxmemory', '512MB')).toBe('OK');
   expect((await http(node)).maxmemory).toBe(512 * 2 ** 20);
   expect(await kv(node, 'config', 'set', 'maxmemory', '512MB')).toContain('512000000');
-  await kv(node, 'config', 'set', 'feature-level', '6');
-  expect(await redis('CONFIG', 'SET', 'timeout', '9m')).toBe('OK');
-  expect(await redis('CONFIG', 'SET', 'feature-level', '7')).toMatch(/use kv config set/);
+  expect(await redis('CONFIG', 'SET', 'feature-level', '8')).toMatch(/use kv config set/);
 });
 
 test('a file or a variable gives default a password, which must not be empty', async () => {

@@ -236,19 +236,16 @@ test('after a rehearsal, going back leaves the live site alone and advises the o
     expect(messages.filter((it) => !it.includes(site.hostPort))).toEqual([]);
 });
 
-test.each([5, 6])(
-  'at level %d, a missing report is an alarm only if reports can come',
-  async (featureLevel) => {
-    const node = await LoneNode.boot({ featureLevel });
-    await node.run('FOLLOW BEGIN 0 one');
-    const alarms = [
-      standbyTroubleOf(viewOf(node)!) !== null,
-      /^apex_standby_importer_up 0/m.test(await page(node, '/metrics')),
-      (await page(node, '/health')).includes('IMPORTER_SILENT'),
-    ];
-    expect(alarms).toEqual(alarms.map(() => featureLevel === 6));
-  },
-);
+test('a missing report is an alarm', async () => {
+  const node = await LoneNode.boot();
+  await node.run('FOLLOW BEGIN 0 one');
+  const alarms = [
+    standbyTroubleOf(viewOf(node)!) !== null,
+    /^apex_standby_importer_up 0/m.test(await page(node, '/metrics')),
+    (await page(node, '/health')).includes('IMPORTER_SILENT'),
+  ];
+  expect(alarms).toEqual([true, true, true]);
+});
 
 test('going back saves all keys of a site that has used its revisions a second time', async () => {
   const east = await LoneNode.boot();

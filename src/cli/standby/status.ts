@@ -23,12 +23,8 @@ export const clusterViewAt = (nodes: readonly Address[], access: Access, timeout
 export async function showStatus(nodes: readonly Address[], access: Access, flags: StatusFlags) {
   const found = await clusterViewAt(nodes, access, flags.timeout);
   if ('code' in found) return printFailure(found);
-  const { standby, settings } = found;
+  const { standby = null, settings } = found;
   const cluster = settings?.clusterName ?? found.nodes.map(({ address }) => address).join(',');
-  if (standby === undefined) {
-    const detail = `${cluster} runs a version that does not report on a standby`;
-    return printFailure({ code: 'WRONG_VERSION', detail });
-  }
   const trouble = standby && standbyTroubleOf(standby);
   const ageMs = standby?.reportAgeMs ?? null;
   const lines = [

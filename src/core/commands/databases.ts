@@ -1,15 +1,17 @@
 /** A word that names a database. */
+
+import { DATABASES } from '../types.ts';
 import { error, NOT_AN_INTEGER, type Reply } from './replies.ts';
 import type { Translation } from './row.ts';
 
 const NO_SUCH_DATABASE = error('ERR DB index is out of range');
 
 /** The number of the database, or the error to reply. */
-export function readDatabase({ args, databases }: Translation, word: number): number | Reply {
+export function readDatabase({ args }: Translation, word: number): number | Reply {
   const index = args.integer(word);
   if (index === null) return NOT_AN_INTEGER;
   if (index !== (index | 0)) {
     return error('ERR value is out of range, value must between -2147483648 and 2147483647');
   }
-  return index >= 0 && index < databases ? index : NO_SUCH_DATABASE;
+  return index >= 0 && index < DATABASES ? index : NO_SUCH_DATABASE;
 }

@@ -149,8 +149,6 @@ export interface Translation {
   readonly args: Arguments;
   readonly payload: Payload;
   readonly database: number;
-  /** How many databases there are: one below feature level 4. */
-  readonly databases: number;
   /** The database of the target of a RENAME or COPY step. Another one needs feature level 4. */
   targetDatabase: number;
   /** The reply needs a transaction's rows, even for a single step. */

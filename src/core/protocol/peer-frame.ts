@@ -49,7 +49,6 @@ export const CHANNEL = {
   REPAIR: 6,
   PUBSUB: 7,
   MEMBERS: 8,
-  WAITERS: 9,
   PLACEMENT: 10,
   FEED: 11,
   DIRECTORY: 12,
@@ -59,7 +58,7 @@ export const CHANNEL = {
   EFFECTS: 17,
 } as const;
 
-/** The sender's catalog has users. It is never set below feature level 4. */
+/** The sender's catalog has users. */
 export const HAS_USERS = 1;
 /** The frame takes the express link, or is dropped if there is none. */
 export const EXPRESS = 2;
@@ -68,8 +67,6 @@ export const HAS_REVOCATIONS = 4;
 
 const FLAGS_AT = 6;
 const LEVEL_AT = 20;
-/** The versions that write 0 for their highest feature level know this one. */
-export const UNNAMED_LEVEL = 2;
 const CLUSTER_AT = 24;
 const FROM_STORE_AT = 40;
 const TO_STORE_AT = 56;
@@ -295,8 +292,7 @@ export function nextMessage(view: PeerFrameView): boolean {
 }
 
 /** The highest feature level that the sender knows. */
-export const peerFrameLevel = ({ bytes }: PeerFrameView): number =>
-  Math.max(UNNAMED_LEVEL, getU32(bytes, LEVEL_AT));
+export const peerFrameLevel = ({ bytes }: PeerFrameView): number => getU32(bytes, LEVEL_AT);
 
 /** Ids as hex strings; all zeros if the sender did not know the id. */
 export const peerFrameCluster = ({ ids, bytes }: PeerFrameView): string =>

@@ -120,7 +120,7 @@ describe('a cut-over', () => {
   });
 
   test('reports no success for an open cluster that has copied nothing', () => {
-    const open = targetWith({ phase: 'ended', marks: new Map(), cluster: '' });
+    const open = targetWith({ phase: 'ended', marks: new Map() });
     expect(run(order, open).end).toBe('not-copied');
   });
 
@@ -207,13 +207,6 @@ describe('a promotion', () => {
 
 describe('an importer', () => {
   const order = { kind: 'begin', importer: 'me', hasBegun: false } as const;
-
-  test('sends only released commands below level 6', () => {
-    expect(run(order, targetWith({ cluster: '' })).done).toEqual([
-      'BEGIN 0 me_n0',
-      'BEGIN 1 me_n0',
-    ]);
-  });
 
   test('does not close an empty cluster again that was opened while it ran', () => {
     const opened = targetWith({ phase: 'ended', isEmpty: true });

@@ -26,7 +26,7 @@ import { allMembers, sameMember } from '../../core/members.ts';
 import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
-import { CATALOG_GROUP, type Member, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { ReplicationView } from './view.ts';
@@ -113,7 +113,9 @@ export function checkLevel(node: ReplicationView, group: Group, level: number): 
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
 const isWithin = (node: ReplicationView, level: number, request: RoutedRequest): boolean =>
-  level >= ALL_COMMANDS_LEVEL || node.summary.read(request).level <= level;
+  level >= ALL_COMMANDS_LEVEL ||
+  (level > 0 && !isCommandList(request.operation)) ||
+  node.summary.read(request).level <= level;
 
 /** False: an entry that the replica has yet to apply may have raised its level. */
 const isCurrent = ({ store, raft }: Group): boolean =>
@@ -154,11 +156,11 @@ export function findLoggedRaise({ raft, store }: Group): ReplicationView['logged
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */
-export function offeredLevel({ routes }: ReplicationView): number {
+export function offeredLevel({ routes, config }: ReplicationView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
-  return isLower ? Math.max(level, SERVED_LEVEL_MIN) : FEATURE_LEVEL_MAX;
+  return isLower ? Math.max(level, config.levelMin) : FEATURE_LEVEL_MAX;
 }
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */

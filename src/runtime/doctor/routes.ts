@@ -62,7 +62,7 @@ export class DoctorRoutes {
 
   async #examine(member: Member): Promise<ExaminedMember> {
     const { node, address } = member;
-    const nothing = { node, address, examination: null, clock: null, olderVersion: null };
+    const nothing = { node, address, examination: null, clock: null };
     if (node === this.#sources.node.config.id) {
       return { ...nothing, examination: await this.#own(), clock: { aheadMs: 0, errorMs: 0 } };
     }
@@ -81,8 +81,7 @@ export class DoctorRoutes {
       const examination = own.answer as Examination;
       return { ...nothing, examination, clock: clockOffset([askedAt, own.at], examination.times) };
     }
-    const isOlder = health?.node === node && !('membership' in health);
-    return { ...nothing, olderVersion: isOlder ? `${health.version}` : null };
+    return nothing;
   }
 
   async #own(): Promise<Examination> {

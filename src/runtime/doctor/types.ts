@@ -96,8 +96,6 @@ export interface ExaminedMember {
   readonly foreignCluster?: string;
   /** Its clock against that of the node that asked. */
   readonly clock: ClockOffset | null;
-  /** Its version, if it runs one that has no examination. */
-  readonly olderVersion: string | null;
 }
 
 export interface ClusterExamination {

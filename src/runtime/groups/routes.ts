@@ -36,8 +36,7 @@ export function settingsInForce({ raft, store: { settings } }: Group): Settings 
 
 export const includesChanges = (settings: Settings, changes: readonly SettingChange[]): boolean =>
   changes.every(({ name, value }) =>
-    // A node of an earlier version reports no named settings.
-    isSameValue(isNamedKey(name) ? settings.named?.[name] : settingValue(settings, name), value),
+    isSameValue(isNamedKey(name) ? settings.named[name] : settingValue(settings, name), value),
   );
 
 export class GroupRoutes {

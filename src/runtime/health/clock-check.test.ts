@@ -5,13 +5,12 @@ import type { NodeState } from '../../node/state.ts';
 import { checkClock } from './clock-check.ts';
 
 const DAY_MS = 86_400_000;
-const LEVEL_3 = { settings: { featureLevel: 3 }, clockOffset: 0 };
 const { scenario } = newScenarios(afterEach);
 
 function clockOf(cluster: Cluster, id: number): string {
   const { now } = cluster.machine(id);
   const wall = cluster.wall(cluster.machine(id));
-  const node = { now, wall, groups: [{ raft: cluster.state(id), store: LEVEL_3 }] };
+  const node = { now, wall, groups: [{ raft: cluster.state(id), store: { clockOffset: 0 } }] };
   return checkClock(node as unknown as NodeState).detail;
 }
 
@@ -33,20 +32,6 @@ test.each([
     expect(clockOf(cluster, 1)).toBe("near the voters' median");
   },
 );
-
-test.each([1, 3])('%i nodes whose clocks were set back name the jump', (nodes) => {
-  const cluster = scenario({ nodes });
-  const ids = Array.from({ length: nodes }, (_, n) => n + 1);
-  for (const id of ids) cluster.machine(id).wallOffset = DAY_MS;
-  cluster.elect(1);
-  cluster.run(100);
-  cluster.propose(1, 'a write');
-  cluster.run(100);
-  for (const id of ids) cluster.machine(id).wallOffset = 0;
-  cluster.run(200);
-  for (const id of ids)
-    expect(clockOf(cluster, id)).toMatch(/set back.* 86400 s ahead.*feature-level 4/);
-});
 
 test('a clock that was compared with no other is not called right', () => {
   expect(clockOf(scenario({ nodes: 3 }), 1)).toMatch(/^not compared/);

@@ -126,9 +126,7 @@ export class FlagWatch {
     );
     const isOurs = told.some(({ cluster }) => cluster === this.#node.cluster);
     this.#foreignSeed = isOurs ? null : (told[0] ?? null);
-    // A version without express links takes each inquiry for a new link.
-    const open = asked.filter(({ answer }) => !isOurs && answer?.offersExpress !== false);
-    this.#strangers = open.map(({ address }) => address);
+    if (isOurs) this.#strangers = [];
   }
 
   #foreignSeedText(): string | null {

@@ -31,10 +31,3 @@ test('a new node follows its flags, an upgraded one says no LOADING, and both ke
   expect(existsSync(join(directory, OUTAGE_FILE))).toBe(false);
   expect([await run(true), await run(false), await run(false)]).toEqual([false, true, false]);
 });
-
-test('a new node says no LOADING if its flags ask for a feature level without that word', async () => {
-  const directory = await temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  const config = { settings: { ...CONFIG.settings, featureLevel: 6 } } as NodeConfig;
-  expect(new SavedOutage(directory, {} as DaemonLog, config).saysLoadingAtStart).toBe(false);
-});

@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Failure } from '../../base/errors.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { type NodeId, nodeId } from '../../base/units.ts';
+import { SERVED_LEVEL_MIN, SINCE } from '../../core/capabilities.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../../core/protocol/replies.ts';
@@ -174,6 +175,8 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
     (await Promise.all(
       ids.map(async (id) => openTestTls(tls.mode, id, await tls.authority.node(id))),
     ));
+  // A node that forms below the served levels stands for the release that wrote such data.
+  const level = knobs?.settings?.featureLevel ?? SERVED_LEVEL_MIN;
   const members: Member<Opened>[] = [];
   for (const [at, id] of ids.entries()) {
     const directory = good(openDataDirectory(walDirectory, id));
@@ -181,7 +184,7 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
     const journal = new Journal((bytes) => recorded.push(bytes));
     const daemon = new Daemon({
       ...usualOptions(),
-      config: { ...configOf(id, ports), ...knobs },
+      config: { ...configOf(id, ports), levelMin: Math.min(level, SERVED_LEVEL_MIN), ...knobs },
       listeners: listeners[at]!,
       directory: directory.path,
       disk,
@@ -192,6 +195,8 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
       tls: secured?.[at] ?? null,
       ...options.daemon?.(),
     });
+    if (level < SINCE.auditTrail)
+      daemon.node.state.connections.logins.accessControl.authors.host = null;
     members.push({ id, listeners: listeners[at]!, directory, daemon, journal, recorded });
   }
   return members;

@@ -64,15 +64,7 @@ test.each([1, 3])(
   },
 );
 
-test('below feature level 7 the second move names that level, and advises no deletion', async () => {
-  const { node, url } = await start({ featureLevel: 6 });
-  expect(await kv(node, 'import a.aof')).toMatchObject({ exit: 0 });
-  const { said } = await kv(node, `import ${url}`);
-  expect(said).toContain('kv config set feature-level 7');
-  expect(said).not.toContain('FLUSHALL');
-});
-
-test.each([6, 7])(
+test.each([7, 8])(
   'at level %d, a cut-over into an open cluster succeeds only for the source that it has copied',
   async (featureLevel) => {
     const [first, second] = [await start({ featureLevel }), await start({ featureLevel })];

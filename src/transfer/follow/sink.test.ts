@@ -106,8 +106,8 @@ test('batches apply in order if one is overtaken, repeated, or too large', async
   expect(await node.run('LRANGE list 0 -1')).toEqual([...numbers, 'end']);
 });
 
-test('a cluster below feature level 5 cannot follow', async () => {
-  await expect(start(1, 4)).rejects.toThrow(/kv config set feature-level 5/);
+test.each([4, 6])('a cluster at feature level %i cannot follow', async (level) => {
+  await expect(start(1, level)).rejects.toThrow(/--raise-level/);
 });
 
 test('a new importer locks out the one before', async () => {

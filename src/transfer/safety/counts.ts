@@ -35,7 +35,7 @@ export async function countsOf(cluster: Fence): Promise<Counts> {
   }
 }
 
-/** Counts etcd's keys that have no lease. It lists them, because level 5 has no command for their number. */
+/** Counts etcd's keys that have no lease. */
 export async function etcdCountOf(cluster: Fence): Promise<number> {
   let keys = 0;
   for (let from: Word | null = ''; from !== null; ) {

@@ -93,8 +93,7 @@ async function memoryOf(cluster: Fence): Promise<Memory> {
   const info = infoIn(await cluster.info());
   const groups = cluster.groups.length;
   const share = (field: string): number => Number(info.get(field)) / dataGroupCount(groups);
-  // A released node tells only the sum of its groups.
-  const fullest = Number(info.get('apex_largest_group') ?? share('used_memory'));
+  const fullest = Number(info.get('apex_largest_group'));
   const [policy, maxmemory] = [info.get('maxmemory_policy'), Number(info.get('maxmemory'))];
   return { groups, policy, maxmemory, quota: share('apex_quota'), fullest };
 }

@@ -1,17 +1,15 @@
-/** The libraries and the server work across versions, in both directions. */
-import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { call, get, increment, put } from '../../../clients/conformance/runner/script.ts';
+import { get, increment, put } from '../../../clients/conformance/runner/script.ts';
 import { sh } from '../../../clients/conformance/runner/shell.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, systemTest } from '../harness/fixture.ts';
 import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
-import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { LATEST, RELEASES, unpackRelease } from '../integration/released.ts';
 import { languages, SCRIPT_FILTER, startDrivers } from './drivers.ts';
 import { addressesOf } from './operator.ts';
 
-/** The first release with the corpus, and the last without feature level 4. */
+/** The first release with the corpus. */
 const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
 
 const released = shared(({ folder }) => unpackRelease(RELEASE, folder));
@@ -28,30 +26,21 @@ async function runReleasedCorpus(): Promise<void> {
 }
 
 async function useReleasedServer(fixture: Fixture): Promise<void> {
-  const program = await released();
+  const program = await unpackRelease(LATEST, fixture.folder);
   const cluster = await fixture.cluster({ programs: [program, program, program] });
-  await useLevelThree(fixture, cluster, `nodes of ${RELEASE.commit}`);
+  await useLevelSeven(fixture, cluster, `nodes of ${LATEST.commit}`);
   await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
   for (const member of cluster.members) member.program = CURRENT;
   await cluster.bringBack(...cluster.ids);
-  await useLevelThree(fixture, cluster, 'upgraded nodes at level 3');
+  await useLevelSeven(fixture, cluster, 'upgraded nodes at level 7');
 }
 
-async function useLevelThree(fixture: Fixture, cluster: Cluster, nodes: string): Promise<void> {
+async function useLevelSeven(fixture: Fixture, cluster: Cluster, nodes: string): Promise<void> {
   const addresses = addressesOf(cluster);
   for (const driver of await startDrivers(fixture)) {
-    await fixture.step(`${driver.name}: ${nodes} serve, or say why not`, async () => {
+    await fixture.step(`${driver.name}: ${nodes} serve`, async () => {
       const client = await driver.open(addresses, {});
       await client.must(put('key', 'value'));
-      for (const refused of [call('GET', 'key'), call('DEL', 'key')]) {
-        await client.expect(refused, 'FEATURE_LEVEL_TOO_LOW not-applied');
-      }
-      const other = await driver.open(addresses, { db: 1 });
-      const stale = { ...get('key'), stale: true };
-      for (const refused of [get('key'), stale, put('key', 'other'), { op: 'count' }]) {
-        const answer = await other.start(refused);
-        assert.match(JSON.stringify(answer), /feature.level/i, JSON.stringify({ refused, answer }));
-      }
       await client.expect(get('key'), 'value');
       // Such nodes know neither a key's absence nor required writes.
       const counter = `${nodes} ${driver.name}`;
@@ -68,7 +57,4 @@ systemTest(
   `libraries: those of ${RELEASE.commit} pass their corpus with this server`,
   runReleasedCorpus,
 );
-systemTest(
-  `server: nodes of ${RELEASE.commit} serve these libraries, or say why not`,
-  useReleasedServer,
-);
+systemTest(`server: nodes of ${LATEST.commit} serve these libraries`, useReleasedServer);

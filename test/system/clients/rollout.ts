@@ -14,12 +14,11 @@ import { type Cluster, type ClusterNode, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { raiseLevel } from '../integration/feature-levels.ts';
-import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { LATEST, unpackRelease } from '../integration/released.ts';
 import { count } from './counters.ts';
 import { KILL_SECONDS, startDrivers } from './drivers.ts';
 import { addressesOf, metricOf, replaceFile, restart, setUser, WITHIN_MS } from './operator.ts';
 
-const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
 const STEPS = 9;
 /** The load leaves the nodes time to start. */
 const REST_MS = 100;
@@ -77,7 +76,7 @@ class Program {
 export async function rollout(fixture: Fixture): Promise<void> {
   const [drivers, released] = [
     await startDrivers(fixture),
-    await unpackRelease(RELEASE, fixture.folder),
+    await unpackRelease(LATEST, fixture.folder),
   ];
   const cluster = await fixture.cluster({ tls: 'off', programs: [released, released, released] });
   const programs = drivers.map((driver) => new Program(driver, addressesOf(cluster)));
@@ -110,9 +109,9 @@ async function operate(
   replaceFile(caFile, readFileSync(cluster.authority.ca));
   replaceFile(passwordFile, 'first\n');
 
-  await step(`nodes of ${RELEASE.commit}`, () => Promise.all(programs.map((it) => it.restart({}))));
+  await step(`nodes of ${LATEST.commit}`, () => Promise.all(programs.map((it) => it.restart({}))));
   await step('upgraded', () => restartEach(cluster, { program: CURRENT }));
-  await step('at the newest feature level', () => raiseLevel(cluster, RELEASE.featureLevel));
+  await step('at the newest feature level', () => raiseLevel(cluster, LATEST.featureLevel));
   await step('TLS allowed, and users added', async () => {
     await restartEach(cluster, { tls: 'allow' });
     await setUser(cluster, { tls: admin.tls }, 'admin', `on >${admin.password} ~* &* +@all`);

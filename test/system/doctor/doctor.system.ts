@@ -11,7 +11,7 @@ import { LAUNCHER, type Program } from '../harness/node-process.ts';
 import { enterOwnNetwork } from '../harness/own-network.ts';
 import { output, REPOSITORY, run, succeed } from '../harness/programs.ts';
 import { eventually } from '../harness/repeat.ts';
-import { releaseOf, unpackRelease } from '../integration/released.ts';
+import { LATEST, unpackRelease } from '../integration/released.ts';
 import { addressesOf, addressOf, hostOf, MACHINE_NEEDS, Machines } from '../members/machines.ts';
 
 /** A slow or small test machine has these by itself. */
@@ -215,7 +215,7 @@ class Clinic {
 }
 
 async function halfUpgraded(machines: Machines): Promise<void> {
-  const release = releaseOf('199d320');
+  const release = LATEST;
   machines.start(5, peersOf([5, 6]), await unpackRelease(release, machines.folder));
   machines.start(6, peersOf([5, 6]));
   await untilReady([5, 6]);
@@ -223,16 +223,8 @@ async function halfUpgraded(machines: Machines): Promise<void> {
   await expect(
     [LAUNCHER, 'doctor', addressesOf([5, 6])],
     [
-      ['VERSIONS_DIFFER', null, /an older build of \S+ on 5; .* on 6$/],
+      ['VERSIONS_DIFFER', null, /level 7\) on 5; .* on 6$/],
       ['LEVEL_LOW', null, level],
-    ],
-  );
-  const flags = ['--id', '7', '--listen', '0.0.0.0', '--wal-dir', machines.folder];
-  await expect(
-    [LAUNCHER, 'doctor', 'machine', ...flags, '--join', addressOf(5)],
-    [
-      ['VERSIONS_DIFFER', 7, /10\.0\.0\.15:7001 runs 0\.1\.0/],
-      ['LEVEL_LOW', null, /joining needs 4/],
     ],
   );
   await machines.end([5, 6], 'SIGKILL');

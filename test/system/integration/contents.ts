@@ -144,12 +144,13 @@ export async function demandContents(
   stage: Stage,
   release: Release,
   name: 'data' | 'groups' | 'backup',
+  ids = nodesOf(stage),
 ): Promise<void> {
   const recorded = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'));
   const wanted: Contents = recorded[name === 'backup' ? 'data' : name];
   if (name === 'backup' && LEASED in wanted) wanted[LEASED] = digestOf([]);
   const { cluster } = stage;
-  for (const id of nodesOf(stage)) {
+  for (const id of ids) {
     const found = await contentsOf(cluster.address(id), cluster.name, release.featureLevel);
     for (const part of Object.keys({ ...wanted, ...found })) {
       demand(found[part] === wanted[part], `at node ${id}, ${part} differs from the release's`);

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { Program } from '../harness/node-process.ts';
 import { output, REPOSITORY, run, succeed } from '../harness/programs.ts';
 import { Skipped } from '../harness/verdict.ts';
@@ -20,18 +21,26 @@ export interface Release {
   readonly commit: string;
   /** The highest feature level that it knows. Its clusters form at this level. */
   readonly featureLevel: number;
-  readonly hasRedisProtocol: boolean;
 }
 
 /** Each has testdata/COMMIT-data.tar.xz: three stopped nodes with a snapshot and a log after it. */
 export const RELEASES: readonly Release[] = [
-  { commit: 'ed10ee5', featureLevel: 2, hasRedisProtocol: false },
-  { commit: '199d320', featureLevel: 3, hasRedisProtocol: true },
-  { commit: '9fba6f63', featureLevel: 4, hasRedisProtocol: true },
-  { commit: 'f759585b', featureLevel: 5, hasRedisProtocol: true },
-  { commit: '2a6426e5', featureLevel: 6, hasRedisProtocol: true },
-  { commit: 'ccd55bc7', featureLevel: 7, hasRedisProtocol: true },
+  { commit: 'ed10ee5', featureLevel: 2 },
+  { commit: '199d320', featureLevel: 3 },
+  { commit: '9fba6f63', featureLevel: 4 },
+  { commit: 'f759585b', featureLevel: 5 },
+  { commit: '2a6426e5', featureLevel: 6 },
+  { commit: 'ccd55bc7', featureLevel: 7 },
 ];
+
+/** The release from which a cluster is upgraded node by node. */
+export const LATEST = RELEASES.at(-1)!;
+
+export const needsRaise = ({ featureLevel }: Release): boolean => featureLevel < SERVED_LEVEL_MIN;
+
+/** The flags with which this version opens the release's data. */
+export const flagsToOpen = (release: Release): string[] =>
+  needsRaise(release) ? ['--raise-level'] : [];
 
 export const releaseOf = (commit: string): Release => RELEASES.find((it) => it.commit === commit)!;
 

@@ -1,5 +1,3 @@
-/** Scripts during an upgrade: all nodes reach one state, and only level 7 sends their effects. */
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { connect } from '../harness/redis-server.ts';
@@ -22,15 +20,13 @@ export async function demandScriptsAgree(cluster: Cluster, level: number): Promi
   const commands = Array.from({ length: SCRIPTS }, (_, n) => [
     ...['EVAL', SOURCE, '2', '{script}set', '{script}last', `${n}`],
   ]);
-  const hasEffects = level >= SINCE.scriptEffects;
   // An election may fail the scripts, and a record may come too late.
   await until('scripts have run', WITHIN_MS, async () => {
     const connection = connect(cluster.address(await cluster.untilLeader()));
     const replies = await connection.pipeline(commands).finally(() => connection.close());
     await untilAgreed(cluster);
     const replayed = await sumOf(cluster, 'apex_scripts_applied_total{way="replayed"}');
-    demand(hasEffects || replayed === 0, `${replayed} scripts were replayed at level ${level}`);
-    return replies.every(({ kind }) => kind !== '-') && (!hasEffects || replayed > 0);
+    return replies.every(({ kind }) => kind !== '-') && replayed > 0;
   });
   const names = ['state_hash_mismatch', 'script_mismatch'];
   if (level === RELEASES.at(-1)!.featureLevel) names.push('bad_frames');

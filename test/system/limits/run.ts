@@ -12,6 +12,7 @@ import { itemsOf } from '../../../src/backup/contents.ts';
 import { Target } from '../../../src/backup/restore/target.ts';
 import { restoreWhole } from '../../../src/backup/restore/whole.ts';
 import { checkWholeStore } from '../../../src/core/apply/check.ts';
+import { SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { QUOTA_BYTES_MAX, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
@@ -226,7 +227,7 @@ class Run {
     const { formation: old, level, restoredGroups } = this.#plan;
     const formation = {
       ...old,
-      featureLevel: level,
+      featureLevel: Math.max(level, SERVED_LEVEL_MIN),
       groupCount: restoredGroups,
       quotaBytes: QUOTA_BYTES_MAX,
       scriptBudget: SCRIPT_BUDGET_DEFAULT,
@@ -235,9 +236,7 @@ class Run {
     await subject.order({ kind: 'start', directory: join(directory, 'restored'), formation });
     const changeSettings = async (change: object): Promise<void> => {
       // With the backup's policy, the new cluster could evict keys before they are compared.
-      const error = await subject.changeSettings(
-        level < 5 ? change : { ...change, maxmemoryPolicy: 'noeviction' },
-      );
+      const error = await subject.changeSettings({ ...change, maxmemoryPolicy: 'noeviction' });
       demand(error === null, `the backup's settings were refused: ${error}`);
     };
     const choices = {

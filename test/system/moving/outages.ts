@@ -4,8 +4,7 @@ import { EXIT } from '../../../src/base/exit.ts';
 import type { Address } from '../../../src/client/address.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
-import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
-import { output } from '../harness/programs.ts';
+import { CURRENT } from '../harness/node-process.ts';
 import { ask, PATIENCE_MS } from '../harness/redis-server.ts';
 import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { demandEqual } from './contents.ts';
@@ -68,21 +67,22 @@ export const loseKeys = withTwoServers(async (first, second, cluster) => {
 /** The source runs a release of feature level 4, and is upgraded. Then the importer is gone at the cut-over. */
 export async function failCutOver(fixture: Fixture): Promise<void> {
   const programs = [await unpackRelease(releaseOf('9fba6f63'), fixture.folder)];
+  const flags: string[] = [];
   const [source, target] = [
-    await fixture.cluster({ ...LONE, programs }),
+    await fixture.cluster({ ...LONE, programs, flags: () => flags }),
     await fixture.cluster(LONE),
   ];
   const [from, to] = [source.address(1), target.address(1)];
   using move = new Move(source, target);
   await ask(from, 'RPUSH', 'list', 'a');
   await move.follow();
-  assert.match(move.said, /a cut-over needs feature level 5 in the source too/);
+  assert.match(move.said, /a cut-over needs feature level 7 in the source too/);
   assert.match(await move.step('--compare'), /compared 1 key; 0 differ/);
-  demandEnd(await move.try('--cut-over'), EXIT.ERROR, /needs feature level 5/);
+  demandEnd(await move.try('--cut-over'), EXIT.ERROR, /--raise-level/);
   await source.end(1, 'SIGTERM');
   source.member(1).program = CURRENT;
+  flags.push('--raise-level');
   await source.bringBack(1);
-  await output([LAUNCHER, 'config', 'set', 'feature-level', '5', '--nodes', source.nodes()]);
   await ask(from, 'SET', 'raised', '1');
   await untilHeld(to, 'raised');
   await move.kill();

@@ -143,15 +143,3 @@ export const importCollections = (cluster: Cluster): Promise<string> =>
     },
     referenceRedis(),
   );
-
-export const importBelowLevel = (cluster: Cluster): Promise<string> =>
-  withRedis(READER, async (address) => {
-    const redis = connect(address);
-    await redis.pipeline(['SET text v EX 3600', 'RPUSH jobs a'].map(words));
-    redis.close();
-    const { status, stdout, stderr } = await kvImport(address, cluster);
-    assert.equal(stdout, 'jobs\tlist\tneeds feature level 4\n', stderr);
-    assert.match(stderr, /only strings are copied.*kv config set feature-level 4.*copied 1 key/s);
-    assert.equal(status, EXIT.ERROR);
-    return 'level 3 takes only the strings';
-  });

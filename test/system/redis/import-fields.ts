@@ -34,8 +34,7 @@ async function contentOf(server: RespConnection, key: string): Promise<unknown> 
   return replies.map((reply) => [key, textOf(reply), ...reply.items.map(textOf)]);
 }
 
-/** `older` is at feature level 4. */
-export function importFields(cluster: Cluster, older: Cluster): Promise<string> {
+export function importFields(cluster: Cluster): Promise<string> {
   const compare: Parameters<typeof withRedis<string>>[1] = async (address) => {
     const [valkey, ours] = [connect(address), connect(cluster.address(1))];
     try {
@@ -49,12 +48,7 @@ export function importFields(cluster: Cluster, older: Cluster): Promise<string> 
         assert.deepEqual(await contentOf(ours, key), await contentOf(valkey, key));
       }
       await ours.call('FLUSHALL');
-      const refused = await kvImport(address, older);
-      const lines = ['all', 'large', 'some'].map(
-        (key) => `${key}\thash\texpiring fields need feature level 5`,
-      );
-      assert.deepEqual(refused.stdout.trimEnd().split('\n').sort(), lines, refused.stderr);
-      return "the times of fields equal Valkey's, and level 4 skips their hashes";
+      return "the times of fields equal Valkey's";
     } finally {
       valkey.close();
       ours.close();

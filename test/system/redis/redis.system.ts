@@ -6,7 +6,7 @@
  */
 
 import { after, describe } from 'node:test';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../../src/core/capabilities.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { type Fixture, shared, sideBySide, systemTest } from '../harness/fixture.ts';
 import { chooseSeed, SEARCH_SECONDS, sized } from '../harness/size.ts';
@@ -18,7 +18,7 @@ import { exporter } from './exporter.ts';
 import { failover } from './failover.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
-import { importBelowLevel, importCollections } from './import-collections.ts';
+import { importCollections } from './import-collections.ts';
 import { importFields } from './import-fields.ts';
 import { importFromSetups } from './import-setups.ts';
 import { install } from './install.ts';
@@ -58,11 +58,9 @@ async function openReleased(release: Release, fixture: Fixture): Promise<Cluster
   const { folder } = fixture;
   await unpackReleasedData(release, folder);
   const site = await fixture.site({ folder });
-  if (release.featureLevel >= 5) {
-    // The reference neither evicts nor syncs. OBJECT FREQ and WAITAOF show these settings.
-    await site.kv(['config', 'set', 'maxmemory-policy', 'noeviction']);
-    await site.kv(['config', 'set', 'durability', 'unsafe']);
-  }
+  // The reference neither evicts nor syncs. OBJECT FREQ and WAITAOF show these settings.
+  await site.kv(['config', 'set', 'maxmemory-policy', 'noeviction']);
+  await site.kv(['config', 'set', 'durability', 'unsafe']);
   return site.cluster;
 }
 
@@ -90,7 +88,7 @@ function search(
 function atEachLevel(): void {
   const opened: Cluster[] = [];
   const clusterAt = new Map([[FEATURE_LEVEL_MAX, newest]]);
-  for (const release of RELEASES.filter((it) => it.hasRedisProtocol)) {
+  for (const release of RELEASES.filter((it) => it.featureLevel >= SERVED_LEVEL_MIN)) {
     const open = async (fixture: Fixture): Promise<Cluster> => {
       const cluster = await openReleased(release, fixture);
       opened.push(cluster);
@@ -111,15 +109,12 @@ function atEachLevel(): void {
   // Each level mostly waits for round trips, so they run together.
   sideBySide(...differentials);
   systemTest(
-    'import-collections: kv import copies collections, unless the level is too low',
-    async () => {
-      const refused = await importBelowLevel(await clusterAt.get(3)!());
-      return `${await importCollections(await newest())}; ${refused}`;
-    },
+    'import-collections: kv import copies collections',
+    async () => importCollections(await newest()),
     WITH_REDIS,
   );
   systemTest("import-fields: kv import copies the deadlines of hashes' fields", async () =>
-    importFields(await newest(), await clusterAt.get(4)!()),
+    importFields(await newest()),
   );
 }
 

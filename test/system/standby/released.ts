@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import type { Cluster } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
-import { output, run } from '../harness/programs.ts';
+import { output } from '../harness/programs.ts';
 import { ask } from '../harness/redis-server.ts';
 import { eventually } from '../harness/repeat.ts';
-import { releaseOf, unpackRelease } from '../integration/released.ts';
+import { LATEST, unpackRelease } from '../integration/released.ts';
 import { inGroups, Move } from '../moving/move.ts';
 
 async function upgrade(cluster: Cluster): Promise<void> {
@@ -16,7 +16,7 @@ async function upgrade(cluster: Cluster): Promise<void> {
 }
 
 export async function followReleased(fixture: Fixture): Promise<void> {
-  const release = await unpackRelease(releaseOf('f759585b'), fixture.folder);
+  const release = await unpackRelease(LATEST, fixture.folder);
   const boot = (groups: number) => fixture.cluster({ ...inGroups(groups, 1), programs: [release] });
   const [source, standby] = await Promise.all([boot(1), boot(2)]);
   const write = async (): Promise<void> => {
@@ -39,8 +39,6 @@ export async function followReleased(fixture: Fixture): Promise<void> {
   await upgrade(standby);
   await write();
   const status = [LAUNCHER, 'standby', 'status', standby.nodes()] as const;
-  assert.match((await run(status)).stderr, /FEATURE_LEVEL_TOO_LOW.*level 6/s);
-  await output([LAUNCHER, 'config', 'set', 'feature-level', '6', standby.nodes()]);
   assert.match(await eventually(() => output(status)), /with a lag of/);
   await upgrade(source);
   await write();

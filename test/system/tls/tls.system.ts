@@ -13,7 +13,7 @@ import { type Cluster, until } from '../harness/cluster.ts';
 import { type Fixture, systemTest } from '../harness/fixture.ts';
 import { CURRENT, readLog } from '../harness/node-process.ts';
 import { demand } from '../harness/verdict.ts';
-import { releaseOf, unpackRelease } from '../integration/released.ts';
+import { LATEST, unpackRelease } from '../integration/released.ts';
 
 const WITHIN_MS = 120_000;
 const PACE_MS = 20;
@@ -21,7 +21,7 @@ const SUSPECTS = 'apex_gossip_members{state="suspect"}';
 const LOOK_EVERY_MS = 300;
 
 systemTest('switch: a released cluster turns TLS on and changes its authority', async (fixture) => {
-  const released = await unpackRelease(releaseOf('199d320'), fixture.folder);
+  const released = await unpackRelease(LATEST, fixture.folder);
   const cluster = await fixture.cluster({ tls: 'off', programs: [released, released, released] });
   const addresses = cluster.ids.map((id) => cluster.address(id));
   const stopPlain = count(fixture, new ApexClient(addresses, { timeoutMs: WITHIN_MS }), 'plain');

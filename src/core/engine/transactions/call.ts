@@ -30,7 +30,7 @@ import type { SearchSpace } from '../../features/search/definitions/search-space
 import type { StoredVectors } from '../../features/search/vectors/nearest.ts';
 import { digestOf } from '../../features/strings/digests.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { CATALOG, DATABASES, HOME_GROUP } from '../../types.ts';
+import { CATALOG, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { NO_DEADLINE } from '../table/record.ts';
@@ -73,7 +73,6 @@ export class StoreCall implements ScriptCall, KeySpace {
   readonly rows = new Rows();
   readonly out = new RespWriter();
   readonly messages = new DraftMessages();
-  readonly databases = DATABASES;
   targetDatabase = 0;
   needsRows = false;
   wantedType: number | null = null;

@@ -295,7 +295,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     frame.valueBytes = list.used;
   } else if (payload.count === 0) frame.command = REQUEST.PING;
   else if (!tryNative(out)) {
-    payload.finish(call.conditions);
+    payload.finish(0);
     frame.command = payload.writes ? REQUEST.TRANSACTION : REQUEST.READ;
     frame.valueBytes = payload.used;
   }

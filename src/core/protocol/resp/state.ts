@@ -11,7 +11,6 @@ import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
 import { HeldKeys } from '../../features/redelivery/held-keys.ts';
 import { TxReader } from '../../transaction-reader.ts';
-import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
 import type { AccessControl, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
@@ -207,8 +206,6 @@ export class Call implements Translation {
   lone: Command | null = null;
   database = 0;
   targetDatabase = 0;
-  /** How many of the payload's steps are conditions. */
-  conditions = 0;
   needsRows = false;
   blocks = false;
   isExec = false;
@@ -241,7 +238,6 @@ export class Call implements Translation {
     this.list.clear();
     this.database = database;
     this.targetDatabase = database;
-    this.conditions = 0;
     this.needsRows = false;
     this.blocks = false;
     this.isExec = false;
@@ -251,8 +247,6 @@ export class Call implements Translation {
     this.failure = null;
     this.#random = random;
   }
-
-  readonly databases = DATABASES;
 
   random(): number {
     return nextWord(this.#random!);

@@ -95,9 +95,13 @@ test('any stream gives valid requests, and the same rows wherever it is cut', ()
 });
 
 test('single commands without options become the plain requests', () => {
-  expect(
-    rowsOf('get k\r\nSeT k v\r\nUNLINK k\r\nDECRBY k 5\r\nAPPEND k v\r\nMSET k v\r\n'),
-  ).toEqual([...['GET k', 'PUT k v', 'DEL k', 'INCREMENT k -5', 'APPEND k v', 'PUT k v']]);
+  expect(rowsOf('get k\r\nSeT k v\r\nUNLINK k\r\nDECRBY k 5\r\nAPPEND k v\r\n')).toEqual([
+    'GET k',
+    'PUT k v',
+    'DEL k',
+    'INCREMENT k -5',
+    'APPEND k v',
+  ]);
 });
 
 test('nothing after WATCH is parsed before its reply', () => {

@@ -3,7 +3,7 @@ import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
 import { output } from '../../harness/programs.ts';
 import { demandContents } from '../contents.ts';
 import { raiseLevel } from '../feature-levels.ts';
-import { type Release, releasedFile, unpackReleasedData } from '../released.ts';
+import { flagsToOpen, type Release, releasedFile, unpackReleasedData } from '../released.ts';
 import type { Scenario } from '../scenario.ts';
 import { restartEach } from './upgrade.ts';
 
@@ -11,6 +11,7 @@ export const releasedGroups = (release: Release): Scenario => ({
   name: 'released-data',
   about: `four groups of ${release.commit} open whole, also after the level is raised`,
   cluster: `released-data-groups-${release.commit}`,
+  flags: flagsToOpen(release),
   async prepare(folder) {
     await unpackReleasedData(release, folder, 'groups');
     return [CURRENT, CURRENT, CURRENT];

@@ -1,4 +1,4 @@
-/** A cluster of a release with groups is upgraded node by node, and then its level is raised. */
+/** A cluster of the latest release is upgraded node by node, and then its level is raised. */
 
 import { FEATURE_LEVEL_MAX } from '../../../../src/core/capabilities.ts';
 import { latin1Bytes } from '../../../../src/core/commands/arguments.ts';
@@ -12,7 +12,7 @@ import { demandRaiseRefused, levelOf, raiseLevel } from '../feature-levels.ts';
 import { type Release, unpackRelease } from '../released.ts';
 import type { Scenario, Stage } from '../scenario.ts';
 import { demandScriptsAgree } from '../scripts.ts';
-import { depose, restartEach } from './upgrade.ts';
+import { demandReleasesShown, depose, restartEach } from './upgrade.ts';
 
 const WITHIN_MS = 120_000;
 const COMMANDS_PER_NODE = 250;
@@ -42,9 +42,11 @@ export const rolling = (release: Release, groups: number): Scenario => ({
     await runCommands(stage, random);
     await demandScriptsAgree(cluster, release.featureLevel);
     await demandBarriers(cluster);
+    await demandReleasesShown(cluster, true);
     const refusal = await demandRaiseRefused(cluster, release.featureLevel);
     await restartEach(stage, [last]);
     await untilLevel(cluster, release.featureLevel);
+    await demandReleasesShown(cluster, false);
     await Promise.all([runCommands(stage, random), raiseLevel(cluster, release.featureLevel)]);
     await untilLevel(cluster, FEATURE_LEVEL_MAX);
     await runCommands(stage, random);
@@ -70,7 +72,6 @@ async function runCommands({ cluster, load }: Stage, random: RandomCommands): Pr
       await redis
         .pipeline(commands.map((words) => words.map(latin1Bytes)))
         .finally(() => redis.close());
-      if (random.level < 5) return;
       await new EtcdWriter(id).write(cluster.address(id), ETCD_WRITES_PER_NODE);
     }),
   );

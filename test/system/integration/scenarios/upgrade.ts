@@ -1,11 +1,14 @@
-/** From a release to this version and its highest feature level, as an operator does it. */
+/** The data of each release opens with this version, and is raised to its highest feature level. */
+import { hash } from 'node:crypto';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { ApexClient } from '../../../../clients/js/apex_kv.mjs';
+import { EXIT } from '../../../../src/base/exit.ts';
 import {
   firstDifference,
   TRANSCRIPT_COMMANDS,
 } from '../../../../src/cli/client/testing/transcript.ts';
-import { addressText } from '../../../../src/client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../../../../src/core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN, SINCE } from '../../../../src/core/capabilities.ts';
 import { textOf } from '../../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
@@ -13,26 +16,19 @@ import { run } from '../../harness/programs.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { demandContents } from '../contents.ts';
-import {
-  demandLevel,
-  demandRaiseRefused,
-  demandRefusedAbove,
-  raiseLevel,
-} from '../feature-levels.ts';
-import { demandLevel4Written, writeLevel4 } from '../level-4.ts';
+import { levelOf, raiseLevel } from '../feature-levels.ts';
 import { runScript } from '../prompt.ts';
-import { type Release, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
+import { flagsToOpen, type Release, releasedKeys, unpackReleasedData } from '../released.ts';
 import { nodesOf, type Scenario, type Stage } from '../scenario.ts';
 import { untilAgreed } from '../verify.ts';
 
 const WITHIN_MS = 120_000;
-const WRITES_PER_LEADER = 30;
-const NEW_NODE = 1;
 
 export const releasedData = (release: Release): Scenario => ({
   name: 'released-data',
   about: `the data of ${release.commit} opens, and takes all commands at the newest level`,
   cluster: `released-data-${release.commit}`,
+  flags: flagsToOpen(release),
   async prepare(folder) {
     await unpackReleasedData(release, folder);
     return [CURRENT, CURRENT, CURRENT];
@@ -41,53 +37,62 @@ export const releasedData = (release: Release): Scenario => ({
     const { cluster, load } = stage;
     await load.restAndVerify();
     const count = await demandReleasedKeys(cluster);
-    const hasCommands = release.featureLevel >= 4;
-    if (hasCommands) {
-      await demandContents(stage, release, 'data');
-      await demandRefusedAbove(cluster, NEW_NODE, release.featureLevel);
-    } else await demandLevel(cluster, NEW_NODE, release.featureLevel);
+    const hasContents = release.featureLevel >= SINCE.collections;
+    if (hasContents) await demandContents(stage, release, 'data');
     await raiseLevel(cluster, release.featureLevel);
-    if (!hasCommands) await writeLevel4(cluster);
     await restartEach(stage, nodesOf(stage));
-    if (hasCommands) await demandContents(stage, release, 'data');
-    else await demandLevel4Written(cluster);
+    if (hasContents) await demandContents(stage, release, 'data');
     await demandReleasedKeys(cluster);
     await demandAllCommands(stage);
-    return [
-      `${count} keys found at every node, at level ${release.featureLevel} and after a restart at ${FEATURE_LEVEL_MAX}`,
-    ];
+    return [`${count} keys found at every node, also after a restart at ${FEATURE_LEVEL_MAX}`];
   },
 });
 
-export const upgrade = (release: Release): Scenario => ({
-  name: 'upgrade',
-  about: `one new node and two of ${release.commit}; then a rolling upgrade to the newest level`,
-  cluster: `mixed-${release.commit}`,
+export const absentNode = (release: Release, name: 'data' | 'groups'): Scenario => ({
+  name: 'raise',
+  about: `two of three nodes open ${name} of ${release.commit}, which stays unchanged without the flag`,
+  cluster: `released-data-raise-${name}-${release.commit}`,
+  flags: flagsToOpen(release),
+  from: name === 'groups' && release.featureLevel === SINCE.groups ? 'short' : 'full',
+  startsEmpty: true,
   async prepare(folder) {
-    const released = await unpackRelease(release, folder);
-    return [CURRENT, released, released];
+    await unpackReleasedData(release, folder, name);
+    const before = digestsIn(folder);
+    const { status, stdout, stderr } = await run([
+      LAUNCHER,
+      'serve',
+      '--id',
+      '1',
+      '--wal-dir',
+      folder,
+    ]);
+    const isRefused =
+      status === EXIT.ERROR && /DATA_DIR_TOO_OLD.*--raise-level/.test(stdout + stderr);
+    demand(isRefused, `without the flag, the node said: ${stdout}${stderr}`);
+    demand(digestsIn(folder) === before, 'the node has changed a file');
+    return [CURRENT, CURRENT, CURRENT];
   },
   async run(stage) {
     const { cluster, load } = stage;
-    const [second, third] = cluster.others(NEW_NODE) as [number, number];
-    await demandMixedService(stage, release, [second, third]);
-    const refusal = await demandMixedService(stage, release, [NEW_NODE]);
-    await demandReleasesShown(cluster, true);
-    await restartEach(stage, [second]);
-    await demandMixedService(stage, release, [NEW_NODE, second]);
-    await restartEach(stage, [third]);
-    await demandLevel(cluster, third, release.featureLevel);
-    await demandReleasesShown(cluster, false);
+    await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
+    for (const id of cluster.ids) rmSync(cluster.directory(id), { recursive: true });
+    await unpackReleasedData(release, cluster.folder, name);
+    await cluster.bringBack(1, 2);
+    demand((await levelOf(cluster, 1)) === SERVED_LEVEL_MIN, 'two nodes have not raised the level');
+    if (release.featureLevel >= SINCE.collections) await demandContents(stage, release, name, [1]);
+    await cluster.bringBack(3);
+    if (name === 'data') await demandReleasedKeys(cluster);
     load.work();
-    await raiseLevel(cluster, release.featureLevel);
-    await writeLevel4(cluster);
-    await load.restAndVerify();
-    await demandLevel4Written(cluster);
-    await demandLevel(cluster, third, FEATURE_LEVEL_MAX);
-    await demandAllCommands(stage);
-    return refusal === null ? [] : [`with an old member the raise said: ${refusal}`];
+    return [];
   },
 });
+
+/** The names and hashes of all files below `folder`. */
+function digestsIn(folder: string): string {
+  const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
+  const files = entries.filter((it) => it.isFile()).map((it) => join(it.parentPath, it.name));
+  return files.map((file) => `${file} ${hash('sha256', readFileSync(file))}`).join('\n');
+}
 
 /** Each node answers from its own copy, once all have applied their logs. */
 async function demandReleasedKeys(cluster: Cluster): Promise<number> {
@@ -107,64 +112,14 @@ async function demandReleasedKeys(cluster: Cluster): Promise<number> {
   return keys.length;
 }
 
-/**
- * While one of `leaders` leads and a member is old, the cluster serves at the release's level and
- * refuses a higher one. Returns that refusal, or null if there is no higher level.
- */
-async function demandMixedService(
-  { cluster, load }: Stage,
-  release: Release,
-  leaders: number[],
-): Promise<string | null> {
-  let refusal: string | null = null;
-  await until(`checks while one of ${leaders} leads`, WITHIN_MS, async () => {
-    const leader = await cluster.untilLeader();
-    if (!leaders.includes(leader)) {
-      await depose(cluster, leader);
-      return false;
-    }
-    const term = await termOf(cluster, leader);
-    load.work();
-    const { acknowledged } = load.ledger;
-    const wanted = acknowledged.size + WRITES_PER_LEADER;
-    await until('acknowledged writes', WITHIN_MS, async () => acknowledged.size >= wanted);
-    await load.restAndVerify();
-    await writeAsRedisClient(cluster, release);
-    await demandLevel(cluster, NEW_NODE, release.featureLevel);
-    await untilAgreed(cluster);
-    refusal = await demandRaiseRefused(cluster, release.featureLevel);
-    if ((await termOf(cluster, leader)) !== term) return false;
-    demand(
-      refusal?.startsWith('BAD_SETTING') ?? true,
-      `the raise failed for another reason: ${refusal}`,
-    );
-    return true;
-  });
-  return refusal;
-}
-
-/** INFO and `kv status` tell whether two releases run. Only a leader knows that none is older. */
-async function demandReleasesShown(cluster: Cluster, isMixed: boolean): Promise<void> {
+/** INFO tells whether two releases run. Only a leader knows that none is older. */
+export async function demandReleasesShown(cluster: Cluster, isMixed: boolean): Promise<void> {
   const field = `apex_releases_differ:${Number(isMixed)}`;
   await until(`INFO with ${field}`, WITHIN_MS, async () => {
-    const connection = connect(cluster.address(isMixed ? NEW_NODE : await cluster.untilLeader()));
+    const connection = connect(cluster.address(await cluster.untilLeader()));
     const info = await connection.call('INFO', 'server').finally(() => connection.close());
     return textOf(info)!.includes(field);
   });
-  const addresses = cluster.ids.map((id) => addressText(cluster.address(id)));
-  const { stderr } = await run([LAUNCHER, 'status', ...addresses]);
-  demand(/different releases: .*0\.1\.0 on/.test(stderr) === isMixed, `kv status: ${stderr}`);
-}
-
-/** A leader records the origins of forwarded Redis writes. All members must apply them alike. */
-async function writeAsRedisClient(cluster: Cluster, { hasRedisProtocol }: Release): Promise<void> {
-  for (const id of cluster.ids) {
-    if (cluster.member(id).program !== CURRENT && !hasRedisProtocol) continue;
-    const connection = connect(cluster.address(id));
-    await until(`a Redis write at node ${id}`, WITHIN_MS, async () => {
-      return textOf(await connection.call('SET', 'redis', `${id}`)) === 'OK';
-    }).finally(() => connection.close());
-  }
 }
 
 export async function depose(cluster: Cluster, leader: number): Promise<void> {
@@ -172,10 +127,6 @@ export async function depose(cluster: Cluster, leader: number): Promise<void> {
   await cluster.untilLeader(cluster.others(leader));
   cluster.signal(leader, 'SIGCONT');
   await cluster.untilReady();
-}
-
-async function termOf(cluster: Cluster, id: number): Promise<number | undefined> {
-  return (await cluster.health(id))?.groups[0]?.term;
 }
 
 /** Restarts the nodes with this version, one at a time and under load. */

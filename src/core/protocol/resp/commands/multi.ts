@@ -4,7 +4,7 @@
  * 1. An error in a command's arguments becomes its element of EXEC's reply. An unknown command, a
  *    wrong number of words or an exceeded limit aborts the queue.
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
- * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
+ * 3. EXEC sends the words.
  * 4. Many local commands run over several turns (long-exec.ts). A subscription among them would miss
  *    the messages since the commands on keys, so EXEC refuses a long transaction that has both.
  * 5. By rule 2, a CLIENT TRACKING or CLIENT CACHING comes too late for the reads after it. So the

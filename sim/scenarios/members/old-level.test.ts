@@ -50,9 +50,7 @@ function expectStopped(scenario: Scenario, ids: readonly number[]): void {
   scenario.until(() => scenario.failures.length === ids.length);
   const messages = scenario.failures.splice(0).map(({ message }) => message);
   for (const id of ids) {
-    expect(messages).toContainEqual(
-      expect.stringMatching(`node ${id}: DATA_DIR_TOO_OLD.*--raise-level`),
-    );
+    expect(messages).toContainEqual(expect.stringMatching(`node ${id}: DATA_DIR_TOO_OLD`));
   }
   scenario.expectsFailures = false;
 }

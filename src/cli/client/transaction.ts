@@ -30,7 +30,7 @@ const CHECKED = steps([], () => OK);
 export const MIXED = mistake(
   'MALFORMED',
   'REVISION, SET or DELEX with IFREV, and SCAN with PREFIX cannot share a transaction with ' +
-    'a command of feature level 4; use CHECK key IFREV, or SCAN with MATCH',
+    'a command on collections, bits or scripts; use CHECK key IFREV, or SCAN with MATCH',
 );
 
 type Ask = (call: Call) => Promise<Reply>;

@@ -39,8 +39,7 @@ export const TOO_NEW: Failure = {
 export const tooOld = (level: number): Failure =>
   failure(
     'DATA_DIR_TOO_OLD',
-    `the data is at feature level ${level}, and this version serves from level ${SERVED_LEVEL_MIN} on. ` +
-      'Start the nodes with --raise-level, which cannot be undone',
+    `the data is at feature level ${level}, and this version serves from level ${SERVED_LEVEL_MIN} on`,
   );
 
 export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;

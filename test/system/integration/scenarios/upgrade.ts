@@ -77,7 +77,8 @@ export const absentNode = (release: Release, name: 'data' | 'groups'): Scenario 
     await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
     for (const id of cluster.ids) rmSync(cluster.directory(id), { recursive: true });
     await unpackReleasedData(release, cluster.folder, name);
-    await cluster.bringBack(1, 2);
+    for (const id of [1, 2]) cluster.start(id);
+    await cluster.untilReady([1, 2]);
     demand((await levelOf(cluster, 1)) === SERVED_LEVEL_MIN, 'two nodes have not raised the level');
     if (release.featureLevel >= SINCE.collections) await demandContents(stage, release, name, [1]);
     await cluster.bringBack(3);

@@ -43,10 +43,8 @@ const commandOf = ({ kind, message }: EtcdRequest): string =>
   text(concatBytes([Uint8Array.of(kind), message]));
 
 /** After these, a request may have run or not. Any request may get them. */
-const isUnserved = ({ code, text: words }: EtcdError): boolean =>
-  code === GRPC.UNAVAILABLE ||
-  code === GRPC.RESOURCE_EXHAUSTED ||
-  words.includes('needs feature level');
+const isUnserved = ({ code }: EtcdError): boolean =>
+  code === GRPC.UNAVAILABLE || code === GRPC.RESOURCE_EXHAUSTED;
 
 export class EtcdReplies {
   readonly #reference: ReferenceEtcd;

@@ -23,8 +23,7 @@ export function startLevelRaises(cluster: Cluster, isOver: () => boolean): void 
     const led = leader && cluster.node(leader)?.state.groups.find(({ id }) => id === group);
     const level = led?.store.settings?.featureLevel || FEATURE_LEVEL_MAX;
     if (level === FEATURE_LEVEL_MAX) return 'again';
-    const next = stream.between(level + 1, FEATURE_LEVEL_MAX);
-    const commands = [encodeSetting({ name: 'featureLevel', value: next })];
+    const commands = [encodeSetting({ name: 'featureLevel', value: FEATURE_LEVEL_MAX })];
     cluster.admin(leader!, { kind: 'propose', group, commands });
     return 'again';
   });

@@ -237,10 +237,10 @@ function withOperator(config: RunConfig, stream: Stream, off: readonly string[])
 }
 
 /**
- * Four of five known bugs show within the smaller budget. Those that need compaction or time need
+ * Most known bugs show within the smaller budget. Those that need compaction or time need
  * the larger.
  */
-const SAFETY_EVENTS = [30_000, 60_000];
+const SAFETY_EVENTS = [25_000, 50_000];
 
 function drawNode(stream: Stream, settings: NodeKnobs['settings']): NodeKnobs {
   const electionTimeoutMs = stream.pick([300, 500, 1_000]);

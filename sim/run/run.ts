@@ -6,7 +6,8 @@
  * 2. Liveness: faults end for all nodes, or for a core of them (core.ts). They must converge and
  *    serve a read of every key and some writes in time, unless stall.ts proves that they cannot.
  * 3. In some runs, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
- * 4. The history must be linearizable.
+ * 4. The cluster evicts without a scope, and may flush all keys (closing.ts).
+ * 5. The history must be linearizable.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
@@ -28,6 +29,7 @@ import { Scenario } from '../scenarios/scenario.ts';
 import { startCombinedFeatures } from '../workloads/entries/combined-features.ts';
 import { EdgeCaseCommands } from '../workloads/entries/edge-case-commands.ts';
 import { ExpiringKeys } from '../workloads/entries/expiring-keys.ts';
+import { MixedFeatures } from '../workloads/entries/mixed-features.ts';
 import { startSearchIndexes } from '../workloads/entries/search-indexes.ts';
 import { EtcdClients } from '../workloads/etcd/clients.ts';
 import { Bursts } from '../workloads/native/bursts.ts';
@@ -51,6 +53,7 @@ import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
 import type { Chronicle } from './chronicle.ts';
+import { closeRun } from './closing.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
 import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
@@ -149,6 +152,8 @@ class Run {
   readonly #operator: Operator;
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
+  readonly #mixed: MixedFeatures;
+  readonly #cache: CacheClients;
   /** They start, end and finish in this order, which a seed's course depends on. */
   readonly #workloads: readonly Workload[];
   readonly #malformed: MalformedClients;
@@ -186,12 +191,15 @@ class Run {
       [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
+    this.#mixed = new MixedFeatures(this.#scenario);
+    this.#cache = new CacheClients(this.#scenario);
     this.#workloads = [
       new HeavyClients(world, this.#scenario.reachable),
       new PubSubClients(this.#scenario),
       new QueueClients(this.#scenario),
       ...(config.isTuned ? [new SettingsClient(this.#scenario)] : []),
-      new CacheClients(this.#scenario),
+      this.#cache,
+      this.#mixed,
       new WatchClients(this.#scenario),
       new EtcdClients(this.#scenario),
       new SpanningClient(this.#scenario, 's0'),
@@ -346,6 +354,10 @@ class Run {
     // They need every node to hold every key.
     if (this.#cluster.lost.size === 0 && !isRing(this.#cluster)) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
+    if (this.#stall === null) {
+      closeRun(this.#scenario, this.#mixed, this.#cache);
+      this.#cluster.checkFullStates();
+    }
     this.#checkHistory();
   }
 

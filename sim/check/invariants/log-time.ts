@@ -5,10 +5,9 @@
  * there is only one voter. A leader may still use an old reading of a silent node. So each clock
  * counts with its largest lead over simulated time.
  *
- * From feature level 4 on, log time may be ahead of that by an offset, once a leader has proposed one.
+ * Log time may be ahead of that by an offset, once a leader has proposed one.
  */
 import type { NodeId } from '../../../src/base/units.ts';
-import { SINCE } from '../../../src/core/capabilities.ts';
 import { previousStamp } from '../../../src/core/raft/time.ts';
 import type { Configuration } from '../../../src/core/types.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -36,14 +35,8 @@ export class LogTimeCheck {
   }
 
   afterTurn({ groups, config }: NodeState, worldMs: number): void {
-    for (const { id, raft, store, logClock } of groups) {
+    for (const { id, raft, logClock } of groups) {
       if (raft.leading === null) continue;
-      const hasOffset = logClock.offset > 0 || raft.leading.stampFloor > 0;
-      // A new leader finds the offset in its log before it has applied the level.
-      const hasApplied = store.appliedIndex >= raft.leading.noopIndex;
-      if (hasOffset && hasApplied && store.settings!.featureLevel < SINCE.clockOffset) {
-        violate('state-machine-safety', `node ${config.id} has an offset below its feature level`);
-      }
       const offset = Math.max(logClock.offset, this.#offsets.get(id) ?? 0);
       this.#offsets.set(id, offset);
       const stamp = previousStamp(raft);

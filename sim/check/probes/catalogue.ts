@@ -156,6 +156,7 @@ const CLUSTER = {
   'level-raised': 'A group rose to a higher feature level while it had keys with a deadline.',
   'clock-offset': 'Log time got an offset, because the clocks were set back.',
   'key-evicted': 'A key was evicted to make room.',
+  'evicted-without-scope': 'A key was evicted under a policy without a scope.',
   'cache-exhausted': 'A leader found nothing to evict.',
   'record-moved': 'A record was moved in memory so that a page could be freed.',
   // network and failure detection

@@ -19,6 +19,7 @@ const PAGES = [
   '../../moves/leg.ts',
   '../../moves/tool.ts',
   '../../run/run.ts',
+  '../../run/closing.ts',
   '../../workloads/native/transaction-client.ts',
   '../../workloads/native/call-client.ts',
   '../../workloads/native/search-client.ts',

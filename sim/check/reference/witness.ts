@@ -98,7 +98,11 @@ export class Witness {
     for (const [stored, { database, key }] of reference.keys.collections) {
       if (this.#probed.has(stored)) continue;
       this.#probed.add(stored);
-      const probes = [['MEMORY', 'USAGE', key], ...(stored.value as Model).probes(key)];
+      const probes = [
+        ['MEMORY', 'USAGE', key],
+        ['PEXPIRETIME', key],
+        ...(stored.value as Model).probes(key),
+      ];
       const value = encodeCommandList(probes.map((words) => ({ words, database })));
       const bytes = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
       const batch = { bytes, used: bytes.length, count: 1, ordinals: new Uint32Array(1) };

@@ -11,6 +11,7 @@ import { BLOOM_CALLS } from './calls/bloom.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { JSON_CALLS, JSON_PAYLOADS } from './calls/json.ts';
 import { withToken } from './calls/leases.ts';
+import { MIXED_CALLS } from './calls/mixed.ts';
 import { LARGE_PAYLOADS, SMALL_PAYLOADS, timedPayload } from './calls/payloads.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
@@ -185,6 +186,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   ...JSON_CALLS.choices,
   ...Object.assign({}, ...TYPE_CALLS.map(({ choices }) => choices)),
   ...BLOOM_CALLS.choices,
+  ...MIXED_CALLS.choices,
 };
 
 const KEYS = 5;
@@ -225,6 +227,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly favourite?: Favourite | null;
   /** Most commands are on the large collections, and many add to them. */
   readonly isGrowing?: boolean;
+  /** With 1, the commands on a type all meet in one key. */
+  readonly keysPerType?: number;
 }
 
 interface Condition {
@@ -315,11 +319,12 @@ function isAllowed(stream: Stream, setting: CallSetting, template: string, datab
 }
 
 /** `wanted` is the letter of a type, or empty. */
-function drawKey(stream: Stream, { prefix, isLarge }: CallSetting, wanted: string): string {
+function drawKey(stream: Stream, setting: CallSetting, wanted: string): string {
+  const { prefix, isLarge, keysPerType = KEYS_PER_TYPE } = setting;
   const isOther = stream.permille(OTHER_KEY_PERMILLE);
   if (!isLarge && (wanted === '') !== isOther) return `${prefix}${stream.below(KEYS)}`;
   const letter = wanted === '' || isOther ? stream.pick(TYPE_CALLS).letter : wanted;
-  return `${prefix}${isLarge ? 'large-' : ''}${letter}${stream.below(KEYS_PER_TYPE)}`;
+  return `${prefix}${isLarge ? 'large-' : ''}${letter}${stream.below(keysPerType)}`;
 }
 
 export function expand(stream: Stream, setting: CallSetting, template: string): string[] {

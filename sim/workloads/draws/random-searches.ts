@@ -69,6 +69,12 @@ export const drawTemplate = (stream: Stream): string =>
 export const drawWords = (stream: Stream, template: string): string[] =>
   template.split(' ').map((word) => PLACEHOLDERS[word]?.(stream) ?? word);
 
+const KEY_CHANGES = TEMPLATES.filter((it) => !it.startsWith('FT.'));
+
+/** A command that changes a key which the indexes cover. */
+export const drawKeyChange = (stream: Stream): string[] =>
+  drawWords(stream, stream.pick(KEY_CHANGES));
+
 const ALIASING = ['FT.ALIASADD {a}alias <name>', 'FT.ALIASDEL {a}alias', 'FT.ALIASDEL <index>'];
 
 /** Mostly a change of keys. Now and then it changes an index or an alias, or lists tags. */

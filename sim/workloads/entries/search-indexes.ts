@@ -20,8 +20,8 @@ import { CREATIONS, drawTemplate, drawWords, SEARCH_TAG } from '../draws/random-
 import { proposeDrawn } from './leader-proposals.ts';
 
 const SEARCH_EVENT = eventKind('search');
-const MEAN_MS = 120;
-const REQUESTS_MAX = 80;
+const MEAN_MS = 200;
+const REQUESTS_MAX = 40;
 
 function encodeList(stream: Stream, templates: readonly string[]): Uint8Array {
   const commands = templates.map((template) => ({ words: drawWords(stream, template) }));

@@ -19,7 +19,7 @@ const ETCD_EVENT = eventKind('etcd');
 /** The time that leases get to end. */
 const END_MS = 20_000;
 /** Mean intervals between the steps of these clients. 0: the run has none. */
-const INTERVALS_MS = [0, 0, 8, 30];
+const INTERVALS_MS = [0, 8, 30, 80];
 const CLIENTS = 3;
 const STEPS_MAX = 1000;
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: true, filters: [] };

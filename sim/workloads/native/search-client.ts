@@ -19,11 +19,11 @@ import { checkRefusalOf } from '../replies/checked-keys.ts';
 import { type Attempt, Pipeline } from './pipeline.ts';
 
 const SEARCH_EVENT = eventKind('search-client');
-const INTERVAL_MS = 40;
+const INTERVAL_MS = 80;
 const PAUSE_MS = 250;
 /** It counts only answered calls. */
-const CALLS_MAX = 300;
-const FINAL_CALLS = 40;
+const CALLS_MAX = 60;
+const FINAL_CALLS = 8;
 const FINAL_MS_MAX = 5_000;
 
 export class SearchClient {

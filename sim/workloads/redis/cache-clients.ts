@@ -1,10 +1,10 @@
 /**
- * In a part of the runs, the cluster is a cache too. An operator keeps `maxmemory` near the size of the
+ * In most runs, the cluster is a cache too. An operator keeps `maxmemory` near the size of the
  * data, and Redis clients use keys inside and outside the scope of eviction, some of them under a lease.
  *
- * The scope may also hold the hashes and leases of combined-features.ts. No other client's key is in
- * it, so every other check also shows that such keys stay. The reference store judges each eviction
- * (check/reference/eviction.ts).
+ * The scope may also hold the keys of combined-features.ts and mixed-features.ts. No other client's key is
+ * in it, so every other check also shows that such keys stay. Only at the end of a run is there no scope.
+ * The reference store judges each eviction (check/reference/eviction.ts).
  */
 
 import { encodeCommand } from '../../../src/core/command.ts';
@@ -23,7 +23,7 @@ import { Caller } from './caller.ts';
 
 const CACHE_EVENT = eventKind('cache');
 /** Mean intervals between the clients' requests. 0: the run has no cache. */
-const INTERVALS_MS = [0, 0, 10, 30];
+const INTERVALS_MS = [0, 15, 40, 100];
 const OPERATOR_MS = 400;
 const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
@@ -34,8 +34,16 @@ const POLICIES = [
   ...(['allkeys-lru', 'allkeys-lru', 'allkeys-lru', 'allkeys-lfu', 'allkeys-random'] as const),
   ...(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'] as const),
 ];
-const SCOPES = [
+interface Scope {
+  readonly prefixes: readonly string[];
+  readonly databases: readonly number[];
+}
+
+const MIXED_PREFIXES = ['{a}j', '{a}b', '{a}doc:', '{a}l', '{a}z', '{b}j'];
+const SCOPES: readonly Scope[] = [
   { prefixes: ['cache:'], databases: [] },
+  { prefixes: ['cache:', ...MIXED_PREFIXES], databases: [] },
+  { prefixes: MIXED_PREFIXES, databases: [0, 1] },
   { prefixes: ['cache:', '{a}h', '{a}e'], databases: [] },
   { prefixes: ['cache:', 'page:*', '{a}h'], databases: [0] },
   { prefixes: [], databases: [DATABASE] },
@@ -44,6 +52,7 @@ const LINES = [
   ...['SET key value', 'SET key value', 'SET key value', 'SET key value PX 300'],
   ...['SET key value EX 60', 'HSET key field value', 'HPEXPIRE key 200 FIELDS 1 field'],
   ...['HSETEX key PX 20 FIELDS 2 field value other 1', 'FCALL call 1 key SET key value'],
+  'HSETEX key EX 60 FIELDS 1 field value',
   ...['RPUSH key value value', 'GET key', 'GET key', 'GET key', 'OBJECT IDLETIME key'],
 ];
 
@@ -53,6 +62,7 @@ export class CacheClients {
   readonly #callers: (Caller | null)[] = new Array(CLIENTS).fill(null);
   #requests = 0;
   #isOver = false;
+  #hasScope = true;
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
@@ -70,6 +80,7 @@ export class CacheClients {
     });
     // An earlier change may still commit after the end, so the operator stays.
     recur({ ...timing, meanMs: OPERATOR_MS }, () => {
+      if (!this.#hasScope) return 'over';
       this.#operate();
       return 'again';
     });
@@ -80,36 +91,53 @@ export class CacheClients {
     for (const caller of this.#callers) caller?.disconnect();
   }
 
+  /** How many keys all groups have evicted. */
+  get evictedKeys(): number {
+    const { groups, cluster } = this.#scenario;
+    return groups.reduce((sum, group) => sum + (cluster.reference(group)?.evictedKeys ?? 0), 0);
+  }
+
+  /** From now on any key may be evicted, and `maxmemory` is below the size of the data. */
+  evictWithoutScope(): void {
+    const { groups, cluster } = this.#scenario;
+    const bytes = Math.max(...groups.map((it) => cluster.reference(it)?.keys.logicalBytes ?? 0));
+    const share = Math.ceil(bytes * this.#stream.pick([0.2, 0.5, 0.9]));
+    this.#hasScope = false;
+    this.#change(this.#settingsFor(share, { prefixes: [], databases: [] }));
+  }
+
   #operate(): void {
     const { cluster } = this.#scenario;
+    const stream = this.#stream;
     const leader = newestLeader(cluster, CATALOG_GROUP)?.config.self.id;
     const groups = leader === undefined ? [] : (cluster.node(leader)?.state.groups ?? []);
     const settings = groups[0]?.store.settings ?? null;
     if (settings === null) return;
     const isOff = settings.named.maxmemory === 0 && settings.named.maxmemoryPolicy === 'noeviction';
     const isStuck = groups.some(({ store }) => store.eviction?.isExhausted === true);
-    const isDue = !isOff && this.#stream.permille(isStuck ? 800 : 200);
-    if (this.#isOver ? !isOff : isOff || isDue) {
+    if (this.#isOver) {
+      if (!isOff) this.#change(OFF);
+    } else if (isOff || stream.permille(isStuck ? 800 : 200)) {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
-      const changes = this.#isOver ? OFF : this.#draw(bytes, dataGroupCount(settings.groupCount));
-      const command = encodeCommand({
-        operation: OPERATION.SETTINGS,
-        value: encodeChanges(changes),
-      });
-      cluster.admin(leader!, { kind: 'propose', group: CATALOG_GROUP, commands: [command] });
+      const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
+      this.#change(this.#settingsFor(stream.permille(100) ? 0 : share, stream.pick(SCOPES)));
     }
   }
 
-  #draw(bytes: number, groups: number): NamedChange[] {
-    const stream = this.#stream;
-    const { prefixes, databases } = stream.pick(SCOPES);
-    const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
+  /** `share` is the part of `maxmemory` that each group gets. */
+  #settingsFor(share: number, { prefixes, databases }: Scope): NamedChange[] {
+    const groups = dataGroupCount(this.#scenario.groups.length);
     return [
-      { name: 'maxmemory', value: stream.permille(100) ? 0 : share * groups },
-      { name: 'maxmemoryPolicy', value: stream.pick(POLICIES) },
+      { name: 'maxmemory', value: share * groups },
+      { name: 'maxmemoryPolicy', value: this.#stream.pick(POLICIES) },
       { name: 'maxmemoryPrefixes', value: prefixes },
       { name: 'maxmemoryDatabases', value: databases },
     ];
+  }
+
+  #change(changes: readonly NamedChange[]): void {
+    const command = encodeCommand({ operation: OPERATION.SETTINGS, value: encodeChanges(changes) });
+    this.#scenario.proposeAtLeader([command], CATALOG_GROUP);
   }
 
   #stepClient(at: number): void {

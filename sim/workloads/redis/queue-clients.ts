@@ -43,6 +43,8 @@ const POPS = [
 ];
 const PLAIN_POPS = [`RPOP ${A}`, `LPOP ${B} 2`, `LMPOP 1 ${A} LEFT`, `ZPOPMAX ${SORTED} 2`];
 const JOB_POPS = [`LPOP ${A}`, `EVAL script 1 ${SORTED} +inf`];
+/** No other workload flushes or swaps them. */
+const DATABASES = [0, 3];
 const TIMEOUTS = ['0', '0', '0.001', '0.05', '1'];
 
 interface Consumer {
@@ -69,6 +71,8 @@ export class QueueClients {
   readonly #stream: Stream;
   readonly #redelivers: boolean;
   readonly #pops: readonly string[];
+  readonly #database: number;
+  readonly #selected = new WeakSet<Caller>();
   #names = 0;
   readonly #producers: (Caller | null)[] = new Array(PRODUCERS).fill(null);
   readonly #consumers: (Consumer | null)[] = new Array(CONSUMERS).fill(null);
@@ -79,6 +83,7 @@ export class QueueClients {
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
     this.#stream = scenario.world.streams.stream('queues');
+    this.#database = scenario.world.streams.stream('queue-database').pick(DATABASES);
     const { named, featureLevel } = scenario.knobs.settings;
     const hasPrefix = named.redeliverPrefixes.includes(QUEUE_PREFIX);
     const hasDefaults =
@@ -160,6 +165,7 @@ export class QueueClients {
     const contents = new Map<string, number[]>();
     scenario.wait(() => caller.isIdle || caller.isOver, { stepUs: 5_000 });
     for (const key of caller.isIdle ? [A, B, MOVED, SORTED] : []) {
+      this.#select(caller);
       caller.send([key === SORTED ? 'ZRANGE' : 'LRANGE', key, '0', '-1'], (reply) => {
         if (reply.kind === '*') contents.set(key, elementsIn(reply));
       });
@@ -174,6 +180,15 @@ export class QueueClients {
     return { caller: new Caller(this.#scenario, node, 'queues'), node };
   }
 
+  /** Call it before a command. It selects the database once for each connection. */
+  #select(caller: Caller): void {
+    if (this.#database === 0 || this.#selected.has(caller)) return;
+    this.#selected.add(caller);
+    caller.send(['SELECT', `${this.#database}`], (reply) => {
+      this.#scenario.check(reply.kind === '+', `SELECT replied ${textOf(reply)}`, 'availability');
+    });
+  }
+
   #stepProducer(at: number): void {
     const caller = this.#producers[at] ?? null;
     if (caller === null || caller.isOver) this.#producers[at] = this.#connect().caller;
@@ -186,6 +201,7 @@ export class QueueClients {
     const key = stream.pick([A, A, B, SORTED]);
     const ids = Array.from({ length: stream.pick([1, 1, 3]) }, () => this.check.push());
     const elements = ids.flatMap((id) => (key === SORTED ? [`${id}.5`, `e${id}`] : [`e${id}`]));
+    this.#select(caller);
     caller.send([key === SORTED ? 'ZADD' : 'RPUSH', key, ...elements], (reply) => {
       if (isUncertain(reply)) return;
       for (const id of ids) this.check.settle(id, reply.kind === ':' ? 'acknowledged' : 'refused');
@@ -232,6 +248,7 @@ export class QueueClients {
     const library = ['CLIENT', 'SETINFO', 'LIB-NAME', `consumer-${++this.#names}`];
     if (this.#redelivers && !consumer.isNamed) consumer.caller.send(library);
     consumer.isNamed = true;
+    this.#select(consumer.caller);
     if (stream.permille(100)) consumer.caller.send(['HELLO', '3']);
     consumer.caller.send(words, (reply) => {
       consumer.open = null;

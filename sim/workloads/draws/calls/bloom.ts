@@ -1,4 +1,4 @@
-/** Bloom filters. Only a client that favours them draws these, so other seeds keep their course. */
+/** Bloom filters. They are not among TYPE_CALLS, because tests also draw those at older feature levels. */
 import { chunkOf } from '../../../check/reference/words/bloom.ts';
 import type { TypeCalls } from './index.ts';
 

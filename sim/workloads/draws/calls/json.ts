@@ -14,10 +14,7 @@ const payloadOfText = (text: string): string =>
 /** What RESTORE gets for a JSON key. */
 export const JSON_PAYLOADS: readonly string[] = [DOCUMENT, '[ 1e1 ]', '[1,'].map(payloadOfText);
 
-/**
- * It is not among TYPE_CALLS, so only a client that has it as its favourite draws it. The runs of
- * lower feature levels then stay as they were recorded.
- */
+/** It is not among TYPE_CALLS, because tests also draw those at feature levels without JSON. */
 export const JSON_CALLS: TypeCalls = {
   letter: 'j',
   templates: [

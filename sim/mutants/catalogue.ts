@@ -13,6 +13,7 @@ import { LOAN_MUTANTS } from './loans.ts';
 import { MANDATE_MUTANTS } from './mandates.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
+import { MIXED_FEATURE_MUTANTS } from './mixed-features.ts';
 import { MOVE_MUTANTS } from './moves.ts';
 import type { Mutant } from './mutant.ts';
 import { PROTOCOL_MUTANTS } from './protocols.ts';
@@ -52,6 +53,7 @@ const BUGS: readonly Mutant[] = [
   ...RANGE_MUTANTS,
   ...EVICTION_MUTANTS,
   ...VECTOR_MUTANTS,
+  ...MIXED_FEATURE_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -19,13 +19,16 @@ export interface Edit {
 /** 1: CI hunts it. 2: hunted on demand. directed: a test in scenarios/index.tsv fails under it. */
 type Tier = 1 | 2 | 'directed';
 
+/** `internal` is for a bug whose symptom is a node that crashes. */
+type Expected = CheckerName | 'internal';
+
 export interface Mutant {
   /** The row in the catalogue of known bugs. */
   readonly id: string;
   readonly tier: Tier;
   readonly world: 'cluster' | 'swim' | 'moves' | 'reads';
   readonly edits: readonly Edit[];
-  readonly expected: readonly CheckerName[];
+  readonly expected: readonly Expected[];
   /** What was wrong, in one sentence. */
   readonly note: string;
 }
@@ -50,7 +53,7 @@ export interface MutantRow {
   readonly tier: Tier;
   readonly violates: readonly Violation[];
   /** Expected checkers in addition to those implied by `violates`. */
-  readonly also?: readonly CheckerName[];
+  readonly also?: readonly Expected[];
   readonly note: string;
   readonly edits: readonly Edit[];
 }

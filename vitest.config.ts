@@ -65,8 +65,9 @@ const SLOW = [
 const TOOLS = [
   'bench/{memory/memory,path/path,cost/limits,compare/latency,driver/nodes}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
-  'test/{purity,walls}.test.ts',
-  'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',
+  'test/{tree/purity,walls}.test.ts',
+  'test/install/{bootstrap,dev-run,release,static-launcher}.test.ts',
+  'test/{checks/engines,deploy/bench-graph,tree/{pure-types,scenarios}}.test.ts',
 ];
 
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */

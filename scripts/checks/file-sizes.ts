@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 
-import { sourceFiles } from '../../test/sources.ts';
+import { sourceFiles } from '../../test/tree/sources.ts';
 
 const LINES_ADVISED = 400;
 const LINES_MAX = 600;

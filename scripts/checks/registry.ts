@@ -2,7 +2,7 @@
  * Every check and benchmark of the project. `npm run check -- NAME` runs one, and check.ts explains
  * the fields.
  *
- * A new check is one more row, in the commit that brings what it checks. test/checks.test.ts fails for
+ * A new check is one more row, in the commit that brings what it checks. test/checks/checks.test.ts fails for
  * a program that has no row, and for a list whose rows exceed its budget. The checks of one turn run
  * in the order of their rows.
  */

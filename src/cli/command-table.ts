@@ -1,7 +1,7 @@
 /**
  * All commands of `kv`. Each is a file in this folder, or `command.ts` in a folder of its own.
  *
- * A row has the command's line of `kv --help`, so that the help loads no command. test/help.test.ts
+ * A row has the command's line of `kv --help`, so that the help loads no command. test/cli/help.test.ts
  * checks that each row says what its command registers.
  */
 

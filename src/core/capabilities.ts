@@ -4,7 +4,7 @@
  *
  * A released level never changes. A change to what apply does, or to a format, gets a new row with
  * FEATURE_LEVEL_MAX's number. Each row's comment is its text in docs/operate/upgrades.md, which
- * `vitest run test/feature-levels -u` writes.
+ * `vitest run test/manual/feature-levels -u` writes.
  */
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */

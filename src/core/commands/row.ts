@@ -58,7 +58,7 @@ export const COMMAND = {
 
   /**
    * With WRITES: the right to write its keys is enough. Its reply must then show nothing that is
-   * stored: counts are allowed, values and names are not (test/command-table.test.ts). Replicated.
+   * stored: counts are allowed, values and names are not (test/commands/command-table.test.ts). Replicated.
    */
   BLIND: 1 << 18,
   /** It checks rights itself, on keys that its words do not name. So its log entry carries them. */

@@ -1,5 +1,4 @@
 /** `npm run bench -- …`: the list of all benchmarks. docs/internals/testing.md#benchmarks explains them. */
-import { basename } from 'node:path';
 import { Command } from 'commander';
 import type { Benchmark } from './driver/benchmark.ts';
 
@@ -40,15 +39,7 @@ const BENCHMARKS: readonly Entry[] = [
   [program.command('collection-memory'), "collections' memory against what the quota counts, in a store alone", () => import('./store/collection-memory.ts')],
 ];
 
-/** Each of these files only imports this one, and runs the benchmark of its name. */
-// biome-ignore format: a table
-const ALIASES = [
-  'collection-memory.ts', 'collection-sizes.ts', 'collections.ts', 'etcd.ts', 'follow.ts',
-  'ranges.ts', 'resumed-watchers.ts', 'scripts.ts', 'test-server.ts', 'usage.ts', 'watch.ts',
-];
-
-const file = basename(process.argv[1]!);
-const args = [...(ALIASES.includes(file) ? [basename(file, '.ts')] : []), ...process.argv.slice(2)];
+const args = process.argv.slice(2);
 for (const [command, summary, load] of BENCHMARKS) {
   command.description(summary);
   if (command.name() === args[0]) (await load()).benchmark(command);

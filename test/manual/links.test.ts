@@ -6,12 +6,7 @@ import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../..');
 const INDEX = 'docs/README.md';
-/** Released messages and deployment files name these paths. Each only says where its text is now. */
-const POINTERS = [
-  ...['api', 'backup', 'etcd', 'moving', 'production', 'scaling'],
-  ...['operate/backup-service', 'operate/helm'],
-].map((name) => `docs/${name}.md`);
-/** Released messages and deployment files name these too, so they must stay even if no current file names them. */
+/** Released messages and deployment files name these paths, so they must stay even if no current file names them. */
 const RELEASED_PATHS = [
   'docs/concepts/groups.md',
   'docs/develop/redis-failover.md',
@@ -120,18 +115,13 @@ test('every path of the manual that a file names exists, with its heading', () =
 });
 
 test('the index lists every page, itself or through the index of a folder', () => {
-  const manual = pages.filter((page) => page.startsWith('docs/') && !POINTERS.includes(page));
+  const manual = pages.filter((page) => page.startsWith('docs/'));
   const reached = new Set([INDEX]);
   for (const page of reached) {
     if (!manual.includes(page) || !page.endsWith('/README.md')) continue;
     for (const { target } of linksIn(page)) reached.add(target);
   }
   expect(manual.filter((page) => !reached.has(page))).toEqual([]);
-});
-
-test.each(POINTERS)('%s points to its new place, and no page links to it', (pointer) => {
-  expect(linksIn(pointer)).not.toEqual([]);
-  expect(links.filter(({ target }) => target === pointer)).toEqual([]);
 });
 
 test.each(RELEASED_PATHS)('%s, which a released message names, still exists', (path) => {

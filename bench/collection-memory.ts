@@ -1,2 +1,0 @@
-/** The same as `npm run bench -- collection-memory`. */
-import './main.ts';

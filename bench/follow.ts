@@ -1,2 +1,0 @@
-/** The same as `npm run bench -- follow`. */
-import './main.ts';

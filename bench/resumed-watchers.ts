@@ -1,2 +1,0 @@
-/** The same as `npm run bench -- resumed-watchers`. */
-import './main.ts';

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import { productFiles } from '../sources.ts';
+import { productFiles } from '../tree/sources.ts';
 
 /** The most files that may all reach each other through imports. */
 export const CIRCLE_FILES_MAX = 25;

@@ -1,0 +1,11 @@
+/**
+ * What a feature gives to the rest of the program. Each folder here exports one such value from its
+ * feature.ts, and apply/features.ts lists them. Nothing else needs to know that the folder exists.
+ */
+
+import type { Command } from '../commands/row.ts';
+
+export interface Feature {
+  /** Its rows of the table of commands. */
+  readonly commands: readonly Command[];
+}

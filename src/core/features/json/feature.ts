@@ -1,0 +1,6 @@
+import type { Feature } from '../feature.ts';
+import { JSON_COMMANDS } from './table.ts';
+
+export const JSON_FEATURE: Feature = {
+  commands: JSON_COMMANDS,
+};

@@ -12,6 +12,8 @@ const CORE_SHARED =
   '^src/core/([^/]+\\.ts$|budget/|engine/|features/|apply/|commands/|rdb/|access/|roster/|placement/|etcd/)';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
+/** What runs a node in a real process. */
+const SERVER = '^src/(runtime|operator|daemon)/';
 /** What puts the runtime together: the command line, the library and the test server. */
 const COMPOSITION_ROOT = '^src/((main|commands|index|testing)\\.ts$|cli/|embedded/|test-server/)';
 /** The engines of backup, restore, import and export. They run in the command line's process. */
@@ -26,7 +28,7 @@ const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
   ...['base', 'core', 'ports', 'lua', 'node', 'terminal', 'client', 'runtime'],
-  ...['transfer', 'backup', 'cli', 'embedded', 'test-server'],
+  ...['operator', 'daemon', 'transfer', 'backup', 'cli', 'embedded', 'test-server'],
 ];
 
 /** @param {string[]} names */
@@ -216,8 +218,8 @@ export default {
     mustNotImport(
       'runtime-behind-the-root',
       'Only the composition root, the engines and the conformance suite know the runtime.',
-      { pathNot: ['^src/runtime/', COMPOSITION_ROOT, ENGINES, '^sim/conformance/', '^test/'] },
-      { path: '^src/runtime/' },
+      { pathNot: [SERVER, COMPOSITION_ROOT, ENGINES, '^sim/conformance/', '^test/'] },
+      { path: SERVER },
     ),
     mustNotImport(
       'root-is-the-top',

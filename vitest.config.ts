@@ -46,7 +46,7 @@ const SLOW = [
   'src/backup/{archiving/archiver,cold,entries/omissions,long-keys,restart-check,set-back,standby/lost-source,standby/set-back}.test.ts',
   'src/backup/restore/{etcd,etcd-match,match,quota,tags}.test.ts',
   'src/backup/{incomplete,standby/settings}.test.ts',
-  'src/{cli/serve/misplaced,runtime/health/refusals,transfer/etcd/together}.test.ts',
+  'src/{cli/serve/misplaced,operator/health/refusals,transfer/etcd/together}.test.ts',
   'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/{members,secret-host},tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',

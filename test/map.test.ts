@@ -11,6 +11,7 @@ const FILES_MAX = 30;
 /** The map names every folder directly in these. */
 const LISTED = [
   ...['src/', 'src/core/', 'src/node/', 'src/runtime/', 'src/backup/', 'src/transfer/'],
+  'src/operator/',
   ...['sim/', 'sim/workloads/', 'sim/scenarios/', 'sim/check/'],
 ];
 

@@ -153,7 +153,7 @@ const violations: readonly (readonly [string, string, string])[] = [
   ],
   ['library-stands-alone', 'clients/js/bits.js', "import '../../src/base/bits.ts';"],
   ['library-by-its-entry', 'src/client/pool.ts', "import '../../clients/js/client.js';"],
-  ['product-knows-no-test-code', 'src/runtime/daemon.ts', "import './testing/journal.ts';"],
+  ['product-knows-no-test-code', 'src/runtime/clock.ts', "import './testing/journal.ts';"],
   ['simulator-runs-in-a-browser', 'sim/world/clock.ts', "import 'node:perf_hooks';"],
   ['no-cycles', 'src/base/bits.ts', "import './bytes.ts';"],
   ['no-dead-imports', 'src/base/dead.ts', "import './missing.ts';"],

@@ -7,9 +7,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RespConnection } from '../../src/client/resp-connection.ts';
-import type { ClusterActivity } from '../../src/runtime/activity/types.ts';
-import { rowsOf, type Survey, surveys } from '../../src/runtime/usage/survey.ts';
-import type { UsagePage } from '../../src/runtime/usage/types.ts';
+import type { ClusterActivity } from '../../src/operator/activity/types.ts';
+import { rowsOf, type Survey, surveys } from '../../src/operator/usage/survey.ts';
+import type { UsagePage } from '../../src/operator/usage/types.ts';
 import type { Cluster } from '../../test/system/harness/cluster.ts';
 import { defineBenchmark, type Report } from '../driver/benchmark.ts';
 import { compare, reportOf } from '../driver/contest.ts';

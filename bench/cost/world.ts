@@ -12,7 +12,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { setImmediate as nextPass } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import type { Recorder } from '../../src/runtime/daemon.ts';
+import type { Recorder } from '../../src/daemon/daemon.ts';
 import { HeldDisks } from './held-disks.ts';
 import { VirtualTime } from './virtual-time.ts';
 

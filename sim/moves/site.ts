@@ -160,7 +160,7 @@ export class Site {
     return index >= this.#bases[group]! && index <= this.indexOf(group);
   }
 
-  /** Answers as src/runtime/backup/routes.ts does. */
+  /** Answers as src/operator/backup/routes.ts does. */
   historyAt(mark: Mark): HistoryAnswer {
     const [group, index] = [Number(mark.source), entryOf(mark)];
     const held = this.hasEntry(group, index) ? this.loggedAt(group, index).facts : null;

@@ -3,7 +3,7 @@
  */
 
 import type { EntryBounds, Lineage } from '../core/lineage.ts';
-import type { LogPosition } from '../runtime/backup/types.ts';
+import type { LogPosition } from '../operator/backup/types.ts';
 import { EXTENSION } from './places/place.ts';
 
 /** Only a file with `recipients` has the later version, so earlier releases read all plain files. */

@@ -33,7 +33,7 @@ import {
   CHUNK_HEAD_BYTES,
   type PositionAnswer,
   STAMP_CHECKED_HEADER,
-} from '../runtime/backup/types.ts';
+} from '../operator/backup/types.ts';
 import { BackupError } from './failure.ts';
 import { boundsOfMark, type Mark, type ReadEntry } from './manifest.ts';
 

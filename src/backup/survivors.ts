@@ -3,8 +3,8 @@
 import { entryIndex } from '../core/entry.ts';
 import { requestsOf } from '../core/entry-summary.ts';
 import { type Incompleteness, incompletenessOf } from '../core/features/follow/completeness.ts';
+import { listText } from '../operator/groups/texts.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';
-import { listText } from '../runtime/groups/texts.ts';
 import { countText, Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import { timeText } from '../terminal/time.ts';

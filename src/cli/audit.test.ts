@@ -9,8 +9,8 @@ import { type Access, basicOf, clientOptionsOf, pemsOf } from '../client/access.
 import { addressText } from '../client/address.ts';
 import { openResp } from '../client/resp-login.ts';
 import type { Trail } from '../client/trail-types.ts';
-import { VISITS_PER_STEP } from '../runtime/audit/deletion.ts';
-import type { MatchStep } from '../runtime/audit/types.ts';
+import { VISITS_PER_STEP } from '../operator/audit/deletion.ts';
+import type { MatchStep } from '../operator/audit/types.ts';
 import {
   closeListeners,
   gossipPortOf,

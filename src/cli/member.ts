@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
-import type { MemberPlan, MemberRequest } from '../runtime/api/membership/types.ts';
+import type { MemberPlan, MemberRequest } from '../operator/membership/types.ts';
 import { printableJson } from '../terminal/quoting.ts';
 import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
 import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';

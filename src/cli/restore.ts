@@ -28,7 +28,7 @@ import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { assignmentsIn, settingText } from '../core/setting-table.ts';
-import { listText } from '../runtime/groups/texts.ts';
+import { listText } from '../operator/groups/texts.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { askYesOrNo } from '../terminal/question.ts';
 import { type Moment, timeText } from '../terminal/time.ts';

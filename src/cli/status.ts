@@ -21,8 +21,8 @@ import {
   withoutAlias,
 } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
-import { fillText } from '../runtime/health/fill-texts.ts';
-import { newestView, type StandbyView, standbyText } from '../runtime/standby/view.ts';
+import { fillText } from '../operator/health/fill-texts.ts';
+import { newestView, type StandbyView, standbyText } from '../operator/standby/view.ts';
 import { withTarget } from '../terminal/advice.ts';
 import {
   type Column,

@@ -14,7 +14,7 @@ test('kv accepts each command that a message advises', () => {
   if (faults.length > 0) expect.fail(`Correct these messages:\n\n${faults.join('\n\n')}\n`);
 });
 
-test.each(['src/base/error-rows/', 'src/cli/', 'src/runtime/', 'ui/src/', 'deploy/prometheus/'])(
+test.each(['src/base/error-rows/', 'src/cli/', 'src/operator/', 'ui/src/', 'deploy/prometheus/'])(
   'the search finds the advice in %s',
   (folder) =>
     expect(ADVICE.filter(({ place }) => place.startsWith(folder)).length).toBeGreaterThan(5),

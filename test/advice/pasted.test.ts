@@ -10,7 +10,7 @@ import { COMMANDS } from '../../src/cli/command-table.ts';
 import { runCaptured } from '../../src/cli/testing/captured.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import type { Settings } from '../../src/core/types.ts';
-import { standbyOf } from '../../src/runtime/standby/own-view.ts';
+import { standbyOf } from '../../src/operator/standby/own-view.ts';
 import { until } from '../../src/runtime/testing/cluster.ts';
 import { MAIN } from '../../src/runtime/testing/main-file.ts';
 import { freePort, HOST } from '../../src/runtime/testing/ports.ts';

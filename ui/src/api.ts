@@ -1,5 +1,5 @@
 /** Requests to a node's API. Every failure becomes an `ApiError` with a cause and a remedy. */
-import type { ErrorBody } from '../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../src/operator/status/types.ts';
 import { HOME_URL } from './live.ts';
 import { loginHeaders, noteRefusal } from './login.ts';
 

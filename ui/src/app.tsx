@@ -2,7 +2,7 @@
 
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { NodeAddress } from '../../src/runtime/api/types.ts';
+import type { NodeAddress } from '../../src/operator/status/types.ts';
 import { ActivityPage } from './activity/page.tsx';
 import { AuditPage } from './audit/page.tsx';
 import { ConsolePage } from './console/page.tsx';

@@ -5,7 +5,7 @@
  * 2. Members answer only the pages of members. So when its own node is removed, it moves to another.
  * 3. It does neither on a page that may hold the user's work. A notice has links instead.
  */
-import type { ClusterView, NodeView } from '../../src/runtime/api/types.ts';
+import type { ClusterView, NodeView } from '../../src/operator/status/types.ts';
 import type { Live } from './live.ts';
 import { route } from './route.ts';
 

@@ -1,4 +1,4 @@
-import type { ClusterView } from '../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../src/operator/status/types.ts';
 import type { Timeline } from './timeline.ts';
 
 /** What every page gets. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ClusterView } from '../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../src/operator/status/types.ts';
 import { quantile, READS, rate, sampleBetween } from './samples.ts';
 
 function viewOf(

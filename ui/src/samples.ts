@@ -1,11 +1,11 @@
 /** Rates and percentiles, from the difference between two readings of the nodes' histograms. */
-import { latencyBetween } from '../../src/runtime/api/histograms.ts';
+import { latencyBetween } from '../../src/operator/status/histograms.ts';
 import type {
   ClusterView,
   Histogram,
   LatencyChange,
   NodeFigures,
-} from '../../src/runtime/api/types.ts';
+} from '../../src/operator/status/types.ts';
 
 /** What the nodes did in the period that ends at `time`. A node may be absent, or have several parts. */
 export interface Sample {

@@ -1,6 +1,6 @@
 /** The answer of a route, for as long as a component shows it. A hidden tab asks nothing. */
 import { useEffect, useState } from 'preact/hooks';
-import type { ErrorBody } from '../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from './api.ts';
 import { HOME_URL, untilVisible } from './live.ts';
 

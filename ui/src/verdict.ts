@@ -1,5 +1,5 @@
 /** The cluster's health in two sentences. */
-import type { ClusterView } from '../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../src/operator/status/types.ts';
 import { plural } from './format.ts';
 
 export type Tone = 'good' | 'warn' | 'bad';

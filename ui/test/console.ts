@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { SESSIONS_MAX } from '../../src/runtime/api/consoles.ts';
+import { SESSIONS_MAX } from '../../src/operator/console/consoles.ts';
 import { button, checkView, type Site, see, textOf, until } from './browser.ts';
 
 const input = (page: Page) => page.getByRole('textbox', { name: 'Command' });

@@ -11,7 +11,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../client/access.ts';
 import { type Verdict, verdictOn } from '../../core/lineage.ts';
-import { CHUNK_HEAD_BYTES } from '../../runtime/backup/types.ts';
+import { CHUNK_HEAD_BYTES } from '../../operator/backup/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import { ALLOW_FLAG, stateText } from '../../transfer/safety/complete-source.ts';

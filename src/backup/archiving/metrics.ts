@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import type { Registry } from 'prom-client';
 import { type Address, addressText } from '../../client/address.ts';
-import { newSeries } from '../../runtime/metrics/series.ts';
+import { newSeries } from '../../operator/metrics/series.ts';
 import { BackupError } from '../failure.ts';
 import type { Archiver } from './archiver.ts';
 

@@ -1,7 +1,7 @@
 /** A standby whose source, or which itself, is put back to an earlier copy of its disk (ADR 0076). */
 import { expect, test } from 'vitest';
-import { standbyOf } from '../../runtime/standby/own-view.ts';
-import { standbyTroubleOf } from '../../runtime/standby/view.ts';
+import { standbyOf } from '../../operator/standby/own-view.ts';
+import { standbyTroubleOf } from '../../operator/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { LoneNode } from '../testing/backup-stage.ts';

@@ -22,7 +22,7 @@ import {
   marksOf,
   type Statuses,
 } from '../../core/switch-over/status.ts';
-import { listText } from '../../runtime/groups/texts.ts';
+import { listText } from '../../operator/groups/texts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';

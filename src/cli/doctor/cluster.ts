@@ -7,13 +7,13 @@ import { type Address, addressText } from '../../client/address.ts';
 import { httpGet } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
-import { DOCTOR_PATH } from '../../runtime/doctor/routes.ts';
+import { DOCTOR_PATH } from '../../operator/doctor/routes.ts';
 import type {
   ClusterExamination,
   Examination,
   ExaminedMember,
-} from '../../runtime/doctor/types.ts';
-import { newestView, standbyText, standbyTroubleOf } from '../../runtime/standby/view.ts';
+} from '../../operator/doctor/types.ts';
+import { newestView, standbyText, standbyTroubleOf } from '../../operator/standby/view.ts';
 import { clusterIn, mixedClustersText } from '../status/clusters.ts';
 import { Diagnosis, raiseLevelText } from './findings.ts';
 import { judgeGroups } from './groups.ts';

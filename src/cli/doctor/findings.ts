@@ -3,8 +3,8 @@
  */
 
 import { errorRow } from '../../base/errors.ts';
-import { FILL_REMEDIES } from '../../runtime/health/fill-texts.ts';
-import { ADDRESS_REMEDY } from '../../runtime/health/membership.ts';
+import { FILL_REMEDIES } from '../../operator/health/fill-texts.ts';
+import { ADDRESS_REMEDY } from '../../runtime/members/standing.ts';
 import { withTarget } from '../../terminal/advice.ts';
 
 export const CHECKS = [

@@ -1,7 +1,7 @@
 /** Judges the placement of a cluster's groups. */
-import { listText } from '../../runtime/groups/texts.ts';
-import { troublesOf } from '../../runtime/groups/troubles.ts';
-import type { GroupsView } from '../../runtime/groups/types.ts';
+import { listText } from '../../operator/groups/texts.ts';
+import { troublesOf } from '../../operator/groups/troubles.ts';
+import type { GroupsView } from '../../operator/groups/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import type { Diagnosis } from './findings.ts';
 

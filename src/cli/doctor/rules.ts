@@ -1,5 +1,5 @@
 /** Judges the facts about one machine. They are the same before it joins and while it runs. */
-import type { ClockOffset, MachineFacts, TlsFacts } from '../../runtime/doctor/types.ts';
+import type { ClockOffset, MachineFacts, TlsFacts } from '../../operator/doctor/types.ts';
 import { neededMemoryBytes, neededMemoryText } from '../../runtime/memory/rule.ts';
 import type { Diagnosis } from './findings.ts';
 

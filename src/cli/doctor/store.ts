@@ -1,12 +1,12 @@
 /** Judges how close a cluster is to refusing writes. */
 import { exactSizeText } from '../../base/quantities.ts';
-import type { Examination } from '../../runtime/doctor/types.ts';
+import type { Examination } from '../../operator/doctor/types.ts';
 import {
   FILL_FULL,
   FILL_WARNING,
   fillText,
   type GroupFill,
-} from '../../runtime/health/fill-texts.ts';
+} from '../../operator/health/fill-texts.ts';
 import type { Diagnosis } from './findings.ts';
 
 export function judgeStore(to: Diagnosis, examined: readonly Examination[]): void {

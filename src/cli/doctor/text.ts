@@ -1,6 +1,6 @@
 /** What `kv doctor` prints. */
 
-import { listText } from '../../runtime/groups/texts.ts';
+import { listText } from '../../operator/groups/texts.ts';
 import { coloured } from '../../terminal/output.ts';
 import { countText } from '../../terminal/progress.ts';
 import { escapeControls, printableJson } from '../../terminal/quoting.ts';

@@ -2,8 +2,8 @@
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CANDIDATES_MAX } from '../../core/protocol/resp/crossings.ts';
 import { areSpreadPrefixes, isSpreadPrefix, shortestPrefixes } from '../../core/spread-prefixes.ts';
-import { decodeKey } from '../../runtime/api/key-text.ts';
-import { percentText, rowsOf, type Survey } from '../../runtime/usage/survey.ts';
+import { decodeKey } from '../../operator/http/key-text.ts';
+import { percentText, rowsOf, type Survey } from '../../operator/usage/survey.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { exactDurationText } from '../../base/quantities.ts';
 import type { GroupId, NodeId } from '../../base/units.ts';
-import { troublesOf } from '../../runtime/groups/troubles.ts';
-import type { GroupPlace, GroupsView } from '../../runtime/groups/types.ts';
+import { troublesOf } from '../../operator/groups/troubles.ts';
+import type { GroupPlace, GroupsView } from '../../operator/groups/types.ts';
 import { Diagnosis } from '../doctor/findings.ts';
 import { judgeGroups } from '../doctor/groups.ts';
 import { groupsText, nodesText, unsettledText } from './texts.ts';

@@ -1,8 +1,8 @@
 /** What `kv group` prints. */
 
-import { healingText, listText } from '../../runtime/groups/texts.ts';
-import { troublesOf } from '../../runtime/groups/troubles.ts';
-import type { GroupPlace, GroupsView } from '../../runtime/groups/types.ts';
+import { healingText, listText } from '../../operator/groups/texts.ts';
+import { troublesOf } from '../../operator/groups/troubles.ts';
+import type { GroupPlace, GroupsView } from '../../operator/groups/types.ts';
 import { type Column, column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { LoneNode, Transcript } from '../../backup/testing/backup-stage.ts';
 import { expectReplaced, start, TIMEOUT_MS } from '../../backup/testing/standby-stage.ts';
 import { ANONYMOUS } from '../../client/access.ts';
-import { standbyOf } from '../../runtime/standby/own-view.ts';
+import { standbyOf } from '../../operator/standby/own-view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { parseRedisUrl } from '../../transfer/redis/url.ts';
 import { type ClusterFlags, fromCluster } from './cluster.ts';

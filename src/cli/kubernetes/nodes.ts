@@ -6,7 +6,7 @@ import type { Address } from '../../client/address.ts';
 import { httpAddressOf } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
 import { type Assignment, settingText } from '../../core/setting-table.ts';
-import type { MemberRequest, MembersView } from '../../runtime/api/membership/types.ts';
+import type { MemberRequest, MembersView } from '../../operator/membership/types.ts';
 import { note } from '../../terminal/output.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 import { storedBytes } from '../config.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MembersView } from '../../runtime/api/membership/types.ts';
+import type { MembersView } from '../../operator/membership/types.ts';
 import type { Nodes } from './nodes.ts';
 import { prepare } from './prepare.ts';
 import type { Workload } from './workload.ts';

@@ -8,7 +8,7 @@ import { asFailure, CommandError } from '../../client/access.ts';
 import { addressText } from '../../client/address.ts';
 import { isSameValue } from '../../core/named-settings.ts';
 import { fixedText } from '../../core/setting-table.ts';
-import type { MembersView } from '../../runtime/api/membership/types.ts';
+import type { MembersView } from '../../operator/membership/types.ts';
 import { note } from '../../terminal/output.ts';
 import { waitingText } from '../member/texts.ts';
 import type { Nodes } from './nodes.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MembersView, MemberView } from '../../runtime/api/membership/types.ts';
+import type { MembersView, MemberView } from '../../operator/membership/types.ts';
 import { LAG_ENTRIES_MAX, nextStep } from './safety.ts';
 import type { Pod } from './workload.ts';
 

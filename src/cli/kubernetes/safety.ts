@@ -6,7 +6,7 @@
  * 2. A healthy node stops only if every group survives that, and no group is moving.
  * 3. The leader stops last, so that the leadership moves only once.
  */
-import type { MembersView } from '../../runtime/api/membership/types.ts';
+import type { MembersView } from '../../operator/membership/types.ts';
 import type { Pod } from './workload.ts';
 
 /** Under writes some entries are always on their way, so a lag of 0 cannot be demanded. */

@@ -4,8 +4,8 @@ import type { Address } from '../../client/address.ts';
 import type { Unserved } from '../../client/failover.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { type HttpCall, HttpCaller } from '../../client/http-caller.ts';
-import type { MembersView } from '../../runtime/api/membership/types.ts';
-import type { GroupsView } from '../../runtime/groups/types.ts';
+import type { GroupsView } from '../../operator/groups/types.ts';
+import type { MembersView } from '../../operator/membership/types.ts';
 
 export const MEMBERS_PATH = '/api/v1/members';
 const GROUPS_PATH = '/api/v1/groups';

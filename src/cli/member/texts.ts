@@ -1,13 +1,13 @@
 /** What `kv member` prints. */
 
+import { movesLeftText, moveText } from '../../operator/groups/texts.ts';
+import type { Moves } from '../../operator/groups/types.ts';
 import type {
   MemberPlan,
   MemberProgress,
   MembersView,
   MemberView,
-} from '../../runtime/api/membership/types.ts';
-import { movesLeftText, moveText } from '../../runtime/groups/texts.ts';
-import type { Moves } from '../../runtime/groups/types.ts';
+} from '../../operator/membership/types.ts';
 import { type Column, column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { escapeControls } from '../../terminal/quoting.ts';

@@ -1,7 +1,7 @@
 /** Waits until the leaders have made a recorded change, and shows how far they are. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure } from '../../base/errors.ts';
-import type { MemberRequest, MembersView, MemberView } from '../../runtime/api/membership/types.ts';
+import type { MemberRequest, MembersView, MemberView } from '../../operator/membership/types.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import { isFailure, type MemberApi } from './cluster.ts';
 import { waitingText } from './texts.ts';

@@ -12,7 +12,7 @@ import { IDS_MAX } from '../../core/formation/codec.ts';
 import { readAddress } from '../../core/roster/record.ts';
 import type { SettingValues } from '../../core/setting-table.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
-import type { AnonymousFrom } from '../../runtime/api/origins.ts';
+import type { AnonymousFrom } from '../../operator/http/origins.ts';
 import { LOG_FORMATS, type LogFormat } from '../../runtime/log/formats.ts';
 import {
   IMPLEMENTATIONS,

@@ -3,7 +3,7 @@ import { INITIAL_NAMED } from '../../core/named-settings.ts';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
-import { ignoredFlags } from '../../runtime/log/ignored-flags.ts';
+import { ignoredFlags } from '../../operator/changes/ignored-flags.ts';
 import { serveFlagsOf } from '../testing/serve-flags.ts';
 import { askedOf, nodeConfigOf } from './node-config.ts';
 

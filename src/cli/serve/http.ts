@@ -1,7 +1,7 @@
 /** The flags of `kv serve` that say how browsers reach the nodes. */
 import { InvalidArgumentError, Option } from 'commander';
-import { urlFrom } from '../../runtime/api/members.ts';
-import { ANONYMOUS_FROM } from '../../runtime/api/origins.ts';
+import { urlFrom } from '../../operator/http/members.ts';
+import { ANONYMOUS_FROM } from '../../operator/http/origins.ts';
 
 export function serveHttpOptions(): Option[] {
   return [

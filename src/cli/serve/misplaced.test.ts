@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EXIT } from '../../base/exit.ts';
 import { nodeId } from '../../base/units.ts';
-import { Daemon } from '../../runtime/daemon.ts';
+import { Daemon } from '../../daemon/daemon.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { openListeners } from '../../runtime/net/listeners.ts';
 import { peerGreeting } from '../../runtime/peers/greeting.ts';

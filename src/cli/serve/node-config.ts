@@ -8,7 +8,7 @@ import { writeAddress } from '../../core/roster/record.ts';
 import { initialSettings } from '../../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
-import type { Asked } from '../../runtime/log/ignored-flags.ts';
+import type { Asked } from '../../operator/changes/ignored-flags.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import type { PeerEndpoint } from '../../runtime/net/endpoints.ts';
 import {

@@ -14,8 +14,8 @@ import {
   start,
   TIMEOUT_MS,
 } from '../../backup/testing/standby-stage.ts';
-import { standbyOf } from '../../runtime/standby/own-view.ts';
-import { standbyTroubleOf } from '../../runtime/standby/view.ts';
+import { standbyOf } from '../../operator/standby/own-view.ts';
+import { standbyTroubleOf } from '../../operator/standby/view.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { fromCluster } from '../import/cluster.ts';
 import type { LiveFlags } from '../import/live.ts';

@@ -4,8 +4,8 @@ import { fieldsIn } from '../../base/json.ts';
 import { type Access, asFailure } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
-import type { ClusterView } from '../../runtime/api/types.ts';
-import { secondsText, standbyText, standbyTroubleOf } from '../../runtime/standby/view.ts';
+import { secondsText, standbyText, standbyTroubleOf } from '../../operator/standby/view.ts';
+import type { ClusterView } from '../../operator/status/types.ts';
 import { printFailure } from '../../terminal/output.ts';
 import { escapeControls, printableJson } from '../../terminal/quoting.ts';
 

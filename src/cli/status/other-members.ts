@@ -11,7 +11,7 @@ import { type Access, asFailure } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
-import type { ClusterView, NodeView } from '../../runtime/api/types.ts';
+import type { ClusterView, NodeView } from '../../operator/status/types.ts';
 import type { NodeStatus } from '../status.ts';
 
 /** A node waits this long for the status of a silent peer. */

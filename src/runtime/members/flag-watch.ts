@@ -16,12 +16,12 @@ import { lineOf, readAddress, writeAddress } from '../../core/roster/record.ts';
 import { nodesText } from '../../node/membership/plan.ts';
 import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
-import { catalogOf } from '../groups/catalog.ts';
-import { foreignText } from '../health/health.ts';
+import { catalogOf } from '../catalog.ts';
 import { type Condition, ConditionLog } from '../log/conditions.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import { type Inquire, inquiriesOf } from '../peers/inquiry.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import { foreignText } from './foreign-peers.ts';
 import type { RosterSources } from './roster-host.ts';
 
 const LOOK_EVERY_MS = 1000;

@@ -2,6 +2,7 @@
 import type { NodeId } from '../../base/units.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { PeerLink } from '../peers/link.ts';
+import { foreignCallerText } from './standing.ts';
 
 export type AnsweredLink = Pick<PeerLink, 'endpoint' | 'answer'>;
 
@@ -18,4 +19,19 @@ export function foreignPeers(node: NodeState, links: readonly AnsweredLink[]): M
     else foreign.set(endpoint.id, answer.cluster);
   }
   return foreign;
+}
+
+export const listOf = (ids: readonly NodeId[]): string =>
+  `node ${[...ids].sort((left, right) => left - right).join(', node ')}`;
+
+/** Describes the peers or the caller that belong to another cluster; null: there are none. */
+export function foreignText(node: NodeState, links: readonly AnsweredLink[] = []): string | null {
+  const foreign = foreignPeers(node, links);
+  if (foreign.size === 0) return foreignCallerText(node);
+  const ids = [...foreign.keys()];
+  const clusters = [...new Set(foreign.values())].sort();
+  return (
+    `WRONG_CLUSTER: this store belongs to cluster ${node.cluster}, but ${listOf(ids)} to ` +
+    `${clusters.join(', ')}; one of them was started on another cluster's directory or address`
+  );
 }

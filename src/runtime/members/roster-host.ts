@@ -7,13 +7,13 @@ import type { NodeConfig } from '../../node/config.ts';
 import { isCallingSeeds } from '../../node/membership/messages.ts';
 import type { Roster, Standing } from '../../node/membership/roster.ts';
 import type { NodeState } from '../../node/state.ts';
-import { standingText } from '../health/membership.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import { gossipPortOf } from '../net/listeners.ts';
 import { saveJson } from './saved-file.ts';
 import { ROSTER_FILE } from './saved-roster.ts';
+import { standingText } from './standing.ts';
 
 const RETRY_MS = 5000;
 

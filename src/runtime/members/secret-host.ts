@@ -26,7 +26,7 @@ import { mayRun } from '../../core/protocol/resp/table.ts';
 import { leastLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { AccessHost } from '../access/host.ts';
-import { catalogOf } from '../groups/catalog.ts';
+import { catalogOf } from '../catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerLink } from '../peers/link.ts';

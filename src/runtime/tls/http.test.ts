@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { Members } from '../api/members.ts';
+import { Members } from '../../operator/http/members.ts';
 import { listen } from '../net/listeners.ts';
 import { openTestTls, until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';

@@ -6,7 +6,7 @@ import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
 import { CBOR_JSON_ID } from '../../core/rdb/modules.ts';
-import { restoreWarnings } from '../../runtime/backup/warnings.ts';
+import { restoreWarnings } from '../../operator/standby/warnings.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
 import { CommandSink } from './sink.ts';

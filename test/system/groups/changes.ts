@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { GroupsView } from '../../../src/runtime/groups/types.ts';
+import type { GroupsView } from '../../../src/operator/groups/types.ts';
 import { until } from '../harness/cluster.ts';
 import type { Site } from '../harness/site.ts';
 import { IS_SHORT, sized } from '../harness/size.ts';

@@ -5,7 +5,7 @@
  * leaves out the kill of a node, and has only the released JavaScript library.
  */
 import assert from 'node:assert/strict';
-import type { GroupsView } from '../../../src/runtime/groups/types.ts';
+import type { GroupsView } from '../../../src/operator/groups/types.ts';
 import { type Fixture, systemTest } from '../harness/fixture.ts';
 import { sized } from '../harness/size.ts';
 import { withJobs } from '../queues/jobs.ts';

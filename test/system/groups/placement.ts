@@ -1,6 +1,6 @@
 /** Reads where the groups of real nodes live, and waits until they rest. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { GroupsView } from '../../../src/runtime/groups/types.ts';
+import type { GroupsView } from '../../../src/operator/groups/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
 

@@ -12,8 +12,8 @@ import { NAMED_BEFORE, USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../../src/core/settings.ts';
 import type { Settings } from '../../../src/core/types.ts';
+import type { Recorder } from '../../../src/daemon/daemon.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import type { Recorder } from '../../../src/runtime/daemon.ts';
 import { bestImplementation } from '../../../src/runtime/native/choice.ts';
 import { bootCluster, closeCluster, type Member } from '../../../src/runtime/testing/cluster.ts';
 

@@ -16,7 +16,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PATIENCE_MS, until } from '../../../clients/conformance/runner/script.ts';
 import type { Access } from '../../../src/client/access.ts';
 import { httpGet } from '../../../src/client/http.ts';
-import type { MembersView } from '../../../src/runtime/api/membership/types.ts';
+import type { MembersView } from '../../../src/operator/membership/types.ts';
 import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certificates.ts';
 import { buildDrivers, startBuiltDrivers } from '../clients/drivers.ts';
 import { type Fixture, systemTest } from '../harness/fixture.ts';

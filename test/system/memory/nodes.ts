@@ -1,5 +1,5 @@
 /** Starts three nodes for a check of their memory, and reads their figures. */
-import type { NodeStatus } from '../../../src/runtime/api/types.ts';
+import type { NodeStatus } from '../../../src/operator/status/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { demand } from '../harness/verdict.ts';

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Address } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import type { LogPosition } from '../../../src/runtime/backup/types.ts';
+import type { LogPosition } from '../../../src/operator/backup/types.ts';
 import type { Cluster, Health } from '../harness/cluster.ts';
 import { run } from '../harness/programs.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';

@@ -1,6 +1,6 @@
 /** The connections of all nodes. */
 import { useState } from 'preact/hooks';
-import { ACTIVITY_MAX, type NodeActivity } from '../../../src/runtime/activity/types.ts';
+import { ACTIVITY_MAX, type NodeActivity } from '../../../src/operator/activity/types.ts';
 import { compact, count, duration, NONE, plural, size, visible } from '../format.ts';
 import { shownKey } from '../keys/names.ts';
 import { Card, Empty, Head, Scroll } from '../parts/basics.tsx';

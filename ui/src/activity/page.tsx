@@ -4,7 +4,7 @@ import type {
   ClusterActivity,
   HotKeyRates,
   NodeActivity,
-} from '../../../src/runtime/activity/types.ts';
+} from '../../../src/operator/activity/types.ts';
 import { compact, micros, NONE } from '../format.ts';
 import { KeyLink } from '../keys/key-link.tsx';
 import type { PageProps } from '../page-props.ts';

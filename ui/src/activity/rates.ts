@@ -1,5 +1,5 @@
 /** Turns the nodes' totals of commands into what the cluster ran lately. */
-import type { CommandTotals, NodeActivity } from '../../../src/runtime/activity/types.ts';
+import type { CommandTotals, NodeActivity } from '../../../src/operator/activity/types.ts';
 
 type Totals = Pick<NodeActivity, 'node' | 'uptimeMs' | 'commands'>;
 

@@ -1,6 +1,6 @@
 /** The newest slow commands of all nodes. */
 import { useState } from 'preact/hooks';
-import type { NodeActivity, SlowCommand } from '../../../src/runtime/activity/types.ts';
+import type { NodeActivity, SlowCommand } from '../../../src/operator/activity/types.ts';
 import { clock, micros } from '../format.ts';
 import { shownKey } from '../keys/names.ts';
 import { Card, Empty, Head, Scroll, Segments } from '../parts/basics.tsx';

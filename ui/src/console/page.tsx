@@ -6,7 +6,7 @@ import type {
   ConsoleHelp,
   DatabaseCounts,
   ErrorBody,
-} from '../../../src/runtime/api/types.ts';
+} from '../../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { plural, visible } from '../format.ts';
 import { Card, Failure, FileButton, Prose, Scroll } from '../parts/basics.tsx';

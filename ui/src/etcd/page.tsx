@@ -1,7 +1,7 @@
 /** The keys of etcd's API, and the history of the chosen one. It only reads. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { EtcdHistory, EtcdKeys, EtcdVersion } from '../../../src/runtime/api/etcd/types.ts';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { EtcdHistory, EtcdKeys, EtcdVersion } from '../../../src/operator/etcd/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { count, plural } from '../format.ts';
 import { plainKey, shownKey, typedKey } from '../keys/names.ts';

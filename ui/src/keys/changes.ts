@@ -6,7 +6,7 @@
  * 3. It reads at a pace that a person can follow. If it falls too far behind, it starts over.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ErrorBody, WatchChange, WatchEvent } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody, WatchChange, WatchEvent } from '../../../src/operator/status/types.ts';
 import { ApiError, call, errorBodyOf } from '../api.ts';
 
 const ROWS_MAX = 30;

@@ -1,6 +1,6 @@
 /** Renames or copies the open key. */
 import { useState } from 'preact/hooks';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { Failure } from '../parts/basics.tsx';
 import { Dialog } from '../parts/dialog.tsx';

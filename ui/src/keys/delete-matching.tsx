@@ -1,7 +1,7 @@
 /** Deletes the keys that match a pattern, after it has counted them and asked. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
-import type { MatchStep } from '../../../src/runtime/audit/types.ts';
+import type { MatchStep } from '../../../src/operator/audit/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { count, plural } from '../format.ts';
 import { Failure } from '../parts/basics.tsx';

@@ -1,9 +1,9 @@
 /** Edits one string or JSON document. A change applies only to the revision that the user saw. */
 import { useEffect, useState } from 'preact/hooks';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
-import { errorBody } from '../../../src/runtime/api/answer.ts';
-import type { KeyFacts } from '../../../src/runtime/api/collections/types.ts';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { KeyFacts } from '../../../src/operator/collections/types.ts';
+import { errorBody } from '../../../src/operator/http/answer.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { count, size } from '../format.ts';
 import { Empty, Failure, FileButton, Notice } from '../parts/basics.tsx';

@@ -1,6 +1,6 @@
 /** The type, size and TTL of the keys that the list shows. */
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/runtime/api/collections/types.ts';
+import type { KeyFacts } from '../../../src/operator/collections/types.ts';
 import { compact, duration, NONE, size } from '../format.ts';
 import { KINDS, sizeText } from './collections/kinds.ts';
 import { describe } from './store.ts';

@@ -1,7 +1,7 @@
 /** An open Bloom filter. It cannot list its items, so the page has no editor. */
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/runtime/api/collections/types.ts';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { KeyFacts } from '../../../src/operator/collections/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { duration } from '../format.ts';
 import { Empty, Failure } from '../parts/basics.tsx';

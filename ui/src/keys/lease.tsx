@@ -1,8 +1,8 @@
 /** An open lease. Only its holder changes it, so the page has no editor. */
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/runtime/api/collections/types.ts';
-import { decodeKey } from '../../../src/runtime/api/key-text.ts';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { KeyFacts } from '../../../src/operator/collections/types.ts';
+import { decodeKey } from '../../../src/operator/http/key-text.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { printable } from '../../../src/terminal/quoting.ts';
 import { errorBodyOf } from '../api.ts';
 import { count, duration, NONE } from '../format.ts';

@@ -3,7 +3,7 @@
  * page by page and sorts what it found. It stops after a batch, and continues on request.
  */
 import { useEffect, useState } from 'preact/hooks';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../api.ts';
 import { matches } from './names.ts';
 import { readNames, scan } from './store.ts';

@@ -4,7 +4,7 @@ import {
   COLLECTION_TYPES,
   isCollection,
   type KeyFacts,
-} from '../../../src/runtime/api/collections/types.ts';
+} from '../../../src/operator/collections/types.ts';
 import { Select } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';
 import { Collection } from './collections/collection.tsx';

@@ -1,7 +1,7 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
-import type { Descriptions } from '../../../src/runtime/api/collections/types.ts';
-import type { Branches, RangeView } from '../../../src/runtime/api/range-types.ts';
-import type { KeyPage } from '../../../src/runtime/api/types.ts';
+import type { Descriptions } from '../../../src/operator/collections/types.ts';
+import type { Branches, RangeView } from '../../../src/operator/keys/range-types.ts';
+import type { KeyPage } from '../../../src/operator/status/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 import { canonicalKey } from './names.ts';
 

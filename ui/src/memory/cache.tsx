@@ -1,11 +1,12 @@
 /** The settings of eviction, and how well the cache works. */
+
+import { fillText } from '../../../src/operator/health/fill-texts.ts';
 import type {
   ClusterView,
   EvictionStatus,
   SettingsStatus,
-} from '../../../src/runtime/api/types.ts';
-import { fillText } from '../../../src/runtime/health/fill-texts.ts';
-import { percentText } from '../../../src/runtime/usage/survey.ts';
+} from '../../../src/operator/status/types.ts';
+import { percentText } from '../../../src/operator/usage/survey.ts';
 import { compact, count, duration, NONE, plural, size } from '../format.ts';
 import { shownKey, typedKey } from '../keys/names.ts';
 import { Card } from '../parts/basics.tsx';

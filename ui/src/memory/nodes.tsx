@@ -1,5 +1,5 @@
 /** The resident memory of each node, by purpose. */
-import type { ClusterView, MemoryByPurpose, NodeView } from '../../../src/runtime/api/types.ts';
+import type { ClusterView, MemoryByPurpose, NodeView } from '../../../src/operator/status/types.ts';
 import { NONE, size } from '../format.ts';
 import { Card, Head, Legend, Scroll } from '../parts/basics.tsx';
 

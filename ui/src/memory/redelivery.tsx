@@ -1,5 +1,5 @@
 /** The popped elements that the cluster holds until their replies have arrived. */
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { count } from '../format.ts';
 import { shownKey, typedKey } from '../keys/names.ts';
 import { Card } from '../parts/basics.tsx';

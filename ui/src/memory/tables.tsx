@@ -1,7 +1,7 @@
 /** The prefixes and the largest keys, as `kv memory` lists them. */
 import { typeName } from '../../../src/core/rdb/type-names.ts';
-import { typesOf } from '../../../src/runtime/usage/sums.ts';
-import { percentText, rowsOf, type Survey } from '../../../src/runtime/usage/survey.ts';
+import { typesOf } from '../../../src/operator/usage/sums.ts';
+import { percentText, rowsOf, type Survey } from '../../../src/operator/usage/survey.ts';
 import { compact, size } from '../format.ts';
 import { KINDS } from '../keys/collections/kinds.ts';
 import { KeyLink } from '../keys/key-link.tsx';

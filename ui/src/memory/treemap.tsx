@@ -1,9 +1,9 @@
 /** Prefixes as nested rectangles: the area is their memory, and the colours are their types. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { KeyType } from '../../../src/runtime/api/collections/types.ts';
-import { type Branch, plus, typesOf } from '../../../src/runtime/usage/sums.ts';
-import { percentText, type Survey } from '../../../src/runtime/usage/survey.ts';
-import type { PrefixUsage } from '../../../src/runtime/usage/types.ts';
+import type { KeyType } from '../../../src/operator/collections/types.ts';
+import { type Branch, plus, typesOf } from '../../../src/operator/usage/sums.ts';
+import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
+import type { PrefixUsage } from '../../../src/operator/usage/types.ts';
 import { plural, size } from '../format.ts';
 import { KINDS } from '../keys/collections/kinds.ts';
 import { shownKey } from '../keys/names.ts';

@@ -1,7 +1,7 @@
 /** Reads what fills the store, page by page, while the tab is visible. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
-import { queryOf, type Survey, surveys } from '../../../src/runtime/usage/survey.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
+import { queryOf, type Survey, surveys } from '../../../src/operator/usage/survey.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { untilVisible } from '../live.ts';
 

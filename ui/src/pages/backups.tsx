@@ -1,6 +1,7 @@
 /** Are my backups current? A backup is as old as its oldest group. */
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
-import type { ClusterFetches, GroupFetches } from '../../../src/runtime/backup/types.ts';
+
+import type { ClusterFetches, GroupFetches } from '../../../src/operator/backup/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { capital, duration, nodeList } from '../format.ts';
 import { live } from '../live.ts';
 import { Card } from '../parts/basics.tsx';

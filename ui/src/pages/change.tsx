@@ -4,8 +4,8 @@ import type {
   MemberState,
   MembersView,
   MemberView,
-} from '../../../src/runtime/api/membership/types.ts';
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
+} from '../../../src/operator/membership/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { callJson } from '../api.ts';
 import { capital, count, duration, NONE, plural, size } from '../format.ts';
 import { live } from '../live.ts';

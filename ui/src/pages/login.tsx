@@ -1,6 +1,6 @@
 /** The login form, and the sidebar's line about the user. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ErrorBody, LoginReply, Me } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody, LoginReply, Me } from '../../../src/operator/status/types.ts';
 import { call, callJson, errorBodyOf } from '../api.ts';
 import { live } from '../live.ts';
 import { loginHeaders, me, setToken } from '../login.ts';

@@ -1,6 +1,6 @@
 /** The nodes' last log lines, merged by time. */
 import { useEffect, useState } from 'preact/hooks';
-import type { ClusterLogs, ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { ClusterLogs, ErrorBody } from '../../../src/operator/status/types.ts';
 import {
   type LogLevel,
   RECENT_LINES_MAX,

@@ -1,6 +1,7 @@
 /** Is anything wrong, who leads, and how busy is the cluster? */
-import type { ClusterView, GroupView, NodeView } from '../../../src/runtime/api/types.ts';
-import type { NodePlace } from '../../../src/runtime/groups/types.ts';
+
+import type { NodePlace } from '../../../src/operator/groups/types.ts';
+import type { ClusterView, GroupView, NodeView } from '../../../src/operator/status/types.ts';
 import {
   capital,
   compact,

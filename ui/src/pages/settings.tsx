@@ -9,7 +9,7 @@ import {
   type SettingValues,
   settingText,
 } from '../../../src/core/setting-table.ts';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { call, errorBodyOf } from '../api.ts';
 import { capital, visible } from '../format.ts';
 import { Card, Failure, Notice, Prose, Select } from '../parts/basics.tsx';

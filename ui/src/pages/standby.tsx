@@ -1,6 +1,7 @@
 /** Can I rely on this standby? A cluster that follows nothing has no such card. */
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
-import { standbyTroubleOf } from '../../../src/runtime/standby/view.ts';
+
+import { standbyTroubleOf } from '../../../src/operator/standby/view.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { capital, duration } from '../format.ts';
 import { Card } from '../parts/basics.tsx';
 

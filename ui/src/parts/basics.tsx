@@ -1,6 +1,6 @@
 /** The small parts that all pages use. */
 import type { ComponentChildren } from 'preact';
-import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { capital, count, visible } from '../format.ts';
 import type { Tone } from '../verdict.ts';
 import { Icon } from './icon.tsx';

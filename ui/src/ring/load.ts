@@ -1,6 +1,6 @@
 /** The load of each group over the last seconds. */
 import { useMemo, useRef } from 'preact/hooks';
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { READS, rate, WRITES } from '../samples.ts';
 import { lastOf, type Timeline } from '../timeline.ts';
 import { type Load, loadsOf, type Reading } from './rates.ts';

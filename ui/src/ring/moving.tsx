@@ -1,7 +1,7 @@
 /** A move of a group, and healing, while there is something to say. */
-import { healingText, movesLeftText, moveText } from '../../../src/runtime/groups/texts.ts';
-import { troublesOf } from '../../../src/runtime/groups/troubles.ts';
-import type { GroupsView, Moves } from '../../../src/runtime/groups/types.ts';
+import { healingText, movesLeftText, moveText } from '../../../src/operator/groups/texts.ts';
+import { troublesOf } from '../../../src/operator/groups/troubles.ts';
+import type { GroupsView, Moves } from '../../../src/operator/groups/types.ts';
 import { capital, size } from '../format.ts';
 import { Card, Notice } from '../parts/basics.tsx';
 

@@ -1,7 +1,7 @@
 /** The consistent-hash ring, computed by the router's own code, and where its groups live. */
 import { useMemo, useState } from 'preact/hooks';
 import { groupCountFor, keyPoints, Ring, type RingPoint } from '../../../src/core/router/ring.ts';
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { nodeList, plural } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Select } from '../parts/basics.tsx';

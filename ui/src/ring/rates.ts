@@ -1,5 +1,5 @@
 /** Each group's requests a second, from the counters that its leaders announce. */
-import type { GroupPlace } from '../../../src/runtime/groups/types.ts';
+import type { GroupPlace } from '../../../src/operator/groups/types.ts';
 
 export interface Load {
   readonly reads: number | null;

@@ -1,6 +1,7 @@
 /** Where each group lives, and what each node holds. */
-import type { ClusterView } from '../../../src/runtime/api/types.ts';
-import type { GroupPlace, GroupsView } from '../../../src/runtime/groups/types.ts';
+
+import type { GroupPlace, GroupsView } from '../../../src/operator/groups/types.ts';
+import type { ClusterView } from '../../../src/operator/status/types.ts';
 import { compact, count, duration, NONE, size } from '../format.ts';
 import { Card, Head, Scroll } from '../parts/basics.tsx';
 import { type Arc, byGroup, colorOf } from './drawing.tsx';

@@ -5,7 +5,7 @@ import {
   type SearchIndex,
   type SearchIndexes,
   type SearchMatches,
-} from '../../../src/runtime/api/search/types.ts';
+} from '../../../src/operator/search/types.ts';
 import { count, NONE, plural, size, visible } from '../format.ts';
 import { KeyLink } from '../keys/key-link.tsx';
 import { shownKey } from '../keys/names.ts';

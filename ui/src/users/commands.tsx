@@ -1,6 +1,6 @@
 /** What a user's rules come to: for each group of commands, those that it may run. */
 import { useState } from 'preact/hooks';
-import type { UserCommands } from '../../../src/runtime/api/users/types.ts';
+import type { UserCommands } from '../../../src/operator/users/types.ts';
 import { Card, Empty, Failure, Head, Scroll } from '../parts/basics.tsx';
 import { useAnswer } from '../use-answer.ts';
 

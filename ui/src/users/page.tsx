@@ -1,5 +1,5 @@
 /** Who may do what: the users, the commands of the chosen one, and what the nodes have refused. It only reads. */
-import type { GrantView, UserList, UserView } from '../../../src/runtime/api/users/types.ts';
+import type { GrantView, UserList, UserView } from '../../../src/operator/users/types.ts';
 import { plural } from '../format.ts';
 import { shownKey } from '../keys/names.ts';
 import type { PageProps } from '../page-props.ts';

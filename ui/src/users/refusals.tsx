@@ -1,5 +1,5 @@
 /** ACL LOG of all nodes. */
-import type { Refusals, RefusalView } from '../../../src/runtime/api/users/types.ts';
+import type { Refusals, RefusalView } from '../../../src/operator/users/types.ts';
 import { clock, count, nodeList, visible } from '../format.ts';
 import { shownKey } from '../keys/names.ts';
 import { Card, Empty, Failure, Head, Scroll } from '../parts/basics.tsx';

@@ -3,7 +3,7 @@ import type {
   Element,
   ElementChange,
   ElementPage,
-} from '../../../../src/runtime/api/collections/types.ts';
+} from '../../../../src/operator/collections/types.ts';
 import { callJson } from '../../api.ts';
 import type { Place } from '../store.ts';
 

@@ -1,7 +1,7 @@
 /** An open collection: its pages, and the form for one element. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Element, ElementPage } from '../../../../src/runtime/api/collections/types.ts';
-import type { ErrorBody } from '../../../../src/runtime/api/types.ts';
+import type { Element, ElementPage } from '../../../../src/operator/collections/types.ts';
+import type { ErrorBody } from '../../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../../api.ts';
 import { count } from '../../format.ts';
 import { Empty, Failure, Segments } from '../../parts/basics.tsx';

@@ -1,6 +1,6 @@
 /** The inputs for an element of each type. One of its words has the large editor. */
 import { useState } from 'preact/hooks';
-import type { CollectionType } from '../../../../src/runtime/api/collections/types.ts';
+import type { CollectionType } from '../../../../src/operator/collections/types.ts';
 import { Head, Scroll, Segments, Select } from '../../parts/basics.tsx';
 import type { Bytes, Ttl } from '../store.ts';
 import { Value } from '../value.tsx';

@@ -1,13 +1,13 @@
 /** One element: a stored one, a further one, or the first one of a new key. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { VALUE_BYTES_MAX } from '../../../../src/core/types.ts';
-import { errorBody } from '../../../../src/runtime/api/answer.ts';
 import type {
   CollectionType,
   Element,
   ElementChange,
-} from '../../../../src/runtime/api/collections/types.ts';
-import type { ErrorBody } from '../../../../src/runtime/api/types.ts';
+} from '../../../../src/operator/collections/types.ts';
+import { errorBody } from '../../../../src/operator/http/answer.ts';
+import type { ErrorBody } from '../../../../src/operator/status/types.ts';
 import { errorBodyOf } from '../../api.ts';
 import { capital, size } from '../../format.ts';
 import { Failure, FileButton } from '../../parts/basics.tsx';

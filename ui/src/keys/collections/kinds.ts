@@ -1,5 +1,5 @@
 /** What the page calls each type and its elements. */
-import type { KeyFacts } from '../../../../src/runtime/api/collections/types.ts';
+import type { KeyFacts } from '../../../../src/operator/collections/types.ts';
 import { plural } from '../../format.ts';
 
 // biome-ignore format: a table

@@ -5,7 +5,7 @@ import type {
   Element,
   ElementPage,
   ElementWord,
-} from '../../../../src/runtime/api/collections/types.ts';
+} from '../../../../src/operator/collections/types.ts';
 import { count, duration, NONE, size } from '../../format.ts';
 import { Empty, Head, Scroll } from '../../parts/basics.tsx';
 import { KINDS } from './kinds.ts';

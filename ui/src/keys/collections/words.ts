@@ -1,6 +1,6 @@
 /** The bytes of elements: in base64 for the node, and as one line for people. */
 import { isUtf8 } from '../../../../src/base/text.ts';
-import type { ElementWord } from '../../../../src/runtime/api/collections/types.ts';
+import type { ElementWord } from '../../../../src/operator/collections/types.ts';
 import { printable } from '../../../../src/terminal/quoting.ts';
 import type { Bytes } from '../store.ts';
 

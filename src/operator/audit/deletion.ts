@@ -1,0 +1,83 @@
+/**
+ * /api/v1/delete-matching: counts or deletes the keys of a pattern, one page of a scan in each request.
+ *
+ * 1. It sends SCAN and DEL as the caller, so the node checks the rights.
+ * 2. The first page that has keys to delete waits for a record in the audit trail.
+ * 3. A later page needs no record if this node has just handed out its cursor for the same deletion.
+ *    Any other cursor gets a new one, so no request can avoid it.
+ */
+import { denialOf } from '../../core/access/check.ts';
+import { storeCommand } from '../../core/apply/table.ts';
+import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
+import { WORD_BYTES_MAX } from '../../core/features/audit/actions.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { type Answer, json, LOGIN_ENDED, refusal } from '../http/answer.ts';
+import type { Caller } from '../http/callers.ts';
+import { bytesParameter, encodeKey } from '../http/key-text.ts';
+import type { KeyExchange } from '../keys/keys.ts';
+import type { TrailWriter } from './trail.ts';
+import type { MatchStep } from './types.ts';
+
+export const VISITS_PER_STEP = 2000;
+const SAMPLE_KEYS = 10;
+const RUNNING_MAX = 64;
+const PAUSE_MS_MAX = 60_000;
+const DEL = latin1Bytes('DEL');
+
+export class Deletions {
+  readonly #trail: TrailWriter;
+  readonly #clock: Clock;
+  /** The next steps of recorded deletions, and until when each may come. The oldest is first. */
+  readonly #expected = new Map<string, number>();
+
+  constructor(trail: TrailWriter, clock: Clock) {
+    this.#trail = trail;
+    this.#clock = clock;
+  }
+
+  async step(
+    { query, search, connector }: KeyExchange,
+    db: number,
+    caller: Caller,
+  ): Promise<Answer> {
+    const pattern = bytesParameter(search, 'pattern');
+    const from = query.get('cursor') ?? '0';
+    if (pattern === null || pattern.length === 0 || pattern.length > WORD_BYTES_MAX) {
+      return refusal(400, 'MALFORMED', `name a pattern of 1 to ${WORD_BYTES_MAX} bytes`);
+    }
+    if (!/^\d{1,20}$/.test(from)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+    const scan = ['SCAN', from, 'MATCH', pattern, 'COUNT', VISITS_PER_STEP];
+    const page = await connector.client.call(scan, { db, raw: true });
+    const [next, keys] = page as unknown as [Uint8Array, Uint8Array[]];
+    const to = encodeKey(next);
+    const sample = keys.slice(0, SAMPLE_KEYS).map(encodeKey);
+    const found = { matched: keys.length, deleted: 0, cursor: to === '0' ? null : to, sample };
+    if (query.has('count')) return json(200, found satisfies MatchStep);
+    const stepAt = (cursor: string): string =>
+      `${caller.user.name} ${db} ${encodeKey(pattern)} ${cursor}`;
+    const isRecorded = (this.#expected.get(stepAt(from)) ?? 0) > this.#clock.now();
+    if (keys.length > 0) {
+      if (!mayDelete(caller, db, keys)) return NO_RIGHT;
+      const refused = isRecorded ? null : await this.#trail.deleting(caller, db, pattern);
+      if (refused !== null) return refused;
+      if (!caller.isValid()) return LOGIN_ENDED;
+      found.deleted = Number(await connector.client.call([DEL, ...keys], { db }));
+    }
+    this.#expected.delete(stepAt(from));
+    if (found.cursor !== null && (isRecorded || keys.length > 0)) this.#expect(stepAt(to));
+    return json(200, found satisfies MatchStep);
+  }
+
+  #expect(step: string): void {
+    const expected = this.#expected.set(step, this.#clock.now() + PAUSE_MS_MAX);
+    if (expected.size > RUNNING_MAX) expected.delete(expected.keys().next().value!);
+  }
+}
+
+const NO_RIGHT = refusal(403, 'FORBIDDEN', 'this user may not delete all keys that match');
+
+/** A deletion that the node will refuse must leave no record. */
+function mayDelete({ user }: Caller, db: number, keys: readonly Uint8Array[]): boolean {
+  const args = Arguments.of([DEL, ...keys]);
+  return denialOf(user.rights, storeCommand(args)!, args, db) === null;
+}

@@ -1,0 +1,56 @@
+/**
+ * Records the actions of HTTP routes that have no log entry of their own. A route waits for the record
+ * before it acts, so that no failure leaves an action without one.
+ */
+
+import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
+import { SINCE } from '../../core/capabilities.ts';
+import type { Kind } from '../../core/features/audit/actions.ts';
+import { stretched } from '../../node/replicas/timeouts.ts';
+import type { NodeState } from '../../node/state.ts';
+import { settingsOf } from '../../runtime/catalog.ts';
+import { type Answer, unavailable } from '../http/answer.ts';
+import type { Actor } from '../http/callers.ts';
+import type { OpenLocal } from '../http/connectors.ts';
+
+/** Enough for an election. */
+const TIMEOUT_MS = 8000;
+
+export class TrailWriter {
+  readonly #node: NodeState;
+  readonly #open: OpenLocal;
+
+  constructor({ node, openLocal }: { readonly node: NodeState; readonly openLocal: OpenLocal }) {
+    this.#node = node;
+    this.#open = openLocal;
+  }
+
+  /** The route has checked the caller's rights. Null: it may act. */
+  note(caller: Actor, kind: Kind, words: readonly Word[]): Promise<Answer | null> {
+    return this.#send(caller, ['AUDIT', 'NOTE', kind, ...words], 0);
+  }
+
+  /** The same before a delete by pattern. Each group's record marks the state that undoes it. */
+  deleting(caller: Actor, db: number, pattern: Uint8Array): Promise<Answer | null> {
+    return this.#send(caller, ['AUDIT', 'DELETING', pattern], db);
+  }
+
+  async #send({ user, address }: Actor, words: readonly Word[], db: number) {
+    if ((settingsOf(this.#node)?.featureLevel ?? SINCE.auditTrail) < SINCE.auditTrail) return null;
+    const client = new ApexClient('this-node:1', {
+      openStream: () => this.#open(null, { address, user: user.name }),
+      environment: false,
+      redirects: false,
+      timeoutMs: stretched(TIMEOUT_MS, this.#node.config),
+    });
+    try {
+      await client.call(words, { db });
+      return null;
+    } catch (error) {
+      if (!(error instanceof ApexError)) throw error;
+      return unavailable(`the audit trail cannot record this now: ${error.detail}`);
+    } finally {
+      void client.close();
+    }
+  }
+}

@@ -1,0 +1,79 @@
+/** /api/v1/document: the text of a JSON key, with the headers and parameters of /api/v1/kv. */
+
+import { setImmediate } from 'node:timers/promises';
+import type { Word } from '../../../clients/js/apex_kv.mjs';
+import { spanOf } from '../../core/commands/collection.ts';
+import { compactText } from '../../core/features/json/parse.ts';
+import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../http/answer.ts';
+import { bytesParameter } from '../http/key-text.ts';
+import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys/keys.ts';
+import { StoredKey } from './stored-key.ts';
+
+const ATTEMPTS_MAX = 16;
+/** The work of checking a text between two pauses. It takes about a millisecond. */
+const SLICE_WORK = 512 * 1024;
+const CHANGED = refusal(412, 'CONDITION_FAILED', 'the key has another revision');
+
+const otherType = (type: string): Answer => refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
+
+export async function document(exchange: KeyExchange, db: number): Promise<Answer> {
+  const name = bytesParameter(exchange.search, 'key');
+  if (name === null) return refusal(400, 'MALFORMED', 'name a key with ?key=');
+  const key = new StoredKey(exchange.connector.client, db, name);
+  return await (exchange.request.method === 'PUT' ? replace(key, exchange) : read(key));
+}
+
+/** A command's reply has no revision. So the text is read only if the key still has a known one. */
+async function read(key: StoredKey): Promise<Answer> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const facts = await key.facts();
+    if (facts === null) return MISSING;
+    if (facts.type !== JSON_TYPE) return otherType(facts.type);
+    const replies = await key.change([['JSON.GET', key.name]], facts.revision);
+    if (replies !== null)
+      return valueAnswer(replies[0] as Buffer, facts.revision, facts.ttlMs ?? 0);
+  }
+  return refusal(503, 'OVERLOADED', 'the key changed each time that it was read');
+}
+
+async function replace(key: StoredKey, exchange: KeyExchange): Promise<Answer> {
+  const { request, transfer, query, isAllowed } = exchange;
+  const text = await transfer.readBody(VALUE_LIMIT);
+  if ('status' in text) return text;
+  if (!isAllowed()) return LOGIN_ENDED;
+  const condition = conditionOf(request.headers);
+  const expiry = expiryOf(query.get('ttlMs'));
+  if (typeof condition !== 'object' || condition?.is !== 'revision')
+    return refusal(400, 'MALFORMED', 'If-Match takes the revision of the key, or 0 for a new key');
+  if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+  const revision = Number(condition.revision);
+  const facts = revision === 0 ? null : await key.facts();
+  if ((facts?.revision ?? 0) !== revision) return CHANGED;
+  if (facts !== null && facts.type !== JSON_TYPE) return otherType(facts.type);
+  const commands: Word[][] = [['JSON.SET', key.name, '$', text]];
+  if (expiry.ttlMs !== undefined) commands.push(['PEXPIRE', key.name, expiry.ttlMs]);
+  else if (expiry.keepTtl !== true && facts?.ttlMs) commands.push(['PERSIST', key.name]);
+  // A transaction goes on after a command that fails, so a bad text would still change the expiry.
+  const fault = commands.length > 1 ? await faultIn(text) : null;
+  if (fault !== null) return refusal(400, 'MALFORMED', fault);
+  return (await key.change(commands, revision)) === null ? CHANGED : json(200, {});
+}
+
+/** Returns why JSON.SET refuses the text, or null. It pauses, so that the node serves others meanwhile. */
+async function faultIn(text: Uint8Array): Promise<string | null> {
+  let spent = 0;
+  const job = compactText(spanOf(text), {
+    spend(work) {
+      spent += work;
+    },
+    get isDue() {
+      return spent >= SLICE_WORK;
+    },
+  });
+  for (let step = job.next(); ; step = job.next()) {
+    if (step.done) return typeof step.value === 'string' ? step.value.slice('ERR '.length) : null;
+    await setImmediate();
+    spent = 0;
+  }
+}

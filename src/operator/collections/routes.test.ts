@@ -1,0 +1,144 @@
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import { stageOfAll } from '../../runtime/testing/stage.ts';
+import type { Element, ElementPage } from './types.ts';
+
+const stage = stageOfAll(1);
+let client: ApexClient;
+
+beforeEach(async () => {
+  const own = new ApexClient(stage.hostPort, { timeoutMs: 60_000 });
+  onTestFinished(() => own.close());
+  client = own;
+  await client.call(['FLUSHALL']);
+});
+
+async function ask(path: string, change: unknown = null, login = '') {
+  const headers = { 'x-apex-kv': '1', ...(login && { authorization: `Basic ${btoa(login)}` }) };
+  const post = change === null ? {} : { method: 'POST', body: JSON.stringify(change) };
+  const url = stage.url(`/api/v1/${path}`);
+  const response = await fetch(url, { headers, ...post });
+  return { status: response.status, body: (await response.json()) as ElementPage };
+}
+
+async function walk(query: string): Promise<Element[]> {
+  const all: Element[] = [];
+  for (let from: string | null = ''; from !== null; ) {
+    const { body } = await ask(`elements?${query}${from && `&from=${from}`}`);
+    expect(body.elements.length).toBeLessThanOrEqual(128);
+    all.push(...body.elements);
+    from = body.next;
+  }
+  return all;
+}
+
+/** More than a small hash has, which comes in one page as from Redis' HSCAN. */
+const numbers = Array.from({ length: 600 }, (_, at) => `${at}`);
+const twice = numbers.flatMap((number) => [number, number]);
+const namesOf = (all: Element[]): string[] => all.map(({ words }) => atob(words[0]!.base64));
+
+test.each([
+  ['hash', [['HSET', 'k', ...twice]]],
+  ['list', [['RPUSH', 'k', ...numbers]]],
+  ['set', [['SADD', 'k', ...numbers]]],
+  ['zset', [['ZADD', 'k', ...twice]]],
+  ['stream', numbers.map((number) => ['XADD', 'k', '*', number, 'v'])],
+])('the pages of a %s have each element once, and one can be removed', async (type, commands) => {
+  await client.callAll(commands, { db: 3 });
+  const all = await walk('key=k&db=3');
+  expect(namesOf(all).sort()).toEqual(numbers.toSorted());
+  expect((await ask('elements?key=k&db=3', { op: 'remove', ...all[70] })).status).toBe(200);
+  expect((await ask('elements?key=k&db=3', { op: 'remove', ...all[70] })).status).toBe(412);
+  expect(namesOf(await walk('key=k&db=3'))).toEqual(namesOf(all.toSpliced(70, 1)));
+  const { body } = await ask('describe?db=3', { keys: ['k', 'other'] });
+  expect(body).toMatchObject({ keys: [{ type, size: 599, ttlMs: null }, null] });
+  expect((await ask('kv/k?db=3')).status).toBe(409);
+});
+
+test('a pattern finds members with their scores', async () => {
+  await client.call(['ZADD', 'k', ...twice, '-inf', '1x9']);
+  const scores = (await walk('key=k&match=1?9')).map(({ score }) => score);
+  expect(scores.sort()).toEqual(['-inf', ...numbers.filter((each) => /1.9/.test(each))]);
+});
+
+test('a page shows when a field expires, and an edit keeps that time', async () => {
+  await client.callAll([
+    ['HSETEX', 'k', 'PXAT', 4e12, 'FIELDS', 1, 'a', '1'],
+    ['HSET', 'k', 'b', '2'],
+  ]);
+  const [a, b] = await walk('key=k');
+  expect([a!.ttlMs! > 1e12, b!.ttlMs]).toEqual([true, undefined]);
+  const change = { ...a, op: 'replace', words: [btoa('c'), btoa('3')] };
+  expect((await ask('elements?key=k', change)).status).toBe(200);
+  expect(await client.call(['HPEXPIRETIME', 'k', 'FIELDS', 3, 'a', 'b', 'c'])).toEqual([
+    -2, -1, 4e12,
+  ]);
+});
+
+test('a renamed field keeps the expiry, and replaces no other field', async () => {
+  await client.callAll([
+    ['HSET', 'k', 'a', '1'],
+    ['EXPIRE', 'k', 1000],
+  ]);
+  const rename = async (name: string) => {
+    const change = { ...(await walk('key=k'))[0], op: 'replace', words: [btoa(name), btoa('2')] };
+    return (await ask('elements?key=k', change)).status;
+  };
+  expect(await rename('b')).toBe(200);
+  await client.call(['HSET', 'k', 'c', '3']);
+  expect(await rename('c')).toBe(412);
+  expect(await client.call(['HVALS', 'k'])).toEqual(['2', '3']);
+  expect(await client.ttl('k')).toBeLessThanOrEqual(1_000_000);
+});
+
+test.each([
+  [{ op: 'add', type: 'zset', words: ['YQ=='], score: '1' }, 412],
+  [{ op: 'add', type: 'zset', words: ['Yg=='], score: '1', create: { ttlMs: null } }, 412],
+  [{ op: 'add', type: 'zset', words: ['Yg=='], score: '1,5' }, 400],
+  [{ op: 'add', type: 'zset', words: ['Yg=='], score: '1e999' }, 400],
+  [{ op: 'add', type: 'list', words: ['Yg=='] }, 409],
+  [{ op: 'add', type: 'hash', words: ['Yg=='] }, 400],
+  [{ op: 'expire', ttlMs: 0 }, 400],
+  [{ op: 'remove' }, 400],
+  [7, 400],
+])('%j gets %i and changes nothing', async (change, status) => {
+  await client.call(['ZADD', 'k', 5, 'a']);
+  expect((await ask('elements?key=k', change)).status).toBe(status);
+  expect(await client.call(['ZRANGE', 'k', 0, -1, 'WITHSCORES'])).toEqual([['a', 5]]);
+});
+
+test("the user's rights hold", async () => {
+  await client.call(['ACL', 'SETUSER', 'reader', 'on', '>secret', '%R~app:*', '+@all', '-@admin']);
+  for (const key of ['app:list', 'payroll']) await client.call(['RPUSH', key, 'a']);
+  const status = async (path: string, change: unknown = null) =>
+    (await ask(path, change, 'reader:secret')).status;
+  expect(await status('elements?key=app:list')).toBe(200);
+  expect(await status('elements?key=payroll')).toBe(403);
+  expect(await status('describe', { keys: ['payroll'] })).toBe(403);
+  const [element] = await walk('key=app:list');
+  expect(await status('elements?key=app:list', { op: 'remove', ...element })).toBe(403);
+  expect(await status('elements?key=app:list', { op: 'expire', ttlMs: 1 })).toBe(403);
+  expect(await client.call(['LLEN', 'app:list'])).toBe(1);
+});
+
+test('a document is replaced only at its revision, and bad text changes nothing', async () => {
+  const url = stage.url('/api/v1/document?key=j');
+  const put = async (revision: string, body: string, query = '') => {
+    const headers = { 'x-apex-kv': '1', 'if-match': revision };
+    return (await fetch(url + query, { method: 'PUT', headers, body })).status;
+  };
+  expect(await put('0', '{ "a": 2.0 }', '&ttlMs=600000')).toBe(200);
+  const response = await fetch(url);
+  const revision = response.headers.get('etag')!;
+  expect(await response.text()).toBe('{"a":2.0}');
+  expect([await put('0', '1'), await put('*', '1'), await put(revision, '{')]).toEqual([
+    412, 400, 400,
+  ]);
+  expect(await client.call(['TTL', 'j'])).toBeGreaterThan(0);
+  expect(await put(revision, '1e999', '&ttlMs=1')).toBe(400);
+  expect(await put(revision, `[${'1,'.repeat(50_000)}1]`)).toBe(200);
+  expect(await client.call(['TTL', 'j'])).toBe(-1);
+  // One request has changed both the text and the expiry.
+  const later = (await fetch(url)).headers.get('etag')!;
+  expect(JSON.parse(later) - JSON.parse(revision)).toBe(1);
+});

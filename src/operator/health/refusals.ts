@@ -1,0 +1,61 @@
+/**
+ * Why a node refuses writes although it may be ready (ADR 0006). It stays ready, because reads, deletes
+ * and the tools that end the refusal must reach it. The checks in health.ts cover the other causes,
+ * such as a lost quorum.
+ */
+import { OPERATION } from '../../core/types.ts';
+import type { Group } from '../../node/group.ts';
+import type { NodeState } from '../../node/state.ts';
+import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
+import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
+import { hasSeveralGroups } from '../../runtime/catalog.ts';
+import { listText } from '../groups/texts.ts';
+import { standbyOf } from '../standby/own-view.ts';
+import { restoreWarnings } from '../standby/warnings.ts';
+
+export const REFUSAL_REASONS = ['quota', 'disk', 'restoring', 'following', 'sealed'] as const;
+
+export interface Refusal {
+  readonly reason: (typeof REFUSAL_REASONS)[number];
+  /** It starts with the error code that clients get. */
+  readonly text: string;
+}
+
+/** `recent`: also a quota that has refused a write in the last seconds, and has room again. */
+export function refusalsOf(node: NodeState, span: 'now' | 'recent' = 'now'): Refusal[] {
+  return [quotaRefusal(node, span), diskRefusal(node), closure(node)].flatMap((it) => it ?? []);
+}
+
+function quotaRefusal(node: NodeState, span: 'now' | 'recent'): Refusal | null {
+  const isFull = (group: Group): boolean =>
+    lacksQuota(group.store) ||
+    exceedsQuotaMax(group, OPERATION.PUT) ||
+    (span === 'recent' && remembersRefusal(group.store));
+  const full = node.groups.filter(isFull);
+  if (full.length === 0) return null;
+  const ids = full.map(({ id }) => id);
+  const where = hasSeveralGroups(node) ? `${listText('group', ids)}: ` : '';
+  const isExhausted = full.some(({ store }) => store.eviction?.isExhausted === true);
+  const cause = isExhausted ? ', and no key is left that may be evicted' : '';
+  const text = `QUOTA_EXCEEDED: ${where}writes are refused, because they do not fit into the quota or maxmemory${cause}`;
+  return { reason: 'quota', text };
+}
+
+function diskRefusal(node: NodeState): Refusal | null {
+  if (!lacksDiskSpace(node)) return null;
+  const { level, freeBytes } = node.space;
+  const text =
+    level === 'ample'
+      ? "DISK_FULL: writes are refused, because other nodes' disks are full"
+      : `DISK_FULL: ${level}: ${freeBytes} bytes are free on this node's disk. ` +
+        'Writes are refused unless a majority of the voters has space';
+  return { reason: 'disk', text };
+}
+
+/** The cluster is closed on purpose. */
+function closure(node: NodeState): Refusal | null {
+  const text = restoreWarnings(node).find((it) => /^(RESTORING|READ_ONLY):/.test(it));
+  if (text === undefined) return null;
+  if (text.startsWith('RESTORING')) return { reason: 'restoring', text };
+  return { reason: standbyOf(node)?.phase === 'sealed' ? 'sealed' : 'following', text };
+}

@@ -1,0 +1,48 @@
+/** An HTTP response as a value. */
+import { type ErrorCode, errorRow } from '../../base/errors.ts';
+import type { ErrorBody } from '../status/types.ts';
+
+export type Headers = Readonly<Record<string, string>>;
+
+export interface Answer {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string | Uint8Array;
+  readonly headers?: Headers;
+}
+
+export const COMMON_HEADERS: Headers = {
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+};
+
+export const STREAM_HEADERS: Headers = {
+  ...COMMON_HEADERS,
+  // Otherwise nginx holds a stream back until its buffer is full.
+  'x-accel-buffering': 'no',
+};
+
+export function text(status: number, body: string): Answer {
+  return { status, type: 'text/plain; charset=utf-8', body };
+}
+
+export function json(status: number, body: object): Answer {
+  return { status, type: 'application/json; charset=utf-8', body: `${JSON.stringify(body)}\n` };
+}
+
+export function errorBody(code: ErrorCode, detail: string): ErrorBody {
+  return { code, detail, remedy: errorRow(code).remedy };
+}
+
+export function refusal(status: number, code: ErrorCode, detail: string): Answer {
+  return json(status, errorBody(code, detail));
+}
+
+export const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
+
+export const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
+export const LOGIN_ENDED = refusal(401, 'AUTH_REQUIRED', 'the login has ended');
+
+export function withHeaders(answer: Answer, headers: Headers): Answer {
+  return { ...answer, headers: { ...answer.headers, ...headers } };
+}

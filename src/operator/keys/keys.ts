@@ -1,0 +1,227 @@
+/**
+ * /api/v1/kv/KEY, /api/v1/keys, /api/v1/databases and the routes in collections/ and ranges.ts: the store over HTTP.
+ *
+ * 1. Requests go through the JavaScript client to this node, as the caller's user. So they are
+ *    linearizable, forwarded, checked and limited like all others.
+ * 2. A key's revision is its ETag, which makes If-Match a compare-and-swap.
+ * 3. A value is always sent as plain bytes, so that no browser renders it.
+ */
+
+import type { IncomingHttpHeaders } from 'node:http';
+import {
+  ApexError,
+  type Command,
+  type Condition,
+  type PutExpiry,
+} from '../../../clients/js/apex_kv.mjs';
+import { errorRow, isErrorCode } from '../../base/errors.ts';
+import { EXIT, type ExitStatus } from '../../base/exit.ts';
+import { AccessError } from '../../client/access.ts';
+import type { Connector } from '../../client/connector.ts';
+import { readRefusal } from '../../client/refusals.ts';
+import type { Rights } from '../../core/access/rights.ts';
+import { SINCE } from '../../core/capabilities.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
+import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
+import type { Exchange } from '../api.ts';
+import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from '../http/answer.ts';
+import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
+import type { BodyLimit } from '../http/transfer.ts';
+import type { DatabaseCounts, KeyPage } from '../status/types.ts';
+import { SCANNED_TYPES, scanType } from './typed-scan.ts';
+
+/** Each may hold a value of 8 MiB. */
+export const REQUESTS_MAX = 32;
+const VISITS_DEFAULT = 1000;
+export const VALUE_LIMIT: BodyLimit = {
+  bytesMax: VALUE_BYTES_MAX,
+  code: 'VALUE_TOO_LARGE',
+  detail: 'a value has at most 8 MiB',
+};
+
+const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
+  [EXIT.NOT_FOUND, 404],
+  [EXIT.PRECONDITION_FAILED, 409],
+  [EXIT.UNAVAILABLE, 503],
+  [EXIT.NOT_AUTHORISED, 403],
+  [EXIT.OVERLOADED, 503],
+  [EXIT.OUTCOME_UNKNOWN, 504],
+]);
+
+export interface KeyExchange extends Exchange {
+  readonly connector: Connector;
+  /** Whether the caller's login still holds. An upload may take long. */
+  readonly isAllowed: () => boolean;
+}
+
+export type InDatabase = (exchange: KeyExchange, db: number) => Promise<Answer>;
+
+export class Keys {
+  readonly #featureLevel: () => number;
+  #requests = 0;
+
+  constructor(featureLevel: () => number) {
+    this.#featureLevel = featureLevel;
+  }
+
+  count({ connector }: KeyExchange): Promise<Answer> {
+    return this.guarded(async () => {
+      const length = this.#featureLevel() < SINCE.databases ? 1 : DATABASES;
+      // The counts are not of one moment.
+      const keys = await Promise.all(
+        Array.from({ length }, (_, db) => connector.client.count({ db })),
+      );
+      return json(200, { keys } satisfies DatabaseCounts);
+    });
+  }
+
+  async inDatabase(exchange: KeyExchange, work: InDatabase): Promise<Answer> {
+    const db = databaseIn(exchange.query);
+    return typeof db === 'number' ? await this.guarded(() => work(exchange, db)) : db;
+  }
+
+  /** Limits the requests in progress, and turns the library's errors into answers. */
+  async guarded(work: () => Promise<Answer>): Promise<Answer> {
+    if (this.#requests >= REQUESTS_MAX) {
+      return refusal(503, 'OVERLOADED', `${REQUESTS_MAX} requests for keys are in progress`);
+    }
+    this.#requests++;
+    try {
+      return await work();
+    } catch (error) {
+      if (error instanceof ApexError || error instanceof AccessError) return refusalOf(error);
+      throw error;
+    } finally {
+      this.#requests--;
+    }
+  }
+}
+
+export async function oneKey(exchange: KeyExchange, db: number, rights: Rights): Promise<Answer> {
+  const { request, rest, search, connector } = exchange;
+  // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
+  const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
+  if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
+  const isReading = request.method === 'GET' || request.method === 'HEAD';
+  return await (isReading ? read(db, key, connector, rights) : change(db, key, exchange));
+}
+
+export async function listKeys(
+  { query, search, connector }: KeyExchange,
+  db: number,
+): Promise<Answer> {
+  const cursor = query.get('cursor') ?? '0';
+  if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+  const prefix = bytesParameter(search, 'prefix') ?? '';
+  const pattern = bytesParameter(search, 'pattern') ?? undefined;
+  const count = Number(query.get('count') ?? VISITS_DEFAULT);
+  const type = query.get('type');
+  if (type !== null && !SCANNED_TYPES.includes(type)) {
+    return refusal(400, 'MALFORMED', `type is one of ${SCANNED_TYPES.join(', ')}`);
+  }
+  const filter = { prefix, pattern, count, db };
+  const page = await (type === null
+    ? connector.client.scanPage(BigInt(cursor), filter)
+    : scanType(connector, cursor, { ...filter, type }));
+  const next = page.cursor === 0n ? null : `${page.cursor}`;
+  return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
+}
+
+async function read(
+  db: number,
+  key: Uint8Array,
+  connector: Connector,
+  rights: Rights,
+): Promise<Answer> {
+  const reads: Command[] = [{ op: 'get', key }];
+  if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
+  const { results } = await connector.client.transaction([], reads, { db });
+  const [entry, ttl] = results;
+  // The dashboard opens another view by the detail's last word, so that stays the reply of TYPE.
+  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
+  if (!entry?.value) return MISSING;
+  return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
+}
+
+/** A `ttlMs` that is not positive means no expiry. */
+export function valueAnswer(value: Uint8Array, revision: number, ttlMs: number): Answer {
+  const headers = {
+    etag: `"${revision}"`,
+    'content-disposition': 'attachment',
+    ...(ttlMs > 0 ? { 'x-apex-ttl-ms': `${ttlMs}` } : {}),
+  };
+  return { status: 200, type: 'application/octet-stream', body: value, headers };
+}
+
+async function change(
+  db: number,
+  key: Uint8Array,
+  { request, transfer, query, connector, isAllowed }: KeyExchange,
+): Promise<Answer> {
+  const value = await transfer.readBody(VALUE_LIMIT);
+  if ('status' in value) return value;
+  if (!isAllowed()) return LOGIN_ENDED;
+  const condition = conditionOf(request.headers);
+  const expiry = expiryOf(query.get('ttlMs'));
+  if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
+  if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+  const command: Command =
+    request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
+  const conditions = condition === null ? [] : [{ key, ...condition }];
+  const { succeeded, revision, results } = await connector.client.transaction(
+    conditions,
+    [command],
+    {
+      db,
+    },
+  );
+  if (!succeeded) {
+    const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
+    return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
+  }
+  if (results[0]?.status === 'NOT_FOUND') return MISSING;
+  return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
+}
+
+export function databaseIn(query: URLSearchParams): number | Answer {
+  const text = query.get('db') ?? '0';
+  const db = /^\d{1,2}$/.test(text) ? Number(text) : DATABASES;
+  return db < DATABASES ? db : refusal(400, 'MALFORMED', 'db is a number from 0 to 15');
+}
+
+/** A string says what is wrong. A condition that we cannot check must not be ignored. */
+export function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (noneMatch !== undefined) {
+    const isValid = noneMatch === '*' && match === undefined;
+    return isValid ? { is: 'absent' } : 'If-None-Match takes only *, and no If-Match';
+  }
+  if (match === undefined) return null;
+  if (match === '*') return { is: 'present' };
+  const revision = /^"?(\d{1,16})"?$/.exec(match)?.[1];
+  if (revision === undefined) return 'If-Match takes * or one revision';
+  return { is: 'revision', revision: BigInt(revision) };
+}
+
+export function expiryOf(text: string | null): PutExpiry | null {
+  if (text === null) return {};
+  if (text === 'keep') return { keepTtl: true };
+  return /^[1-9]\d{0,14}$/.test(text) ? { ttlMs: Number(text) } : null;
+}
+
+/** The client has a few codes of its own, for bad arguments and for a closed client. */
+function refusalOf({ code, detail }: ApexError | AccessError): Answer {
+  if (isErrorCode(code))
+    return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
+  if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
+  if (code === 'COMMAND_FAILED') {
+    // The routes send only commands that this version knows.
+    if (readRefusal(detail).code === 'UNKNOWN_COMMAND')
+      return refusal(409, 'FEATURE_LEVEL_TOO_LOW', detail.replace(/^ERR |, with args.*/gs, ''));
+    // Many errors of the search commands start with no code.
+    const [, word, text = detail] = /^([A-Z]+) (.*)/s.exec(detail) ?? [];
+    if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');
+    return word === 'NOPERM' ? refusal(403, 'FORBIDDEN', text) : refusal(400, 'MALFORMED', text);
+  }
+  return refusal(503, 'UNAVAILABLE', detail);
+}

@@ -1,0 +1,66 @@
+/** What a node's own replicas say about a move. Every node holds group 0, which has the report. */
+
+import { SINCE } from '../../core/capabilities.ts';
+import { readCatalog } from '../../core/engine/catalog.ts';
+import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
+import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
+import { readFollowReport } from '../../core/features/follow/standby.ts';
+import { hasDiverged } from '../../core/switch-over/history.ts';
+import { marksIn } from '../../core/switch-over/marks.ts';
+import type { NodeState } from '../../node/state.ts';
+import { catalogOf } from '../../runtime/catalog.ts';
+import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
+
+const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: null };
+
+/** FOLLOW APPLY stores any text as a position, so this may not be a list of marks. */
+function isDiverged(position: string): boolean {
+  try {
+    return [...marksIn(position).values()].some(hasDiverged);
+  } catch {
+    return false;
+  }
+}
+
+/** Null: the cluster takes writes. */
+export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null {
+  const fenced = node.groups.filter(({ store }) => isFenced(store));
+  if (fenced.length === 0) return null;
+  const catalog = catalogOf(node);
+  const takesReports = (catalog?.store.settings?.featureLevel ?? 0) >= SINCE.standby;
+  const records = fenced.map(({ store }) => followRecordOf(store));
+  if (records.some(({ phase }) => phase === 'sealed'))
+    return { phase: 'sealed', takesReports, hasDiverged: false, ...UNREPORTED };
+  const hasCopy = records.every(({ position }) => position !== '');
+  const phase = hasCopy ? 'following' : 'copying';
+  const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
+  const report = record && readFollowReport(record.value);
+  // Every group stores the same API, and the same verdict on the source's history.
+  const { api, position } = records[0]!;
+  const head = { phase, ...(api !== 'all' && { api }), hasDiverged: isDiverged(position) } as const;
+  if (report === null) return { ...head, takesReports, ...UNREPORTED };
+  return {
+    ...head,
+    takesReports,
+    // Tools print the name on a terminal.
+    source: Buffer.from(report.source, 'latin1')
+      .toString()
+      .replace(/\p{Cc}/gu, '?'),
+    reportAgeMs: Math.max(0, now - report.reportedAt),
+    isSourceUp: report.isSourceUp,
+    lagMs: hasCopy && report.currentAt > 0 ? Math.max(0, now - report.currentAt) : null,
+  };
+}
+
+/** Anyone may read the health pages, so these do not name the source. */
+export function standbyWarnings(node: NodeState): string[] {
+  const view = standbyOf(node);
+  if (view === null) return [];
+  const reason = view.phase === 'sealed' ? 'is sealed' : 'follows a source';
+  const writers = view.api === undefined ? 'writers' : `writers of ${KEYS_OF_API[view.api]}`;
+  const trouble = standbyTroubleOf({ ...view, source: null });
+  return [
+    `READ_ONLY: ${writers} are refused, because this cluster ${reason}`,
+    ...(trouble === null ? [] : [`${trouble.code}: ${trouble.detail}`]),
+  ];
+}

@@ -1,0 +1,46 @@
+/**
+ * A node's memory by purpose, for metrics, the status and the dashboard.
+ *
+ * The node counts its own buffers, V8 reports the heap, and `other` is the rest of the resident memory.
+ * A buffer counts before its pages are first written, so `other` is a lower bound.
+ */
+
+import { getHeapStatistics } from 'node:v8';
+import type { StoreState } from '../../core/engine/state.ts';
+import { storeFootprint } from '../../core/engine/table/footprint.ts';
+import { logMemoryBytes } from '../../node/entries/unload.ts';
+import type { NodeState } from '../../node/state.ts';
+import type { MemoryByPurpose } from './types.ts';
+
+const sumOf = <Item>(items: readonly Item[], bytesOf: (item: Item) => number): number =>
+  items.reduce((sum, item) => sum + bytesOf(item), 0);
+
+/** The stores of the node's replicas, and those that it loads at its start. */
+export const storesOf = ({ groups, loading }: NodeState): StoreState[] => [
+  ...new Set([...groups.map(({ store }) => store), ...loading.map(({ storeState }) => storeState)]),
+];
+
+function dataBytes(store: StoreState): number {
+  const { heldBytes, tableBytes, bookkeepingBytes } = storeFootprint(store);
+  return heldBytes + tableBytes + bookkeepingBytes + store.search.vectors.heldBytes;
+}
+
+function buffersOf(node: NodeState) {
+  const { groups, connections, watch, pubsub } = node;
+  return {
+    data: sumOf(storesOf(node), dataBytes),
+    log: logMemoryBytes(node),
+    history: watch.history.bytes,
+    snapshots: sumOf(groups, ({ store }) => store.snapshot?.pendingBytes ?? 0),
+    clients: connections.unsentBytes + connections.partialBytes + pubsub.fanOut.queuedBytes,
+  };
+}
+
+/** The bytes that the node knowingly holds outside the heap. None of them is garbage. */
+export const bufferBytes = (node: NodeState): number =>
+  sumOf(Object.values(buffersOf(node)), Number);
+
+export function memoryByPurpose(node: NodeState, residentBytes: number): MemoryByPurpose {
+  const known = { ...buffersOf(node), heap: getHeapStatistics().total_physical_size };
+  return { ...known, other: Math.max(0, residentBytes - sumOf(Object.values(known), Number)) };
+}

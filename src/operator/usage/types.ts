@@ -1,0 +1,50 @@
+/**
+ * The JSON of /api/v1/memory, shared with the dashboard and `kv memory`. docs/reference/api.md
+ * lists its parameters.
+ */
+import type { KeyType } from '../collections/types.ts';
+
+export const MEMORY_PATH = '/api/v1/memory';
+
+/** Longer prefixes are not told apart, and the names of large keys are cut here. */
+export const NAME_BYTES_MAX = 200;
+export const LARGEST_MAX = 20;
+
+/** All keys with a prefix, also those of its longer prefixes. Bytes are what the quota counts. */
+export interface PrefixUsage {
+  readonly db: number;
+  /** Percent-encoded. */
+  readonly prefix: string;
+  readonly keys: number;
+  readonly bytes: number;
+  /** Of the keys without expiry. */
+  readonly lastingBytes: number;
+  readonly typeBytes: Readonly<Partial<Record<KeyType, number>>>;
+}
+
+export interface LargeKey {
+  readonly db: number;
+  /** Percent-encoded. */
+  readonly key: string;
+  readonly isCut: boolean;
+  readonly type: KeyType;
+  readonly bytes: number;
+  readonly isLasting: boolean;
+}
+
+/** What some keys take. Both lists are largest first. */
+export interface Usage {
+  /** With each prefix it has the shorter ones, down to the one that was asked for. */
+  readonly prefixes: readonly PrefixUsage[];
+  readonly largest: readonly LargeKey[];
+}
+
+/** The keys in one range of hashes. */
+export interface UsagePage extends Usage {
+  /** This page and those before it cover that share of all keys, up to 1. */
+  readonly covered: number;
+  /** Null: this is the last page. */
+  readonly cursor: string | null;
+  /** What counts for the quota and is in no database, such as etcd's keys. 0 with a prefix or a database. */
+  readonly otherBytes: number;
+}

@@ -227,7 +227,7 @@ test('a second cluster serves nothing once its old peers are back', async () => 
   await start(1, one);
   await untilReady(one);
   await Promise.all([start(2, two), start(3, three)]);
-  await untilSays(one, /WRONG_CLUSTER: node [23] calls this node as a member of another cluster/);
+  await untilSays(one, /WRONG_CLUSTER: node [23] calls this node .*, so it serves nothing/);
   expect(await pageOf(one)).not.toMatch(/^ready$/m);
 
   // The message advises this.

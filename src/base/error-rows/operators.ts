@@ -113,6 +113,11 @@ export const NODES = {
     'The data directory, or a file in it, cannot be created, read or written.',
     "Check the data directory's owner and permissions, and whether the file system is mounted read-only.",
   ),
+  DATA_DIR_IN_MEMORY: notApplied(
+    EXIT.ERROR,
+    'The data directory is on a file system in memory, so a restart of the machine would lose its acknowledged writes.',
+    'Put --wal-dir on a disk. For data that may be lost, use a folder below /tmp, /dev/shm or TMPDIR.',
+  ),
   DATA_DIR_TOO_NEW: notApplied(
     EXIT.ERROR,
     'A later version wrote the data, with a format or rules that this version does not support.',

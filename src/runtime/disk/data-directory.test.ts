@@ -27,13 +27,22 @@ function open(id: number): DataDirectory {
   return directory;
 }
 
+/** Gives the child a tmpfs of its own at /mnt, and `temporary` as its folder for temporary files. */
+const inMemoryAt = (temporary: string): string[] => [
+  ...['unshare', '--map-root-user', '--mount', 'env', `TMPDIR=${temporary}`],
+  ...['sh', '-c', 'mount -t tmpfs none /mnt && exec "$@"', 'sh'],
+];
+
 /** Opens node 1's directory, prints the result, and runs until it is killed. */
-async function openInChild(wrapper: readonly string[] = []): Promise<[ChildProcess, string]> {
+async function openInChild(
+  wrapper: readonly string[] = [],
+  folder = walDirectory,
+): Promise<[ChildProcess, string]> {
   const module = JSON.stringify(new URL('./data-directory.ts', import.meta.url).href);
   const script = `const { openDataDirectory } = await import(${module});
     const opened = openDataDirectory(process.argv[1], 1);
     console.log(opened.code ?? 'opened'); setInterval(() => opened, 1000);`;
-  const node = [process.execPath, '--input-type=module', '-e', script, walDirectory];
+  const node = [process.execPath, '--input-type=module', '-e', script, folder];
   const [command, ...rest] = [...wrapper, ...node];
   const child = spawn(command!, rest, { stdio: ['ignore', 'pipe', 'inherit'] });
   const [result] = await once(child.stdout!, 'data');
@@ -147,4 +156,13 @@ test('a directory and files that everybody could read become private', () => {
     expect(fs.statSync(directory.path).mode & 0o777).toBe(0o700);
     expect(modes(directory.path)).toEqual(new Set([0o600]));
   }
+});
+
+test.runIf(mayUnshare).each([
+  ['/tmp', 'DATA_DIR_IN_MEMORY'],
+  ['/mnt', 'opened'],
+])('with TMPDIR=%s, a directory on tmpfs gives: %s', async (temporary, wanted) => {
+  const [child, result] = await openInChild(inMemoryAt(temporary), '/mnt');
+  child.kill();
+  expect(result).toBe(wanted);
 });

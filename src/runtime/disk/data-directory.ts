@@ -9,14 +9,16 @@
  * 3. Only SQLite opens the file in this process: closing any descriptor releases its POSIX locks.
  * 4. The file `owner` names the owner for operators. No decision depends on it.
  * 5. Only the node's own user can read the directory and its files, also if an earlier version made them.
+ * 6. A directory in memory is refused, because its syncs keep nothing. Tests may have one in a folder for
+ *    temporary files, where nobody expects data to last.
  *
  * Rejected: a file that its owner refreshes (after a long pause the old owner writes beside the new
  * one, and clocks jump), and an abstract socket (each network namespace has its own).
  */
 
 import fs from 'node:fs';
-import { hostname } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { hostname, tmpdir } from 'node:os';
+import { dirname, join, resolve, sep } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { attempt } from '../../base/attempt.ts';
 import { type Failure, failure } from '../../base/errors.ts';
@@ -26,6 +28,8 @@ const OWNER_FILE = 'owner';
 const SQLITE_BUSY = 5;
 /** The bits of a file's mode for its group and for everybody. */
 const OF_OTHERS = 0o077;
+/** The numbers by which Linux' statfs names tmpfs and ramfs. */
+const MEMORY_FILE_SYSTEMS = [0x0102_1994, 0x8584_58f6];
 
 export interface DataDirectory {
   /** Absolute. */
@@ -41,6 +45,9 @@ export function openDataDirectory(walDirectory: string, id: number): DataDirecto
     // Throws if the working directory has been removed.
     path = resolve(path);
     makeDirectory(path);
+    if (isInMemory(path) && !isTemporary(path)) {
+      return failure('DATA_DIR_IN_MEMORY', `${path} is on tmpfs or ramfs`);
+    }
     // SQLite would not say why it cannot write.
     fs.accessSync(path, fs.constants.W_OK);
     const lock = takeLock(join(path, LOCK_FILE));
@@ -70,6 +77,12 @@ export function useOf(path: string): string | null {
     return `${path} may be in use: its lock cannot be tested (${(error as Error).message})`;
   }
 }
+
+const isInMemory = (path: string): boolean =>
+  MEMORY_FILE_SYSTEMS.includes(fs.statfsSync(path).type);
+
+const isTemporary = (path: string): boolean =>
+  [tmpdir(), '/tmp', '/dev/shm'].some((folder) => path.startsWith(resolve(folder) + sep));
 
 /** Avoids `recursive`: Node retries forever where directories cannot be created (/proc). */
 function makeDirectory(path: string): void {

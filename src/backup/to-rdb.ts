@@ -5,13 +5,14 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
+import type { Job } from '../core/budget/job.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { Collection } from '../core/commands/collection.ts';
 import { hasRedis8State, storedValueOf } from '../core/features/dump/stored-value.ts';
 import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
 import { commandsOfCatalog } from '../core/features/search/definitions/catalog.ts';
 import { FileWriter } from '../core/rdb/file.ts';
-import { type Job, VERSION } from '../core/rdb/format.ts';
+import { VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import { typeName } from '../core/rdb/type-names.ts';

@@ -1,17 +1,15 @@
 /** What the tools need to know about the text of a JSON document. */
+
+import { complete } from '../core/budget/job.ts';
+import { UNMETERED } from '../core/budget/meter.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../core/commands/collection.ts';
 import { compactText } from '../core/features/json/parse.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from '../core/features/json/tree.ts';
-import type { Job, Meter } from '../core/rdb/format.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 
-/** A job with this meter never yields. */
-export const UNMETERED: Meter = { spend() {}, isDue: false };
-export const resultOf = <Result>(job: Job<Result>): Result => job.next().value as Result;
-
 const compacted = (json: Uint8Array): Span | string =>
-  resultOf(compactText(spanOf(json), UNMETERED));
+  complete(compactText(spanOf(json), UNMETERED));
 
 /** Returns why a cluster refuses the document, or null. */
 export function whyNoDocument(json: Uint8Array): string | null {
@@ -26,7 +24,7 @@ export function whyNoDocument(json: Uint8Array): string | null {
  */
 export function comparableText(json: Uint8Array): string {
   const text = compacted(json);
-  return typeof text === 'string' ? latin1(json) : sorted(resultOf(treeOf(text, UNMETERED)), ROOT);
+  return typeof text === 'string' ? latin1(json) : sorted(complete(treeOf(text, UNMETERED)), ROOT);
 }
 
 function sorted(tree: JsonTree, parent: Node): string {

@@ -1,21 +1,15 @@
 /** Makes and reads whole payloads of DUMP at once, with the codec of the real store. */
 import { concatBytes } from '../../../src/base/bytes.ts';
-import { damageIn, ENCODING, expect, type Job, type Meter } from '../../../src/core/rdb/format.ts';
+import { complete, type Job } from '../../../src/core/budget/job.ts';
+import { UNMETERED } from '../../../src/core/budget/meter.ts';
+import { refusalIn } from '../../../src/core/budget/refusal.ts';
+import { ENCODING, expect } from '../../../src/core/rdb/format.ts';
 import { moduleReaderOf } from '../../../src/core/rdb/modules.ts';
 import { RdbOutput } from '../../../src/core/rdb/output.ts';
 import type { Part, ValueType } from '../../../src/core/rdb/parts.ts';
 import { inputOf, openPayload } from '../../../src/core/rdb/payload.ts';
 import { readerOf } from '../../../src/core/rdb/values.ts';
 import { type Value, writeBody } from '../../../src/core/rdb/writer.ts';
-
-export const UNMETERED: Meter = { spend() {}, isDue: false };
-
-export function finish<Result>(job: Job<Result>): Result {
-  for (;;) {
-    const step = job.next();
-    if (step.done === true) return step.value;
-  }
-}
 
 /** `write` returns the version. */
 function withFooter(write: (output: RdbOutput) => number): Uint8Array {
@@ -35,14 +29,14 @@ export const framed = (version: number, write: (output: RdbOutput) => void): Uin
   });
 
 export const payloadOf = (value: Value): Uint8Array =>
-  withFooter((output) => finish(writeBody(output, value)));
+  withFooter((output) => complete(writeBody(output, value)));
 
 /** Null: its frame is wrong. A text: its damage. */
 export function partsOf(
   bytes: Uint8Array,
   isBeforeRedis8 = false,
 ): { type: ValueType; parts: Part[] } | string | null {
-  const payload = finish(openPayload(bytes, UNMETERED));
+  const payload = complete(openPayload(bytes, UNMETERED));
   if (payload === null) return null;
   const input = inputOf(payload, UNMETERED, 0x100_0000);
   input.isBeforeRedis8 = isBeforeRedis8;
@@ -58,7 +52,7 @@ export function partsOf(
     found.type = reader.type;
     yield* reader.read(input, (part) => void parts.push(part));
   }
-  const damage = finish(damageIn(read()));
+  const damage = complete(refusalIn(read()));
   if (damage !== null) return damage;
-  return finish(input.isAtEnd()) ? { type: found.type, parts } : 'bytes follow the value';
+  return complete(input.isAtEnd()) ? { type: found.type, parts } : 'bytes follow the value';
 }

@@ -6,6 +6,8 @@
  * checks that an index follows its keys, and not how a text is split. Queries do not use these terms:
  * words/queries.ts answers them from the keys.
  */
+
+import { UNMETERED } from '../../../src/core/budget/meter.ts';
 import { spanOf } from '../../../src/core/commands/collection.ts';
 import {
   readSearchCatalog,
@@ -61,7 +63,7 @@ export function outcomeOf(definition: Definition, value: Value, time: number): O
     },
     fields: () => [],
   };
-  return analyze(definition, source, { spend() {}, isDue: false }).next().value as Outcome;
+  return analyze(definition, source, UNMETERED).next().value as Outcome;
 }
 
 const countedBytes = ({ length }: string): number =>

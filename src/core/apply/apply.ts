@@ -19,9 +19,9 @@
 
 import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget/budget.ts';
+import type { Job } from '../budget/job.ts';
 import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
-import type { Job } from '../commands/collection.ts';
 import { advanceChain } from '../engine/chain.ts';
 import { CHANGE } from '../engine/change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from '../engine/changes.ts';

@@ -125,6 +125,3 @@ export interface Collection {
   /** Adds a keyspace notification of a stream to those of the running command. */
   notify(event: string): void;
 }
-
-/** A command that may take long. It has `if (keys.isDue) yield;` in each loop. */
-export type Job = Generator<void, void, void>;

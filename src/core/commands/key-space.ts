@@ -5,6 +5,8 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 
+import type { Job } from '../budget/job.ts';
+import type { RequestMeter } from '../budget/meter.ts';
 import type { WholeGroup } from '../features/follow/backup.ts';
 import type { OrderedKeys } from '../features/ranges/ordered-keys.ts';
 import type { Scripts } from '../features/scripts/table.ts';
@@ -28,7 +30,7 @@ export interface KeyUse {
   readonly frequency: number;
 }
 
-export interface KeySpace {
+export interface KeySpace extends RequestMeter {
   /** The group's feature level. A new option or a changed result must depend on it. */
   readonly level: number;
   /** The key that a word names. Null: it has another type. */
@@ -47,14 +49,10 @@ export interface KeySpace {
   fresh(type: CollectionType): Collection;
   /** Replaces a key of any type, and its expiry, by a fresh collection. An empty one deletes it. */
   assign(args: Arguments, word: number, fresh: Collection): void;
-  /** A job must yield now. It is not resumed if the request has exceeded a limit. */
-  readonly isDue: boolean;
   /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
   hasRoom(share: number): boolean;
   /** What a request that drains a queue may still add to the quota. It can be negative. */
   readonly spareBytes: number;
-  /** Counts work for the turn's budget, but not for the request's limit. */
-  spend(work: number): void;
   readonly isInScript: boolean;
   /** It is the only command of a request that is not in the log. Its work may differ between replicas. */
   readonly isLoneRead: boolean;
@@ -113,7 +111,7 @@ export interface KeySpace {
   update(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
   /** Exchanges the keys of two databases. False: one has a lease, and nothing has changed. */
-  swap(one: number, other: number): Generator<void, boolean, void>;
+  swap(one: number, other: number): Job<boolean>;
   /** Gives a key the request's revision, if it exists. */
   touch(key: StringKey): void;
   /** The request attaches keys to a lease, so eviction must spare those with its revision. */
@@ -134,9 +132,4 @@ export interface KeySpace {
   publish(args: Arguments, isShard: boolean): void;
   /** What a script learns of the subscribers that this message would reach. Null: they were not counted. */
   receivers(args: Arguments, isShard: boolean): number | null;
-  /**
-   * Counts bytes that the command will process, for the request's limit and the turn's budget.
-   * False: the request is too large, so do nothing.
-   */
-  charge(bytes: number): boolean;
 }

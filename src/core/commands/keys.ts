@@ -2,13 +2,13 @@
 
 import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
+import type { Job } from '../budget/job.ts';
 import { SINCE } from '../capabilities.ts';
 import { encodingOf } from '../features/collections/encodings.ts';
 import { forEachKey } from '../features/strings/values.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
-import type { Job } from './collection.ts';
 import { readDatabase } from './databases.ts';
 import {
   COUNT,

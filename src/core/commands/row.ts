@@ -9,10 +9,11 @@
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
  */
 
+import type { Job } from '../budget/job.ts';
 import type { Audit } from '../features/audit/actions.ts';
 import type { PopEnd } from '../features/redelivery/held-pop.ts';
 import type { Arguments } from './arguments.ts';
-import type { Collection, Job } from './collection.ts';
+import type { Collection } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';

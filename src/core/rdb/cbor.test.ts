@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Mutator } from '../../base/testing/mutator.ts';
+import { Refusal } from '../budget/refusal.ts';
 import { jsonOfCbor } from './cbor.ts';
-import { Damage } from './format.ts';
 import { TOO_LONG } from './input.ts';
 
 const textOf = (hex: string): string =>
@@ -37,7 +37,7 @@ test.each([
   'c1 00',
   'd855 41 00',
   '81'.repeat(600),
-])('the bytes "%s" are refused', (hex) => expect(() => textOf(hex)).toThrow(Damage));
+])('the bytes "%s" are refused', (hex) => expect(() => textOf(hex)).toThrow(Refusal));
 
 test('a text that outgrows a value is too long, although its CBOR is not', () => {
   const text = Buffer.concat([Buffer.from('7a00160000', 'hex'), Buffer.alloc(0x16_0000)]);
@@ -60,7 +60,7 @@ test('damaged CBOR is refused, or gives a text that is JSON', () => {
       JSON.parse(Buffer.from(jsonOfCbor(bytes)).toString());
       outcomes.add('read');
     } catch (error) {
-      if (!(error instanceof Damage)) throw error;
+      if (!(error instanceof Refusal)) throw error;
       outcomes.add('refused');
     }
   }

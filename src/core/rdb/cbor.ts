@@ -201,7 +201,7 @@ class Converter {
   }
 }
 
-/** Returns TOO_LONG if the text exceeds the limit of a value. Throws Damage. */
+/** Returns TOO_LONG if the text exceeds the limit of a value. It refuses damaged input. */
 export function jsonOfCbor(bytes: Uint8Array): Uint8Array {
   const converter = new Converter(bytes);
   converter.item(0);

@@ -1,8 +1,9 @@
 /** Reads and writes a whole RDB file: a header, records that each start with a byte, and a checksum. */
 import { getU32 } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
+import type { Job } from '../budget/job.ts';
 import { CRC_BYTES } from './crc64.ts';
-import { ENCODING, expect, isKnownVersion, type Job, OPCODE, VERSION } from './format.ts';
+import { ENCODING, expect, isKnownVersion, OPCODE, VERSION } from './format.ts';
 import type { RdbInput } from './input.ts';
 import { moduleNameOf, moduleReaderOf, skipModuleItems } from './modules.ts';
 import type { RdbOutput } from './output.ts';

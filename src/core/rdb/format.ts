@@ -4,14 +4,7 @@
  *
  * They are all jobs: generators that count their work and yield when their caller wants a pause.
  */
-
-/** What a job counts its work on, in the units of budget.ts. A command's key space is one. */
-export interface Meter {
-  spend(work: number): void;
-  readonly isDue: boolean;
-}
-
-export type Job<Result = void> = Generator<void, Result, void>;
+import { refuse } from '../budget/refusal.ts';
 
 /** Long strings are compressed, expanded and checked in pieces, with a chance to pause after each. */
 export const PIECE_BYTES = 64 * 1024;
@@ -92,21 +85,7 @@ export const PREFIX = {
   LZF: 0xc3,
 } as const;
 
-/** Thrown inside a job that reads. `damageIn` makes it a value. */
-export class Damage extends Error {}
-
-/** `what` is a phrase such as "a listpack has a false length". */
+/** Refuses damaged input. `what` is a phrase such as "a listpack has a false length". */
 export function expect(holds: boolean, what: string): asserts holds {
-  if (!holds) throw new Damage(what);
-}
-
-/** Runs a job that reads. Returns what is wrong with its input, or null. */
-export function* damageIn(job: Job): Job<string | null> {
-  try {
-    yield* job;
-    return null;
-  } catch (error) {
-    if (error instanceof Damage) return error.message;
-    throw error;
-  }
+  if (!holds) refuse(what);
 }

@@ -4,13 +4,15 @@
  * 1. Its methods are jobs. While one lacks bytes it yields with `isStarved` set, until `feed` or `end`.
  * 2. A length allocates nothing before its bytes have arrived, and never more than `stringBytesMax`.
  * 3. A string that it returns stays valid. It may be a view of a chunk, so chunks must not change.
- * 4. Damage throws, so run the job through `damageIn`.
+ * 4. Damaged input is refused, so run the job through `refusalIn`.
  */
 import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
+import type { Job } from '../budget/job.ts';
+import type { Meter } from '../budget/meter.ts';
 import { Crc64 } from './crc64.ts';
-import { expect, type Job, type Meter, PREFIX } from './format.ts';
+import { expect, PREFIX } from './format.ts';
 import { expand, RATIO_MAX } from './lzf.ts';
 
 /** Stands for a string of more than `stringBytesMax`, which was passed over. Compare by identity. */

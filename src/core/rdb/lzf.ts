@@ -7,7 +7,9 @@
  */
 import { copyBytes } from '../../base/copy.ts';
 import { WORK } from '../budget/budget.ts';
-import { expect, type Job, type Meter, PIECE_BYTES } from './format.ts';
+import type { Job } from '../budget/job.ts';
+import type { Meter } from '../budget/meter.ts';
+import { expect, PIECE_BYTES } from './format.ts';
 
 const LITERALS_MAX = 32;
 const COPY_MIN = 3;

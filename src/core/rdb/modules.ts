@@ -2,8 +2,10 @@
  * The values of Redis' modules. Such a value is the id of its type, then items, then an end mark.
  * Each item starts with its form, so a reader can pass over a value of any type.
  */
+
+import type { Job } from '../budget/job.ts';
 import { jsonOfCbor } from './cbor.ts';
-import { expect, type Job } from './format.ts';
+import { expect } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import type { RdbOutput } from './output.ts';
 import { BLOOM_TYPE, JSON_TYPE } from './parts.ts';

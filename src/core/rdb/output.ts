@@ -7,8 +7,10 @@ import { putU16, putU32, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { parseI64 } from '../../base/text.ts';
 import { WORK } from '../budget/budget.ts';
+import type { Job } from '../budget/job.ts';
+import type { Meter } from '../budget/meter.ts';
 import { Crc64 } from './crc64.ts';
-import { type Job, type Meter, PIECE_BYTES, PREFIX } from './format.ts';
+import { PIECE_BYTES, PREFIX } from './format.ts';
 import { compress } from './lzf.ts';
 
 const BUFFER_BYTES = 2048;

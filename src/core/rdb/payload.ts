@@ -1,8 +1,10 @@
 /** The frame of what DUMP and FUNCTION DUMP return: body · u16 version · CRC-64 of both. */
 import { getU16 } from '../../base/bytes.ts';
+import type { Job } from '../budget/job.ts';
+import type { Meter } from '../budget/meter.ts';
 import type { RespWriter } from '../commands/writer.ts';
 import { CRC_BYTES, Crc64 } from './crc64.ts';
-import { isKnownVersion, type Job, type Meter, PIECE_BYTES } from './format.ts';
+import { isKnownVersion, PIECE_BYTES } from './format.ts';
 import { RdbInput } from './input.ts';
 import { RdbOutput } from './output.ts';
 

@@ -5,7 +5,9 @@
  */
 import { getU32BE } from '../../base/bytes.ts';
 import { WORK } from '../budget/budget.ts';
-import { expect, type Job, type Meter } from './format.ts';
+import type { Job } from '../budget/job.ts';
+import type { Meter } from '../budget/meter.ts';
+import { expect } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import { bytesOf, type Items, integerOf, listpackItems, nextOf } from './packed.ts';
 import {

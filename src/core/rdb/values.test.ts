@@ -1,17 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  finish,
-  framed,
-  partsOf,
-  payloadOf,
-  UNMETERED,
-} from '../../../sim/check/reference/payloads.ts';
+import { framed, partsOf, payloadOf } from '../../../sim/check/reference/payloads.ts';
 import { SAMPLES } from '../../../sim/workloads/draws/calls/samples.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
+import { complete } from '../budget/job.ts';
+import { UNMETERED } from '../budget/meter.ts';
+import { refusalIn } from '../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { Crc64 } from './crc64.ts';
-import { damageIn, PIECE_BYTES, VERSION } from './format.ts';
+import { PIECE_BYTES, VERSION } from './format.ts';
 import { RdbInput } from './input.ts';
 import { compress, expand } from './lzf.ts';
 import { bytesOf, Listpack, listpackItems } from './packed.ts';
@@ -180,7 +177,7 @@ test('a string beyond the limit leaves a gap, and what follows is still read', (
   input.end();
   const texts: string[] = [];
   const job = readerOf(1, VERSION.COMMON)!.read(input, (part) => void texts.push(textOf(part)));
-  expect([finish(damageIn(job)), ...texts]).toEqual([null, 'gap', 'gap', 'b']);
+  expect([complete(refusalIn(job)), ...texts]).toEqual([null, 'gap', 'gap', 'b']);
 });
 
 test('the checksum has the check value of CRC-64/REDIS, however its input is divided', () => {
@@ -200,8 +197,8 @@ test('what is compressed expands to the same bytes', () => {
   const run = fc.tuple(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(1, 2, 9, 1000));
   const property = fc.property(fc.array(run, { maxLength: 8 }), (runs) => {
     const text = runs.map(([bytes, times]) => latin1(bytes).repeat(times)).join('');
-    const packed = finish(compress(latin1Bytes(text), UNMETERED));
-    return latin1(finish(expand(packed, text.length, UNMETERED))) === text;
+    const packed = complete(compress(latin1Bytes(text), UNMETERED));
+    return latin1(complete(expand(packed, text.length, UNMETERED))) === text;
   });
   fc.assert(property, { seed: 1 });
 });
@@ -209,7 +206,7 @@ test('what is compressed expands to the same bytes', () => {
 test('a long string is compressed and expanded a piece at a time', () => {
   const meter = { spend() {}, isDue: true };
   const bytes = new Uint8Array(8 * PIECE_BYTES);
-  const packed = finish(compress(bytes, meter));
+  const packed = complete(compress(bytes, meter));
   expect(packed.length).toBeLessThan(bytes.length / 80);
   expect([...compress(bytes, meter)].length).toBe(8);
   expect([...expand(packed, bytes.length, meter)].length).toBe(8);

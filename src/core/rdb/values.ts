@@ -1,7 +1,8 @@
 /** Reads a value of any encoding, and gives its parts to a sink. It holds one container at a time. */
 import { parseDouble } from '../../base/double.ts';
 import { WORK } from '../budget/budget.ts';
-import { ENCODING, expect, type Job, VERSION } from './format.ts';
+import type { Job } from '../budget/job.ts';
+import { ENCODING, expect, VERSION } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import {
   bytesOf,

@@ -5,23 +5,25 @@
  */
 import { equalBytes, putU32BE } from '../../base/bytes.ts';
 import { WORK } from '../budget/budget.ts';
-import { ENCODING, type Job, VERSION } from './format.ts';
+import type { Job } from '../budget/job.ts';
+import { ENCODING, VERSION } from './format.ts';
 import { writeFilterValue, writeJsonValue } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import { Listpack } from './packed.ts';
-import type {
-  Consumer,
-  Counters,
-  Entry,
-  Field,
-  Group,
-  Pending,
-  Produced,
-  Scored,
-  StreamId,
-  Window,
+import {
+  BLOOM_TYPE,
+  type Consumer,
+  type Counters,
+  type Entry,
+  type Field,
+  type Group,
+  JSON_TYPE,
+  type Pending,
+  type Produced,
+  type Scored,
+  type StreamId,
+  type Window,
 } from './parts.ts';
-import { BLOOM_TYPE, JSON_TYPE } from './parts.ts';
 import { ENTRY_FLAG, ID_BYTES } from './streams.ts';
 
 /** RDB has each count before its items. */

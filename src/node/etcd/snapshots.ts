@@ -14,10 +14,10 @@
  */
 import { ACCESS } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
+import type { Job } from '../../core/budget/job.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import type { FilePart } from '../../core/etcd/file/writer.ts';
 import { FrozenKeys } from '../../core/features/etcd/frozen.ts';
-import type { Steps } from '../../core/features/etcd/walk.ts';
 import { type Call, OK, unimplemented } from '../../core/protocol/grpc/call.ts';
 import type { EtcdFileEvent, EtcdFilesPort, FileCaller } from '../../ports/etcd-files.ts';
 import { refuseAtLimit } from './limits.ts';
@@ -169,7 +169,7 @@ class Save implements Stream {
 
   /** Rule 1. */
   #read<Result extends object>(
-    steps: Steps<Result | EtcdError>,
+    steps: Job<Result | EtcdError>,
     then: (result: Result) => void,
   ): void {
     const step = (): boolean => {

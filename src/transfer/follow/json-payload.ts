@@ -1,14 +1,16 @@
 /** Redis 8.8 dumps a JSON document as CBOR, which a cluster's RESTORE does not read. So the importer converts it. */
 import { concatBytes } from '../../base/bytes.ts';
+import { complete, type Job } from '../../core/budget/job.ts';
+import { UNMETERED } from '../../core/budget/meter.ts';
+import { refusalIn } from '../../core/budget/refusal.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { wordsOf } from '../../core/features/replayed/stream-words.ts';
-import { damageIn, expect, type Job } from '../../core/rdb/format.ts';
+import { expect } from '../../core/rdb/format.ts';
 import { CBOR_JSON_ID, moduleReaderOf, writeJsonValue } from '../../core/rdb/modules.ts';
 import { RdbOutput } from '../../core/rdb/output.ts';
 import type { Part } from '../../core/rdb/parts.ts';
 import { inputOf, openPayload } from '../../core/rdb/payload.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
-import { resultOf, UNMETERED } from '../documents.ts';
 import { moduleIdIn } from './module-data.ts';
 
 const PAYLOAD_WORD = 3;
@@ -21,7 +23,7 @@ export function withDocumentAsText(args: Arguments): Arguments | string {
   const output = new RdbOutput(UNMETERED, (source, at, count) =>
     chunks.push(Uint8Array.from(source.subarray(at, at + count))),
   );
-  const damage = resultOf(damageIn(convert(args.view(PAYLOAD_WORD), output)));
+  const damage = complete(refusalIn(convert(args.view(PAYLOAD_WORD), output)));
   return damage ?? Arguments.of(wordsOf(args).with(PAYLOAD_WORD, concatBytes(chunks)));
 }
 

@@ -1,4 +1,5 @@
-import type { Job, Meter } from '../../core/rdb/format.ts';
+import type { Job } from '../../core/budget/job.ts';
+import type { Meter } from '../../core/budget/meter.ts';
 
 /** A job pauses after this much work, which bounds the output that waits for its caller. */
 const WORK_PER_STEP = 1024 * 1024;

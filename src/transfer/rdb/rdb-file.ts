@@ -1,5 +1,6 @@
 /** An RDB file, plain or gzipped, that can be read several times and by several readers at once. */
 import type { FileHandle } from 'node:fs/promises';
+import { refusalIn } from '../../core/budget/refusal.ts';
 import {
   COMMANDS_FOLLOW,
   type FileEvent,
@@ -8,7 +9,6 @@ import {
   SLOT_WAS_MOVING,
   versionIn,
 } from '../../core/rdb/file.ts';
-import { damageIn } from '../../core/rdb/format.ts';
 import { RdbInput } from '../../core/rdb/input.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { Content } from '../files/content.ts';
@@ -68,7 +68,7 @@ export class RdbFile {
     const input = new RdbInput(pauses, STRING_BYTES_MAX);
     let events: FileEvent[] = [];
     let key: Uint8Array | null = null;
-    const job = damageIn(
+    const job = refusalIn(
       readFile(
         input,
         (event) => {

@@ -1,6 +1,8 @@
 /** The libraries that workloads load. Most of their functions are scripts of family.ts. */
+
+import { complete } from '../../../../src/core/budget/job.ts';
 import { bytesOf, textIn } from '../commands.ts';
-import { finish, framed } from '../payloads.ts';
+import { framed } from '../payloads.ts';
 import { FAMILY, type Known } from './family.ts';
 
 export interface KnownFunction extends Known {
@@ -59,7 +61,7 @@ export const dumpOf = (sources: readonly string[]): string => {
   const bytes = framed(11, (output) => {
     for (const source of sources) {
       output.byte(245);
-      finish(output.string(bytesOf(source)));
+      complete(output.string(bytesOf(source)));
     }
   });
   return textIn(bytes, 0, bytes.length);

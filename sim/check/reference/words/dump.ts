@@ -3,6 +3,8 @@
  * servers. What is checked here is the way between a payload's parts and a key.
  */
 
+import { complete } from '../../../../src/core/budget/job.ts';
+import { UNMETERED } from '../../../../src/core/budget/meter.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
@@ -12,7 +14,7 @@ import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
-import { finish, partsOf, payloadOf, UNMETERED } from '../payloads.ts';
+import { partsOf, payloadOf } from '../payloads.ts';
 import { BLOOM_TYPE, chunksAt } from './bloom.ts';
 import { OpenHash } from './hash-value.ts';
 import { documentAt, storeDocument } from './json.ts';
@@ -151,7 +153,7 @@ function wordOf(part: Part): string {
 }
 
 function compacted(json: string): string {
-  const text = finish(compactText(spanOf(bytesOf(json)), UNMETERED));
+  const text = complete(compactText(spanOf(bytesOf(json)), UNMETERED));
   return typeof text === 'string' ? fail(`${BAD_FORMAT}: ${text.slice(4)}`) : latin1(viewOf(text));
 }
 

@@ -3,6 +3,8 @@
  * on documents that it holds as strings, so it checks all that lies between a command and a key:
  * storage, expiry, revisions, the quota, snapshots and the state hash.
  */
+
+import { complete } from '../../../../src/core/budget/job.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { Arguments, latin1 } from '../../../../src/core/commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
@@ -14,7 +16,6 @@ import { JSON_TYPE } from '../../../../src/core/rdb/parts.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { type Model, typeOf } from '../key-space.ts';
-import { finish } from '../payloads.ts';
 import { CELL_OVERHEAD } from './hashed.ts';
 import { ErrorReply, modelAt, type Reply, type Rows, type Run } from './row.ts';
 
@@ -100,7 +101,7 @@ const runOf =
     const replyIn = (isResp3: boolean): string => {
       const out = Object.assign(new RespWriter(), { isResp3 });
       const job = run!(args, keySpaceOf(draft, changes), out);
-      if (job !== undefined) finish(job);
+      if (job !== undefined) complete(job);
       return latin1(out.arena.take());
     };
     const reply = { resp2: replyOf(replyIn(false)), resp3: { raw: replyIn(true) } };

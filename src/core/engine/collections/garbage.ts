@@ -11,6 +11,7 @@
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { compactSome } from '../table/reclaim.ts';
@@ -171,7 +172,7 @@ function freeOne(pages: Pages): number {
 }
 
 /** What an entry does for the pages after its commands. It yields when the budget is spent. */
-export function* endEntry(state: StoreState): Generator<void, void, void> {
+export function* endEntry(state: StoreState): Job {
   const { pages, budget } = state;
   const isUntidy = hasPagesToTidy(state);
   let left = isUntidy ? FREED_PER_ENTRY + 2 * pages.added : 0;

@@ -8,7 +8,7 @@
  */
 import { getU32, putU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
-import type { Job } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
 import { PAGES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';

@@ -1,12 +1,12 @@
 /** A collection that a request uses. It owns its trees until the request ends. */
 import { getU16, getU32, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import {
   type Collection,
   type CollectionType,
   EMPTY,
-  type Job,
   ORDER,
   TYPE,
 } from '../../commands/collection.ts';

@@ -6,12 +6,12 @@
  */
 import { getU16, putU16 } from '../../../base/bytes.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
 import {
   CELL_OVERHEAD_BYTES,
   type Cells,
   copyOf,
   EMPTY,
-  type Job,
   ORDER,
   type Span,
 } from '../../commands/collection.ts';

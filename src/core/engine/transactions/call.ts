@@ -3,12 +3,12 @@
 import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { ACCESS } from '../../access/rights.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../commands/arguments.ts';
 import {
   type Collection,
   type CollectionType,
-  type Job,
   type Span,
   TYPE,
 } from '../../commands/collection.ts';
@@ -370,7 +370,7 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.#draft.setValue(key as DraftKey, value, 0, value.length);
   }
 
-  swap(one: number, other: number): Generator<void, boolean, void> {
+  swap(one: number, other: number): Job<boolean> {
     return swapDatabases(this.#draft, this, one, other);
   }
 

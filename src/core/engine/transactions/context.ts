@@ -1,13 +1,13 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
 import type { Budget } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
 import type { Action } from '../../features/audit/actions.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
-import type { Listing } from './listing.ts';
 import { PHASE, Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
 
@@ -30,7 +30,7 @@ export interface TxContext {
   /** Whether the steps come from a TRANSACTION, and not from a READ. */
   isLogged: boolean;
   /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
-  listing: Listing | null;
+  listing: Job | null;
   /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
   readonly runaways: Set<string>;
   /** The source of the batch's last EVALSHA, and the place of the value that it is a view of. */

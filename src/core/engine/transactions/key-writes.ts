@@ -7,8 +7,9 @@ import {
 } from '../../../base/long-double.ts';
 import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import { type Job, TYPE } from '../../commands/collection.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';

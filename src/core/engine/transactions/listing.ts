@@ -12,6 +12,7 @@ import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
 import { splitPattern } from '../../access/rights.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { recordsWith } from '../../features/ranges/prefix-records.ts';
@@ -21,9 +22,6 @@ import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { SHARDS } from '../table/shard.ts';
 import type { TxContext } from './context.ts';
 import { countUnexpired, type Hashed, KeyWalk } from './key-walk.ts';
-
-/** A running command, which yields where it pauses. */
-export type Listing = Generator<void, void, void>;
 
 /** The most that the expired keys before a random key add to a transaction's work. */
 const EXPIRED_WORK_BYTES_MAX = 1024 * 1024;
@@ -37,7 +35,7 @@ export const scan = (context: TxContext): boolean => resume(context, writePage);
 export const randomKey = (context: TxContext): boolean => resume(context, writeRandomKey);
 export const count = (context: TxContext): boolean => resume(context, writeCount);
 
-function resume(context: TxContext, start: (context: TxContext) => Listing): boolean {
+function resume(context: TxContext, start: (context: TxContext) => Job): boolean {
   context.listing ??= start(context);
   if (context.listing.next().done !== true) return false;
   context.listing = null;
@@ -50,7 +48,7 @@ const positionOf = ({ bytes, numberAt }: TxReader): Hashed => ({
 });
 
 /** The row's value: u64 next cursor, u32 keys, then a u32 length and the bytes of each key. */
-function* writePage(context: TxContext): Listing {
+function* writePage(context: TxContext): Job {
   const { budget, call, command, draft, rows } = context;
   const { wantedType } = call;
   const { bytes, valueAt, valueBytes } = command;
@@ -114,7 +112,7 @@ function hasPrefix({ bytes, expectedAt, expectedBytes }: TxReader, walk: KeyWalk
  * Draws a range of hashes and a place in it, until a key has that place. So a key behind a wide gap
  * is no more likely than another. It does not use the slots, whose layout differs among replicas.
  */
-function* drawKey({ budget, call, draft }: TxContext): Generator<void, KeyWalk | null, void> {
+function* drawKey({ budget, call, draft }: TxContext): Job<KeyWalk | null> {
   const keys = (draft.isFlushed(draft.database) ? 0 : draft.table.keys) + draft.changedCount;
   const ranges = Math.ceil(keys / RANGE_KEYS.MEAN);
   const width = Math.ceil(2 ** 32 / ranges);
@@ -133,7 +131,7 @@ function* drawKey({ budget, call, draft }: TxContext): Generator<void, KeyWalk |
   return null;
 }
 
-function* writeRandomKey(context: TxContext): Listing {
+function* writeRandomKey(context: TxContext): Job {
   const { call, progress, rows } = context;
   const drawn =
     progress.isWords && call.level >= SINCE.uniformSamples ? yield* drawKey(context) : null;
@@ -143,7 +141,7 @@ function* writeRandomKey(context: TxContext): Listing {
 }
 
 /** The first key at or after the client's position, or else the first key of all. */
-function* nextKey(context: TxContext): Generator<void, KeyWalk | null, void> {
+function* nextKey(context: TxContext): Job<KeyWalk | null> {
   const { budget, command, draft } = context;
   // Versions without feature level 4 count every expired key, and replicas must agree with them.
   const countsAll = context.isLogged && !context.hasDatabases;
@@ -164,7 +162,7 @@ function* nextKey(context: TxContext): Generator<void, KeyWalk | null, void> {
   return null;
 }
 
-function* writeCount({ budget, draft, rows }: TxContext): Listing {
+function* writeCount({ budget, draft, rows }: TxContext): Job {
   if (!draft.isCounted) {
     let keys = 0;
     for (let shard = 0; shard < SHARDS; shard++) {

@@ -1,6 +1,6 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
 
-import type { Job } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
 import type { Audit } from '../../features/audit/actions.ts';

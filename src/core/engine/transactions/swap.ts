@@ -5,6 +5,7 @@
  * watchers, waiters and indexes all follow the changes of single keys. This way they need not know.
  */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { Sorter } from '../../features/collections/sorter.ts';
@@ -18,7 +19,7 @@ export function* swapDatabases(
   keys: KeySpace,
   one: number,
   other: number,
-): Generator<void, boolean, void> {
+): Job<boolean> {
   const names = new Sorter(keys);
   for (const database of [one, other]) {
     if (!(yield* addNames(draft, keys, database, names))) return false;

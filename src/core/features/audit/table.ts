@@ -1,7 +1,8 @@
 /** The commands that read the audit trail, and record actions that have no command of their own. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../../commands/row.ts';
 import { type Audit, isKind, KINDS, type Kind, WORD_BYTES_MAX } from './actions.ts';
 import { counterName, RECORDS_MAX, slotName } from './record.ts';

@@ -10,9 +10,9 @@
 import { equalRanges } from '../../../base/copy.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Meter } from '../../budget/meter.ts';
 import { type Collection, viewOf } from '../../commands/collection.ts';
 import { BLOOM } from '../../commands/value-types.ts';
-import type { Meter } from '../../rdb/format.ts';
 import {
   BLOCK_KEY_BYTES,
   blockKey,

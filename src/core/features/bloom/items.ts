@@ -1,7 +1,8 @@
 /** The commands that create a Bloom filter, add items to it, and ask for them. */
 import { parseDouble } from '../../../base/double.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';

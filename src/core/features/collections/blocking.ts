@@ -2,9 +2,11 @@
  * The blocking pops, as the store runs them: without waiting, as Redis does inside MULTI. The
  * client's node does the waiting, and sends the command again (node/waiters).
  */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, CollectionType, Job } from '../../commands/collection.ts';
+import type { Collection, CollectionType } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -1,7 +1,8 @@
 /** The commands that set or read the deadlines of a hash's fields. Replies are those of Valkey 9.1. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { type KeyEvent, keyEvent, NO_EVENTS } from '../../commands/events.ts';
 import {
   invalidTimeText,

@@ -7,9 +7,10 @@ import {
 } from '../../../base/long-double.ts';
 import { addI64, asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, type Job, type Span, spanOf } from '../../commands/collection.ts';
+import { type Cells, type Span, spanOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';

@@ -1,8 +1,9 @@
 /** The commands of lists that do not block. */
 import { equalRanges } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, copyOf, type Job, type Span } from '../../commands/collection.ts';
+import { type Cells, copyOf, type Span } from '../../commands/collection.ts';
 import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -2,7 +2,8 @@
 import { Heap } from '../../../base/heap.ts';
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
-import type { Cells, CollectionType, Job } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Cells, CollectionType } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';

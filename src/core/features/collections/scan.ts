@@ -4,13 +4,13 @@
  */
 import { Glob } from '../../../base/glob.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import {
   type Cells,
   type Collection,
   type CollectionType,
-  type Job,
   type Span,
   TYPE,
 } from '../../commands/collection.ts';

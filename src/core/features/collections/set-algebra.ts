@@ -1,9 +1,10 @@
 /** Intersections, unions and differences of sets. */
 import { equalRanges } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, EMPTY, type Job, type Span } from '../../commands/collection.ts';
+import { type Cells, EMPTY, type Span } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

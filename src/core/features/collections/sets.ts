@@ -1,7 +1,9 @@
 /** The commands of sets. set-algebra.ts has those that combine several. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, EMPTY, type Job } from '../../commands/collection.ts';
+import { type Cells, EMPTY } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -1,8 +1,9 @@
 /** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (sort-patterns.ts). */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, EMPTY, type Job, type Span, TYPE } from '../../commands/collection.ts';
+import { type Cells, EMPTY, type Span, TYPE } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -163,7 +164,7 @@ function* sorted(
   isAlpha: boolean,
   keys: KeySpace,
   weightOf: (element: Span) => Span | null = (element) => element,
-): Generator<void, Order | null, void> {
+): Job<Order | null> {
   const sorter = new Sorter(keys);
   const least = keys.isFollowing ? 0 : NORMAL_MIN;
   for (let has = cells.seek(0); has; has = cells.next()) {
@@ -185,7 +186,7 @@ function* sortedByTexts(
   isDown: boolean,
   keys: KeySpace,
   textOf: (element: Span) => Span | null,
-): Generator<void, Order, void> {
+): Job<Order> {
   const [elements, texts] = [new Sorter(keys), new Sorter(keys)];
   let has = cells.seek(isDown ? cells.count - 1 : 0);
   for (; has; has = isDown ? cells.previous() : cells.next()) {
@@ -241,7 +242,7 @@ function* namesSpreadKey(
   words: readonly number[],
   { cells, current }: Elements,
   keys: KeySpace,
-): Generator<void, boolean, void> {
+): Job<boolean> {
   const patterns = new Patterns(args, keys);
   for (const word of words) {
     keys.charge(WORK.KEY / 4 + args.bytes[word]!);

@@ -5,7 +5,8 @@
 import { copyBytes, equalRanges, LOOP_BLOCK_BYTES, skipEqualBlocks } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
 import { WORK } from '../../budget/budget.ts';
-import type { Job, Span } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 
 const ROWS_FIRST = 8;

@@ -1,8 +1,9 @@
 /** Arguments and parts of rows that the commands of several collections share. */
 import { I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Cells, Collection, CollectionType, Job } from '../../commands/collection.ts';
+import type { Cells, Collection, CollectionType } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { type Portion, portion, type Run } from '../../commands/row.ts';
@@ -31,7 +32,7 @@ export function* collectionsIn(
   type: CollectionType,
   from: number,
   to: number,
-): Generator<void, Collection[] | null, void> {
+): Job<Collection[] | null> {
   const found: Collection[] = [];
   for (let word = from; word < to; word++) {
     const collection = keys.sourceCollection(args, word, type);

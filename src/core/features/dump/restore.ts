@@ -7,6 +7,9 @@
  * A backup is restored by ordinary commands, so it refuses an element that none of them could write.
  */
 
+import type { Job } from '../../budget/job.ts';
+import { type Meter, meterOf } from '../../budget/meter.ts';
+import { refusalIn } from '../../budget/refusal.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
 import { CELL_PART_BYTES_MAX, type Collection, spanOf } from '../../commands/collection.ts';
@@ -15,7 +18,7 @@ import { PAIR_BYTES_MAX } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { JSON_DOCUMENT } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { damageIn, ENCODING, expect, type Job, type Meter } from '../../rdb/format.ts';
+import { ENCODING, expect } from '../../rdb/format.ts';
 import type { RdbInput } from '../../rdb/input.ts';
 import { payloadReaderOf } from '../../rdb/modules.ts';
 import { byteLengthOf, JSON_TYPE, type Part, type Sink, type ValueType } from '../../rdb/parts.ts';
@@ -26,7 +29,6 @@ import { storeText } from '../json/document.ts';
 import { compactText } from '../json/parse.ts';
 import { entryBytesOf } from '../streams/stream.ts';
 import { Filling } from './filling.ts';
-import { meterOf } from './meter.ts';
 
 const BAD_FORMAT = 'ERR Bad data format';
 const TOO_LARGE =
@@ -88,7 +90,7 @@ function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection
   const type = yield* typeIn(payload, meter, keys.level);
   if (type === null) return BAD_FORMAT;
   const size = new Size();
-  const damage = yield* damageIn(read(payload, meter, size.add, keys.level));
+  const damage = yield* refusalIn(read(payload, meter, size.add, keys.level));
   if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
   if (size.last === null) return BAD_FORMAT;
   if (type === 'string' || type === JSON_TYPE) {
@@ -96,7 +98,7 @@ function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection
     return type === 'string' ? size.last.value : yield* documentOf(size.last.value, keys);
   }
   const { add, collection } = new Filling(keys, type);
-  return (yield* damageIn(read(payload, meter, add, keys.level))) === null
+  return (yield* refusalIn(read(payload, meter, add, keys.level))) === null
     ? collection
     : BAD_FORMAT;
 }
@@ -107,7 +109,7 @@ function* typeIn(payload: Payload, meter: Meter, level: number): Job<ValueType |
   function* look(): Job {
     found.type = (yield* openValue(inputOf(payload, meter, 0), payload, level))?.type ?? null;
   }
-  yield* damageIn(look());
+  yield* refusalIn(look());
   return found.type;
 }
 

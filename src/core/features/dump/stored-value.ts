@@ -1,7 +1,8 @@
 /** A stored collection, as the writer of RDB takes it. Its items move the collection's cells. */
 
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../../commands/collection.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../rdb/parts.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
 import { chunksOf } from '../bloom/chunks.ts';

@@ -3,6 +3,8 @@
  * (docs/internals/formats/rdb.md).
  */
 
+import type { Job } from '../../budget/job.ts';
+import { meterOf } from '../../budget/meter.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { TYPE } from '../../commands/collection.ts';
@@ -21,10 +23,8 @@ import {
 } from '../../commands/row.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { Job } from '../../rdb/format.ts';
 import { replyWithPayload } from '../../rdb/payload.ts';
 import { type Value, writeBody } from '../../rdb/writer.ts';
-import { meterOf } from './meter.ts';
 import { restore } from './restore.ts';
 import { hasRedis8State, storedValueOf } from './stored-value.ts';
 

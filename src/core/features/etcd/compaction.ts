@@ -12,13 +12,13 @@
 
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { noteRefusal } from '../../engine/quota/refusals.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
-import type { Steps } from './walk.ts';
 
 /** Sweeping a version costs a point, and another for each time that it frees this many bytes. */
 const POINT_BYTES = 4096;
@@ -77,7 +77,7 @@ function compactOlderHalf(space: EtcdSpace): void {
 }
 
 /** Sweeps some history at the end of each entry, and more versions than the entry has added. */
-export function* sweepSome(space: EtcdSpace): Steps<void> {
+export function* sweepSome(space: EtcdSpace): Job {
   if (!isSweeping(space) && isShortOfRoom(space)) compactOlderHalf(space);
   let points = 2 * (space.state.config.expiredPerEntryMax + space.addedVersions);
   while (points > 0 && isSweeping(space)) {
@@ -101,7 +101,7 @@ function sweepOrCompact(space: EtcdSpace): void {
  * Frees history until the quota has room for `bytes`. If that is impossible, it frees nothing and
  * returns false.
  */
-export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
+export function* makeRoom(space: EtcdSpace, bytes: number): Job<boolean> {
   if (space.roomBytes + space.historyBytes < bytes) {
     noteRefusal(space.state, 'etcd', bytes);
     return false;

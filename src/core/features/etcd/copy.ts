@@ -8,6 +8,7 @@
  */
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import {
   type CopiedChange,
   type CopyPage,
@@ -20,7 +21,6 @@ import { growthOf, PAGE_BYTES } from './mirror.ts';
 import { LIST } from './names.ts';
 import { beginRestore, NO_ROOM } from './restore.ts';
 import type { EtcdSpace } from './space.ts';
-import type { Steps } from './walk.ts';
 
 /** Two keys with the same stamp have the same numbers, lease and checksum of the value. */
 export const stampOf = ({ create, mod, count, lease, value }: Omit<KeyValue, 'key'>): string =>
@@ -31,7 +31,7 @@ export function* copy(
   space: EtcdSpace,
   revision: number,
   changes: readonly CopiedChange[],
-): Steps<string | null> {
+): Job<string | null> {
   const hasHistory = space.sweptRevision <= space.revision;
   if (hasHistory && changes[0]?.kind !== 'CLEAR') return 'a copy must begin with CLEAR';
   const leased = changes.filter((it) => it.kind === 'PUT' && it.lease !== 0n).length;

@@ -8,6 +8,8 @@
  * 3. Leases have no history. A lease that ends before it is listed gets the shortest TTL, so that
  *    every listed key has its lease.
  */
+
+import type { Job } from '../../budget/job.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { addLease, addRow, type Listing, newListing } from '../../etcd/file/listing.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
@@ -18,7 +20,7 @@ import type { Records } from './records.ts';
 import { Reply } from './reply.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
-import { isDue, type Steps, walkKeys } from './walk.ts';
+import { isDue, walkKeys } from './walk.ts';
 
 const ALL_KEYS = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 const STARTS_MAX = 8;
@@ -66,7 +68,7 @@ export class FrozenKeys {
     this.#space = space;
   }
 
-  *list(): Steps<Listing | EtcdError> {
+  *list(): Job<Listing | EtcdError> {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
       const incomplete = incompletenessOf(space.state, 'etcd');
@@ -92,7 +94,7 @@ export class FrozenKeys {
   }
 
   /** `addresses` has pairs of a revision and a position. Returns their KeyValues, back to back. */
-  *fetch(addresses: readonly number[]): Steps<Uint8Array | EtcdError> {
+  *fetch(addresses: readonly number[]): Job<Uint8Array | EtcdError> {
     const space = this.#space;
     const { version, budget } = space;
     const values = this.#values.clear();
@@ -132,7 +134,7 @@ export class FrozenKeys {
   }
 }
 
-function* fill(listing: Listing, space: EtcdSpace): Steps<void> {
+function* fill(listing: Listing, space: EtcdSpace): Job {
   const present = listing.revision;
   const pauseBytes = Number.POSITIVE_INFINITY;
   const run = { space, reply: new Reply(space, pauseBytes), pauseBytes, present, oldest: present };

@@ -8,6 +8,7 @@
  */
 import { getU64, putU64 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { LEASE_STEP_MS_MAX } from '../../engine/lease-clock.ts';
 import { hasPassed } from '../../engine/table/record.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
@@ -18,7 +19,7 @@ import { makeRoom } from './compaction.ts';
 import { LIST } from './names.ts';
 import { LEASE_ID_BYTES } from './records.ts';
 import type { EtcdSpace } from './space.ts';
-import { isDue, type Run, type Steps } from './walk.ts';
+import { isDue, type Run } from './walk.ts';
 
 /** The shortest TTL of a lease, as in etcd with its default election timeout. */
 const TTL_SECONDS_MIN = 2;
@@ -40,7 +41,7 @@ export const ttlOf = ({ records: { found } }: EtcdSpace): number =>
 const deadlineOf = ({ records: { found } }: EtcdSpace): number =>
   getU64(found.bytes, found.valueAt + 8);
 
-export function* grant({ space, reply }: Run, request: LeaseRequest): Steps<EtcdError | null> {
+export function* grant({ space, reply }: Run, request: LeaseRequest): Job<EtcdError | null> {
   if (space.records.locateLease(request.id)) return ETCD_ERROR.LEASE_EXISTS;
   if (!(yield* makeRoom(space, GRANT_BYTES))) return ETCD_ERROR.NO_SPACE;
   const id = request.id === 0n ? yield* chooseId(space) : request.id;
@@ -53,7 +54,7 @@ export function* grant({ space, reply }: Run, request: LeaseRequest): Steps<Etcd
 }
 
 /** Ids grow with log time. So a client of a restored cluster does not renew another's lease. */
-function* chooseId(space: EtcdSpace): Steps<bigint> {
+function* chooseId(space: EtcdSpace): Job<bigint> {
   const least = BigInt.asUintN(62, BigInt(space.state.logTime) << 20n);
   if (space.lastLeaseId < least) space.lastLeaseId = least;
   while (space.records.locateLease(++space.lastLeaseId)) if (space.budget.isSpent) yield;
@@ -90,7 +91,7 @@ export function renew({ space, reply }: Run, id: bigint): void {
 }
 
 /** Removes a lease and deletes its keys. The caller ends the revision. */
-export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
+export function* revoke(space: EtcdSpace, id: bigint): Job<EtcdError | null> {
   const { records, names, cell, version } = space;
   if (!records.locateLease(id)) return ETCD_ERROR.LEASE_NOT_FOUND;
   const deadline = deadlineOf(space);
@@ -112,7 +113,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
  * Revokes expired leases in the order of their deadlines (rule 2). It stops after
  * `expiredPerEntryMax` leases and keys, but splits no lease.
  */
-export function* expireSome(space: EtcdSpace): Steps<void> {
+export function* expireSome(space: EtcdSpace): Job {
   let left = space.state.fence.holdsEtcdLeases ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
     space.names.seekWithin(space.cell.of(LIST.DEADLINES), 1);
@@ -127,7 +128,7 @@ export function* expireSome(space: EtcdSpace): Steps<void> {
  * Answers LeaseTimeToLive. `stampNow` is the log time that an entry would get now. Keys may change
  * between its slices.
  */
-export function* describeLease(run: Run, request: LeaseRequest, stampNow: number): Steps<void> {
+export function* describeLease(run: Run, request: LeaseRequest, stampNow: number): Job {
   const { space, reply } = run;
   const { id } = request;
   const { logTime, leaseClock } = space.state;
@@ -144,7 +145,7 @@ export function* describeLease(run: Run, request: LeaseRequest, stampNow: number
   );
 }
 
-export function listLeases(run: Run): Steps<void> {
+export function listLeases(run: Run): Job {
   const { writer } = run.reply;
   return listCells(run, Uint8Array.of(LIST.LEASES), () => {
     const start = writer.begin(LIST_RESPONSE.LEASES);
@@ -175,7 +176,7 @@ function cellsOf<Item>({ names, cell }: EtcdSpace, list: number, read: () => Ite
 }
 
 /** Calls `write` with `space.names` at each cell that has the prefix. */
-export function* listCells(run: Run, prefix: Uint8Array, write: () => void): Steps<void> {
+export function* listCells(run: Run, prefix: Uint8Array, write: () => void): Job {
   const { space, reply } = run;
   for (let from = NONE; !reply.isOver; ) {
     const { names, cell } = space;

@@ -7,6 +7,7 @@
  */
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { standbyLimitBytes } from '../../engine/quota/margins.ts';
@@ -16,7 +17,6 @@ import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.t
 import { LIST } from './names.ts';
 import { beginRestore, compactTo, NO_ROOM } from './restore.ts';
 import type { EtcdSpace } from './space.ts';
-import type { Steps } from './walk.ts';
 
 /** A page of stamps ends once this many bytes of keys and values were read for it. */
 export const PAGE_BYTES = 1024 * 1024;
@@ -36,7 +36,7 @@ export function* mirror(
   space: EtcdSpace,
   floor: number,
   changes: readonly EtcdChange[],
-): Steps<string | null> {
+): Job<string | null> {
   const growth = growthOf(changes);
   const isShort = growth > 0 && growth > space.roomBytes + space.historyBytes;
   if (isShort && !(yield* fitsStandby(space, changes, growth))) return NO_ROOM;
@@ -68,7 +68,7 @@ function* fitsStandby(
   space: EtcdSpace,
   changes: readonly EtcdChange[],
   growth: number,
-): Steps<boolean> {
+): Job<boolean> {
   const { state, version } = space;
   if (state.settings!.featureLevel < SINCE.standbyMargin) return false;
   let roomBytes = space.roomUnder(standbyLimitBytes(state)) + space.historyBytes;
@@ -89,7 +89,7 @@ function* fitsStandby(
   return growth <= roomBytes;
 }
 
-function* revokeAll(space: EtcdSpace): Steps<void> {
+function* revokeAll(space: EtcdSpace): Job {
   const { names, cell } = space;
   while (names.seekWithin(cell.of(LIST.ATTACHED), 1)) {
     eraseKey(space, names.keyAfter(ATTACHED_PREFIX_BYTES).slice());

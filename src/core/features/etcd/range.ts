@@ -2,11 +2,12 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { isInKeyOrder, type Range, SORT_ORDER, SORT_TARGET } from '../../etcd/requests.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
-import { countKeys, isDue, type Run, type Steps, walkKeys } from './walk.ts';
+import { countKeys, isDue, type Run, walkKeys } from './walk.ts';
 
 const RESPONSE = { KEY_VALUES: 2, MORE: 3, COUNT: 4 } as const;
 /** About the memory of a Candidate. Those of one range may take as much as its reply. */
@@ -24,7 +25,7 @@ export function errorOfRange({ space, present }: Run, { revision }: Range): Etcd
 }
 
 /** Writes the fields of the response. `passes` stands for the range's filters. */
-export function* answerRange(run: Run, range: Range, passes = passesFilters): Steps<void> {
+export function* answerRange(run: Run, range: Range, passes = passesFilters): Job {
   const { reply } = run;
   const revision = range.revision > 0 ? range.revision : run.present;
   const limit = range.limit > 0 ? range.limit : Number.MAX_SAFE_INTEGER;
@@ -68,7 +69,7 @@ function* addSorted(
   range: Range,
   totals: Totals,
   passes: typeof passesFilters,
-): Steps<boolean> {
+): Job<boolean> {
   const { space, reply } = run;
   const sign = range.sortOrder === SORT_ORDER.DESCEND ? -1 : 1;
   const isByValue = range.sortTarget === SORT_TARGET.VALUE;

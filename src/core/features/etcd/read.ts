@@ -7,6 +7,7 @@
  */
 import { assert } from '../../../base/assert.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
@@ -15,7 +16,7 @@ import { describeLease, listLeases } from './leases.ts';
 import { READ_REPLY_BYTES_MAX, Reply } from './reply.ts';
 import { type EtcdSpace, etcdSpace } from './space.ts';
 import { runOperation } from './txn.ts';
-import type { Run, Steps } from './walk.ts';
+import type { Run } from './walk.ts';
 
 const STREAM_PART_BYTES = 1024 * 1024;
 const STARTS_MAX = 8;
@@ -35,7 +36,7 @@ export class EtcdRead {
   readonly #request: Request;
   readonly #options: ReadOptions;
   #run: Run | null = null;
-  #job: Steps<EtcdError | null> | null = null;
+  #job: Job<EtcdError | null> | null = null;
   #startsLeft = STARTS_MAX;
   /** The space's counter at the start. An importer changes it with the keys (copy.ts). */
   #restoredKeys = 0;
@@ -98,7 +99,7 @@ export class EtcdRead {
     this.revision = present;
   }
 
-  *#leases(run: Run): Steps<null> {
+  *#leases(run: Run): Job<null> {
     const request = this.#request;
     if (request.kind !== KIND.LEASE_TIME_TO_LIVE) yield* listLeases(run);
     else yield* describeLease(run, request, this.#options.stampNow);

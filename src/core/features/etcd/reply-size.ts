@@ -6,6 +6,7 @@
  */
 import { equalBytes } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import {
   type DeleteRange,
   isInRange,
@@ -19,7 +20,7 @@ import { storedBytesOf } from './changes.ts';
 import { answerRange, CANDIDATE_BYTES, passesFilters } from './range.ts';
 import { Reply, WRITE_REPLY_BYTES_MAX } from './reply.ts';
 import type { Version } from './version.ts';
-import { isDue, type Run, type Steps, walkKeys } from './walk.ts';
+import { isDue, type Run, walkKeys } from './walk.ts';
 
 /** An upper bound on the response to one operation or Txn, without its keys. */
 const PART_BYTES = 64;
@@ -38,7 +39,7 @@ export function* isReplyTooLarge(
   run: Run,
   chosen: readonly Operation[],
   txns: number,
-): Steps<boolean> {
+): Job<boolean> {
   const { version } = run.space;
   const earlier: Change[] = [];
   let bytes = PART_BYTES * (chosen.length + txns);
@@ -64,7 +65,7 @@ function* bytesInRange(
   run: Run,
   range: Range | DeleteRange,
   earlier: readonly Change[],
-): Steps<number> {
+): Job<number> {
   if (range.kind === KIND.RANGE && range.isCountOnly) return 0;
   const { space } = run;
   const isUnchanged = (version: Version): boolean => {

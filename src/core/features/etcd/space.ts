@@ -13,7 +13,7 @@
 import { getU32, getU64, getU64BE, putU32, putU64 } from '../../../base/bytes.ts';
 import { Arena } from '../../arena.ts';
 import type { Budget } from '../../budget/budget.ts';
-import type { Job } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
 import { logicalBytes, type StoreState } from '../../engine/state.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
 import { ETCD } from '../../types.ts';

@@ -6,6 +6,7 @@
  * A range in a Txn sees the writes before it.
  */
 import { compareBytes } from '../../../base/bytes.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import {
@@ -25,7 +26,7 @@ import { answerRange, errorOfRange } from './range.ts';
 import { isReplyTooLarge, returnsKeys } from './reply-size.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
-import { isDue, type Run, type Steps, walkKeys } from './walk.ts';
+import { isDue, type Run, walkKeys } from './walk.ts';
 
 const PUT_PREVIOUS = 2;
 const DELETE_RESPONSE = { DELETED: 2, PREVIOUS: 3 } as const;
@@ -39,7 +40,7 @@ interface Plan {
 }
 
 /** Writes the fields of the response. */
-export function* runOperation(run: Run, operation: Operation): Steps<EtcdError | null> {
+export function* runOperation(run: Run, operation: Operation): Job<EtcdError | null> {
   const plan: Plan = { outcomes: [], chosen: [] };
   if (operation.kind === KIND.TXN) yield* decide(run, operation, plan);
   else plan.chosen.push(operation);
@@ -65,7 +66,7 @@ const needsMeasuring = ({ state }: EtcdSpace, chosen: readonly Operation[]): boo
   chosen.some(returnsKeys) &&
   chosen.some(isChange);
 
-function* decide(run: Run, txn: Txn, plan: Plan): Steps<void> {
+function* decide(run: Run, txn: Txn, plan: Plan): Job {
   let succeeds = true;
   for (let at = 0; succeeds && at < txn.compares.length; at++) {
     succeeds = yield* holds(run, txn.compares[at]!);
@@ -82,7 +83,7 @@ function* decide(run: Run, txn: Txn, plan: Plan): Steps<void> {
  * Whether the condition holds for every key of its range. Without keys, numbers are 0 and no value
  * matches.
  */
-function* holds(run: Run, compare: Compare): Steps<boolean> {
+function* holds(run: Run, compare: Compare): Job<boolean> {
   let hasKeys = false;
   const holdsForAll = yield* walkKeys(run, compare, run.present, (version) => {
     hasKeys = true;
@@ -143,7 +144,7 @@ function growthOf(space: EtcdSpace, chosen: readonly Operation[]): number {
 }
 
 /** Runs one operation. `outcomes` is a stack of the Txns' decisions, with the next one last. */
-function* perform(run: Run, operation: Operation, outcomes: boolean[]): Steps<void> {
+function* perform(run: Run, operation: Operation, outcomes: boolean[]): Job {
   const { space, reply } = run;
   if (operation.kind === KIND.PUT) {
     const existed = putKey(space, operation);
@@ -154,7 +155,7 @@ function* perform(run: Run, operation: Operation, outcomes: boolean[]): Steps<vo
   if (space.position > 0) run.present = space.newest;
 }
 
-function* performBranch(run: Run, txn: Txn, outcomes: boolean[]): Steps<void> {
+function* performBranch(run: Run, txn: Txn, outcomes: boolean[]): Job {
   const { reply } = run;
   const succeeds = outcomes.pop()!;
   reply.writer.bool(TXN_RESPONSE.SUCCEEDED, succeeds);
@@ -169,7 +170,7 @@ function* performBranch(run: Run, txn: Txn, outcomes: boolean[]): Steps<void> {
   }
 }
 
-function* deleteRange(run: Run, range: DeleteRange): Steps<void> {
+function* deleteRange(run: Run, range: DeleteRange): Job {
   const { space, reply } = run;
   const { names, version } = space;
   const isSingle = range.end.length === 0;

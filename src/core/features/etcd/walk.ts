@@ -5,6 +5,7 @@
  * keys and addresses. Those stay valid until a compaction passes the revision, which read.ts checks.
  */
 import { assert } from '../../../base/assert.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Span } from '../../commands/collection.ts';
 import { isInRange, type KeyRange } from '../../etcd/requests.ts';
 import { LIST, type Names } from './names.ts';
@@ -24,8 +25,6 @@ export interface Run {
   oldest: number;
 }
 
-export type Steps<Result> = Generator<void, Result, void>;
-
 export const isDue = ({ space, reply, pauseBytes }: Run): boolean =>
   space.budget.isSpent || reply.bytes >= pauseBytes;
 
@@ -35,7 +34,7 @@ export function* walkKeys(
   range: KeyRange,
   revision: number,
   visit: (version: Version) => boolean,
-): Steps<boolean> {
+): Job<boolean> {
   const { space } = run;
   const { version } = space;
   if (range.end.length === 0) {
@@ -63,7 +62,7 @@ export function* walkKeys(
 }
 
 /** Follows `space.version` back to the revision. Returns false if the key has no version there. */
-function* goBack(run: Run, revision: number): Steps<boolean> {
+function* goBack(run: Run, revision: number): Job<boolean> {
   const { version } = run.space;
   while (version.loadPrevious(version)) {
     if (version.revision <= revision) return true;
@@ -128,7 +127,7 @@ function isBefore(left: Span, right: Span): boolean {
 }
 
 /** The present count is a difference of ranks. Later changes correct it, unless a walk is shorter. */
-export function* countKeys(run: Run, range: KeyRange, revision: number): Steps<number> {
+export function* countKeys(run: Run, range: KeyRange, revision: number): Job<number> {
   const { space } = run;
   const { newest } = space;
   if (range.end.length > 0) {
@@ -143,7 +142,7 @@ export function* countKeys(run: Run, range: KeyRange, revision: number): Steps<n
 }
 
 /** How many keys the range has gained between the revision and now. */
-function* growthSince(run: Run, range: KeyRange, revision: number): Steps<number> {
+function* growthSince(run: Run, range: KeyRange, revision: number): Job<number> {
   const { version, newest } = run.space;
   let growth = 0;
   for (let later = revision + 1; later <= newest; later++) {

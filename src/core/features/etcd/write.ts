@@ -4,9 +4,9 @@
  * A request may pause at the budget. Its revision becomes the space's only when it ends.
  */
 import { concatBytes } from '../../../base/bytes.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
-import type { Job } from '../../commands/collection.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { PHASE } from '../../engine/transactions/progress.ts';
 import { checkRequest, isWrite, limitsAt } from '../../etcd/checks.ts';
@@ -22,7 +22,7 @@ import { Reply, WRITE_REPLY_BYTES_MAX } from './reply.ts';
 import { MEASURED_REPLY_BYTES_MAX } from './reply-size.ts';
 import { type EtcdSpace, etcdSpace } from './space.ts';
 import { runOperation } from './txn.ts';
-import type { Run, Steps } from './walk.ts';
+import type { Run } from './walk.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -79,7 +79,7 @@ function* applyRequest(space: EtcdSpace, request: Request, lane: ResultLane): Jo
   }
 }
 
-function* runOther(run: Run, request: Request): Steps<EtcdError | null> {
+function* runOther(run: Run, request: Request): Job<EtcdError | null> {
   if (request.kind === KIND.COMPACT) return compact(run.space, request.revision);
   if (request.kind === KIND.LEASE_GRANT) return yield* grant(run, request);
   if (request.kind === KIND.LEASE_REVOKE) return yield* revoke(run.space, request.id);

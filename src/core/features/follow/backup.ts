@@ -9,9 +9,10 @@
  */
 
 import { asciiBytes, encodeUtf8 } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
-import type { Job, Span } from '../../commands/collection.ts';
+import type { Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
 import { mergeUsers } from '../../commands/users.ts';
@@ -47,7 +48,7 @@ export interface HeldPops {
   /** Gives the pop's record the request's revision. */
   renew(ticket: Span): void;
   /** Puts their elements back, as many as one request may. Returns how many of the pops are left. */
-  giveBack(tickets: readonly Span[]): Generator<void, number, void>;
+  giveBack(tickets: readonly Span[]): Job<number>;
 }
 
 /** A group as a whole, as a running command sees it. */
@@ -60,7 +61,7 @@ export interface WholeGroup {
   isEmptyIn(api: MovedApi): boolean;
   owns(key: Span): boolean;
   /** The stored keys of all databases that have not expired, and etcd's. */
-  countKeys(): Generator<void, number, void>;
+  countKeys(): Job<number>;
   flushAll(): void;
   /** If this command or a later one of the request fails, the request changes nothing. */
   undoOnError(): void;
@@ -76,11 +77,8 @@ export interface WholeGroup {
   beginEtcd(floor: number): string | null;
   addToEtcd(restored: RestoredKey): string | null;
   addEtcdLease(lease: EtcdLease, restored: RestoredKey | null): string | null;
-  mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void>;
-  copyEtcd(
-    revision: number,
-    changes: readonly CopiedChange[],
-  ): Generator<void, string | null, void>;
+  mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Job<string | null>;
+  copyEtcd(revision: number, changes: readonly CopiedChange[]): Job<string | null>;
   etcdPage(query: CopyQuery): CopyPage;
   etcdStamps(from: Uint8Array, count: number): StampPage;
 }

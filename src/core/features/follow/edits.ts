@@ -3,9 +3,9 @@
  * run only in a group that follows, so only after FOLLOW APPLY.
  */
 import { USERS_BYTES_MAX } from '../../access/record.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -6,9 +6,9 @@
  * it names the state that a key has afterwards, and so it may be repeated.
  */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import {
   CHANGES,

@@ -13,9 +13,10 @@
  */
 
 import { asciiBytes } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { type Job, spanOf } from '../../commands/collection.ts';
+import { spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../../commands/row.ts';
 import { mergeUsers } from '../../commands/users.ts';

@@ -7,6 +7,7 @@
  * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0035).
  */
 
+import type { Job } from '../../budget/job.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 import type { ListReader } from '../../commands/payload-reader.ts';
@@ -16,8 +17,7 @@ import type { StoreState } from '../../engine/state.ts';
 import { SHARDS } from '../../engine/table/shard.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import { countUnexpired } from '../../engine/transactions/key-walk.ts';
-import type { SettingChange } from '../../settings.ts';
-import { changeSettings } from '../../settings.ts';
+import { changeSettings, type SettingChange } from '../../settings.ts';
 import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../../types.ts';
 import { copy, pageOf } from '../etcd/copy.ts';
 import { mirror, stampsOf } from '../etcd/mirror.ts';
@@ -114,7 +114,7 @@ export class DraftGroup implements WholeGroup {
     return !hasRedisKeys && (api === 'redis' || this.#etcdKeys() === 0);
   }
 
-  *countKeys(): Generator<void, number, void> {
+  *countKeys(): Job<number> {
     const draft = this.#draft;
     let keys = this.#etcdKeys();
     for (const database of this.#databases()) {
@@ -167,14 +167,11 @@ export class DraftGroup implements WholeGroup {
     return this.#etcdRefusal() ?? addRestoredLease(etcdSpace(this.#state), lease, restored);
   }
 
-  *mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void> {
+  *mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Job<string | null> {
     return this.#etcdRefusal() ?? (yield* mirror(etcdSpace(this.#state), floor, changes));
   }
 
-  *copyEtcd(
-    revision: number,
-    changes: readonly CopiedChange[],
-  ): Generator<void, string | null, void> {
+  *copyEtcd(revision: number, changes: readonly CopiedChange[]): Job<string | null> {
     return this.#etcdRefusal() ?? (yield* copy(etcdSpace(this.#state), revision, changes));
   }
 

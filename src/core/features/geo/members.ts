@@ -1,8 +1,9 @@
 /** The geo commands that name members. Their key is an ordinary sorted set (grid.ts). */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Cells, Job, Span } from '../../commands/collection.ts';
+import type { Cells, Span } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

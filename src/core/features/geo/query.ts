@@ -1,5 +1,6 @@
 /** Reads the words of a search. The first fault counts, so they are checked in Redis' order. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -74,7 +75,7 @@ export class Query {
     return this.#polygon ?? new Circle(this.#center, width);
   }
 
-  *read(): Generator<void, Fault, void> {
+  *read(): Job<Fault> {
     const args = this.#args;
     const { center } = this.#form;
     let fault: Fault = null;
@@ -163,7 +164,7 @@ export class Query {
     return unitMeters === null ? BAD_UNIT : null;
   }
 
-  *#readPolygon(): Generator<void, Fault, void> {
+  *#readPolygon(): Job<Fault> {
     const args = this.#args;
     const count = args.integer(this.#word++);
     if (count === null || count !== (count | 0)) return 'ERR invalid number of vertices';

@@ -1,8 +1,8 @@
 /** The commands that find the members in an area. They read a few tiles, and test each member there. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import type { Cells, Collection, Job } from '../../commands/collection.ts';
-import { EMPTY } from '../../commands/collection.ts';
+import { type Cells, type Collection, EMPTY } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -1,10 +1,10 @@
 /** The commands on the arrays of a document. */
 import { WORK } from '../../budget/budget.ts';
-import type { Job } from '../../rdb/format.ts';
+import type { Job } from '../../budget/job.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { rankRange } from '../collections/words.ts';
 import { type JsonCall, jsonCommand } from './call.ts';
 import { areEqual } from './compare.ts';
-import { refuse } from './limits.ts';
 import { changeMatches, readMatches, type Target, type Visit } from './matches.ts';
 import type { Parsed } from './parse.ts';
 import { COMMA, TextBuffer } from './text.ts';

@@ -1,16 +1,17 @@
 /** What a running JSON command has: its words, its keys and its reply. Its methods refuse what is invalid. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { type Meter, meterOf } from '../../budget/meter.ts';
+import { refusalOf, refuse } from '../../budget/refusal.ts';
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
 import { JSON_DOCUMENT } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
-import { meterOf } from '../dump/meter.ts';
 import { storeText, textOf } from './document.ts';
 import type { Edits } from './edits.ts';
-import { PATH_BYTES_MAX, refuse, replyOf } from './limits.ts';
+import { PATH_BYTES_MAX } from './limits.ts';
 import { type Parsed, parse } from './parse.ts';
 import { type JsonPath, LEGACY_ROOT, PATH_BYTE_WORK, parsePath } from './path.ts';
 import { type JsonTree, treeOf } from './tree.ts';
@@ -95,7 +96,7 @@ export const jsonCommand = (run: (call: JsonCall) => Job) =>
     try {
       yield* run(new JsonCall(args, keys, out));
     } catch (error) {
-      const reply = replyOf(error);
+      const reply = refusalOf(error);
       keys.spend(REFUSAL_WORK + out.mark - mark);
       out.cut(mark);
       out.error(reply);

@@ -7,15 +7,9 @@
 import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { decodeUtf8, putCodePoint, sequenceSize } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
-import {
-  DEPTH_MAX,
-  DOCUMENT_BYTES_MAX,
-  NUMBER_BYTES_MAX,
-  refuse,
-  TOO_DEEP,
-  TOO_LARGE,
-} from './limits.ts';
+import { DEPTH_MAX, DOCUMENT_BYTES_MAX, NUMBER_BYTES_MAX, TOO_DEEP, TOO_LARGE } from './limits.ts';
 import { fitsInteger, NUMBER_WORK, numberText, readDouble } from './numbers.ts';
 import {
   BACKSLASH,

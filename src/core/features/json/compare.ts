@@ -2,8 +2,8 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { viewOf } from '../../commands/collection.ts';
-import type { Job } from '../../rdb/format.ts';
 import { Members } from './members.ts';
 import { NUMBER_WORK, readNumber } from './numbers.ts';
 import { type JsonTree, NO_NODE, type Node } from './tree.ts';

@@ -6,9 +6,10 @@
  *    twice changes once.
  */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
-import type { Job } from '../../rdb/format.ts';
-import { DEPTH_MAX, DOCUMENT_BYTES_MAX, EDITS_MAX, refuse, TOO_DEEP, TOO_LARGE } from './limits.ts';
+import { DEPTH_MAX, DOCUMENT_BYTES_MAX, EDITS_MAX, TOO_DEEP, TOO_LARGE } from './limits.ts';
 import { COMMA, OPEN_ARRAY, OPEN_OBJECT, TextBuffer } from './text.ts';
 import { type JsonTree, type Node, ROOT, treeOf } from './tree.ts';
 

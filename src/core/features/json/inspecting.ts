@@ -1,10 +1,10 @@
 /** The commands that describe values: their kinds, their members, their sizes, and their form in RESP. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { refuse } from '../../budget/refusal.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { Job } from '../../rdb/format.ts';
 import { type JsonCall, jsonCommand, noSuchPath } from './call.ts';
 import { textOf } from './document.ts';
-import { refuse } from './limits.ts';
 import { readMatches, type Target } from './matches.ts';
 import { readNumber } from './numbers.ts';
 import { REPLIED_NUMBER_WORK, replyNumber } from './scalars.ts';

@@ -1,13 +1,14 @@
 /** Compares the parsers of JSON, paths and patterns with the engine's own. APEX_TEST_SECONDS makes it longer. */
 import { expect, test } from 'vitest';
-import { finish, UNMETERED } from '../../../../sim/check/reference/payloads.ts';
 import { Search } from '../../../../sim/cli/testing/search.ts';
 import { type Stream, Streams } from '../../../../sim/world/streams.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { get, send } from '../../apply/testing/fixture-json.ts';
+import { complete } from '../../budget/job.ts';
+import { UNMETERED } from '../../budget/meter.ts';
+import { Refusal } from '../../budget/refusal.ts';
 import { spanOf, viewOf } from '../../commands/collection.ts';
-import { Refusal } from './limits.ts';
 import { numberText } from './numbers.ts';
 import { compactText } from './parse.ts';
 import { Pattern } from './pattern.ts';
@@ -73,7 +74,7 @@ function mutated(stream: Stream, text: string, alphabet: string): string {
 }
 
 function compacted(text: string): string | null {
-  const result = finish(compactText(spanOf(encodeUtf8(text)), UNMETERED));
+  const result = complete(compactText(spanOf(encodeUtf8(text)), UNMETERED));
   return typeof result === 'string' ? null : decodeUtf8(viewOf(result));
 }
 
@@ -163,7 +164,7 @@ test("a pattern finds what the engine's finds, and a damaged one is at most refu
     const source = drawPattern(stream, 2);
     const text = several(stream, 6, () => stream.pick([...'aabABé1 .\n'])).join('');
     const finds = (pattern: string): boolean =>
-      finish(
+      complete(
         new Pattern(spanOf(encodeUtf8(pattern)), UNMETERED).occursIn(spanOf(encodeUtf8(text))),
       );
     const flag = stream.pick(['', 'i']);

@@ -1,9 +1,10 @@
 /** Writes compact text into a reply, with the white space that JSON.GET's options ask for. */
 import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
 import { EMPTY, type Span } from '../../commands/collection.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
 import {
   CLOSE_ARRAY,
   CLOSE_OBJECT,

@@ -1,5 +1,4 @@
-/** The bounds of JSON commands, and how their code refuses a request. All are replicated behaviour. */
-import type { Job } from '../../rdb/format.ts';
+/** The bounds of JSON commands. All are replicated behaviour. */
 import { VALUE_BYTES_MAX } from '../../types.ts';
 
 /** The size of a document's compact text. Any stored document fits into one JSON.SET. */
@@ -19,28 +18,3 @@ export const PATTERN_STATES_MAX = 4096;
 
 export const TOO_LARGE = `ERR the JSON document would be larger than ${DOCUMENT_BYTES_MAX} bytes`;
 export const TOO_DEEP = `ERR the JSON document would be nested deeper than ${DEPTH_MAX} levels`;
-
-/**
- * Ends a command before it has changed anything. Its message is the error reply. Only code in this
- * folder sees it: the functions that others call return the message instead.
- */
-export class Refusal extends Error {}
-
-export function refuse(reply: string): never {
-  throw new Refusal(reply);
-}
-
-/** Returns the message of a refusal, and throws any other error again. */
-export function replyOf(error: unknown): string {
-  if (error instanceof Refusal) return error.message;
-  throw error;
-}
-
-/** Returns the result of the job, or the message of its refusal. */
-export function* orRefusal<Result>(job: Job<Result>): Job<Result | string> {
-  try {
-    return yield* job;
-  } catch (error) {
-    return replyOf(error);
-  }
-}

@@ -6,10 +6,10 @@
  * the right kind, and replies for the last.
  */
 import { WORK } from '../../budget/budget.ts';
-import type { Job } from '../../rdb/format.ts';
+import type { Job } from '../../budget/job.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { type JsonCall, NO_SUCH_KEY, noSuchPath } from './call.ts';
 import { Edits } from './edits.ts';
-import { refuse } from './limits.ts';
 import type { JsonPath } from './path.ts';
 import { select } from './select.ts';
 import type { JsonTree, Kind, Node } from './tree.ts';

@@ -2,8 +2,8 @@
 import { equalRanges } from '../../../base/copy.ts';
 import { signedCrc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Span } from '../../commands/collection.ts';
-import type { Job } from '../../rdb/format.ts';
 import { type JsonTree, NO_NODE, type Node } from './tree.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** JSON Merge Patch (RFC 7396): the members of a patch replace those of an object, and null removes one. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Span } from '../../commands/collection.ts';
-import type { Job } from '../../rdb/format.ts';
 import type { Value } from './compare.ts';
 import type { Edits } from './edits.ts';
 import { Members } from './members.ts';

@@ -5,8 +5,8 @@
 import { parseDouble } from '../../../base/double.ts';
 import { decodeUtf8, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import { refuse } from '../../budget/refusal.ts';
 import type { Span } from '../../commands/collection.ts';
-import { refuse } from './limits.ts';
 
 export type JsonNumber = bigint | number;
 

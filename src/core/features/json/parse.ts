@@ -1,9 +1,10 @@
 /** Turns the JSON that a client or a file gives into compact text (text.ts). */
 
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
+import { orRefusal } from '../../budget/refusal.ts';
 import { copyOf, type Span } from '../../commands/collection.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
 import { Compactor } from './compactor.ts';
-import { orRefusal } from './limits.ts';
 import { Members } from './members.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, TextBuffer } from './text.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';

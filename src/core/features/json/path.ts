@@ -6,9 +6,10 @@
  * dot may precede a bracket, and filters have `=~`. The RFC's functions are refused.
  */
 import { encodeUtf8 } from '../../../base/text.ts';
+import { refusalOf, refuse } from '../../budget/refusal.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { copyOf, type Span, viewOf } from '../../commands/collection.ts';
-import { NESTING_MAX, PATH_BYTES_MAX, refuse, replyOf } from './limits.ts';
+import { NESTING_MAX, PATH_BYTES_MAX } from './limits.ts';
 import { parseShort } from './parse.ts';
 import { quoted, spanOfText, UNESCAPED } from './text.ts';
 
@@ -86,7 +87,7 @@ export function parsePath(text: Span): JsonPath | string {
   try {
     return { given, full, isLegacy, steps: new PathParser(full).readAll() };
   } catch (error) {
-    return replyOf(error);
+    return refusalOf(error);
   }
 }
 
@@ -171,7 +172,7 @@ class PathParser {
     try {
       return copyOf(parseShort(spanOfText(json), UNCOUNTED)!);
     } catch (error) {
-      return this.#fail(replyOf(error).replace(/^.*?: /, ''));
+      return this.#fail(refusalOf(error).replace(/^.*?: /, ''));
     }
   }
 

@@ -4,7 +4,9 @@
  * `\d`, `\w`, `\s`, `\b` and the flag `(?i)` know only ASCII, so no table of Unicode shapes a result.
  * Anything else, such as a back-reference or a look-ahead, is refused.
  */
-import { NESTING_MAX, refuse } from './limits.ts';
+
+import { refuse } from '../../budget/refusal.ts';
+import { NESTING_MAX } from './limits.ts';
 
 /** The first and the last code point of each range, in turns. They may overlap. */
 export type Ranges = readonly number[];

@@ -6,9 +6,11 @@
 import { LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { codePointAt, decodeUtf8, sequenceSize } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
+import { refuse } from '../../budget/refusal.ts';
 import type { Span } from '../../commands/collection.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
-import { PATTERN_STATES_MAX, refuse } from './limits.ts';
+import { PATTERN_STATES_MAX } from './limits.ts';
 import { type Anchor, isIn, parsePattern, type Ranges, type Term, WORD } from './pattern-syntax.ts';
 
 type State =

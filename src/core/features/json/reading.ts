@@ -1,13 +1,13 @@
 /** JSON.GET and JSON.MGET, which reply with JSON text. The root is returned without parsing it. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { refuse } from '../../budget/refusal.ts';
 import type { Span } from '../../commands/collection.ts';
 import type { Run } from '../../commands/row.ts';
 import { JSON_DOCUMENT } from '../../commands/value-types.ts';
-import type { Job } from '../../rdb/format.ts';
 import { type JsonCall, jsonCommand, noSuchPath, OTHER_TYPE } from './call.ts';
 import { textOf } from './document.ts';
 import { COMPACT, Layout } from './layout.ts';
-import { refuse } from './limits.ts';
 import { type JsonPath, LEGACY_ROOT, rootPathOf } from './path.ts';
 import { select } from './select.ts';
 import { quoted, spanOfText } from './text.ts';

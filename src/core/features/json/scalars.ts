@@ -1,10 +1,10 @@
 /** The commands on the numbers, strings and booleans of a document. */
 import { formatDouble } from '../../../base/double.ts';
 import { I64_MAX } from '../../../base/text.ts';
+import { refuse } from '../../budget/refusal.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { jsonCommand, NO_SUCH_KEY } from './call.ts';
 import { Edits } from './edits.ts';
-import { refuse } from './limits.ts';
 import { changeMatches, noMatchOfKind, readMatches } from './matches.ts';
 import {
   type Arithmetic,

@@ -1,8 +1,9 @@
 /** Finds the values of a document that a path matches, in the order of RFC 9535. */
 import { WORK } from '../../budget/budget.ts';
-import type { Job } from '../../rdb/format.ts';
+import type { Job } from '../../budget/job.ts';
+import { orRefusal, refuse } from '../../budget/refusal.ts';
 import { areEqual, orderOf, type Value } from './compare.ts';
-import { MATCHES_MAX, orRefusal, PATH_BYTES_MAX, refuse } from './limits.ts';
+import { MATCHES_MAX, PATH_BYTES_MAX } from './limits.ts';
 import type { Comparison, JsonPath, Operand, Operator, Slice, Step, Test } from './path.ts';
 import { Pattern } from './pattern.ts';
 import { type JsonTree, NO_NODE, type Node, ROOT, treeOf } from './tree.ts';

@@ -1,15 +1,15 @@
 /** The commands that put values at a path or take them away: SET, MSET, MERGE, DEL and CLEAR. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { refusalOf, refuse } from '../../budget/refusal.ts';
 import type { Collection, Span } from '../../commands/collection.ts';
 import { keyEvent } from '../../commands/events.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';
 import { JSON_DOCUMENT } from '../../commands/value-types.ts';
-import type { Job } from '../../rdb/format.ts';
 import { type JsonCall, jsonCommand, NO_SUCH_KEY, OTHER_TYPE, REFUSAL_WORK } from './call.ts';
 import { storeText, textOf } from './document.ts';
 import { Edits } from './edits.ts';
-import { refuse, replyOf } from './limits.ts';
 import { mergeInto, withoutNulls } from './merge.ts';
 import { type Parsed, parseShort, SHORT_INPUT_BYTES } from './parse.ts';
 import { isSingular, type JsonPath, rootPathOf } from './path.ts';
@@ -31,7 +31,7 @@ export const set: Run = (args, keys, out) => {
     text = parseShort(args.span(3), keys);
   } catch (error) {
     keys.spend(REFUSAL_WORK);
-    return out.error(replyOf(error));
+    return out.error(refusalOf(error));
   }
   if (text === null) return setAnywhere(args, keys, out);
   const document = keys.collection(args, 1, JSON_DOCUMENT);

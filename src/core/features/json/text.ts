@@ -8,10 +8,12 @@
  */
 import { copyBytes, LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
+import { refuse } from '../../budget/refusal.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf } from '../../commands/collection.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
-import { DOCUMENT_BYTES_MAX, refuse, TOO_LARGE } from './limits.ts';
+import { DOCUMENT_BYTES_MAX, TOO_LARGE } from './limits.ts';
 
 export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;

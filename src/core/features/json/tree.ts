@@ -12,8 +12,9 @@
 import { equalRanges, LOOP_BLOCK_BYTES } from '../../../base/copy.ts';
 import { decodeUtf8 } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Meter } from '../../budget/meter.ts';
 import type { Span } from '../../commands/collection.ts';
-import type { Job, Meter } from '../../rdb/format.ts';
 import { isInteger, NUMBER_WORK } from './numbers.ts';
 import {
   CLOSE_ARRAY,

@@ -7,7 +7,8 @@
  * 3. `declared` and the tree's totals are copies of replicated state. `load` reads them again.
  */
 import { WORK } from '../../budget/budget.ts';
-import type { Job, Span } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Span } from '../../commands/collection.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import { writeCatalog } from '../../engine/catalog-writes.ts';
 import { nextRevision } from '../../engine/changes.ts';
@@ -97,7 +98,7 @@ export class KeyIndexes {
   }
 
   /** Returns the hash at which to go on. Keys that share it are added together. */
-  *#addSome(index: Declared): Generator<void, number, void> {
+  *#addSome(index: Declared): Job<number> {
     const { config, budget } = this.#state;
     const table = tableOf(this.#state, index.database);
     const walk = new TableIterator(table);

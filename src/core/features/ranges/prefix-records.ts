@@ -5,6 +5,7 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { spanOf } from '../../commands/collection.ts';
 import { recordKeyAt, recordKeyBytes } from '../../engine/table/record.ts';
 import type { Slab } from '../../engine/table/slab.ts';
@@ -31,7 +32,7 @@ export function* recordsWith(
   prefix: Uint8Array,
   from: Hashed,
   pageKeys: number,
-): Generator<void, Records | null, void> {
+): Job<Records | null> {
   const { table, budget, indexes } = draft;
   const index = indexFor(indexes.declared, draft.database, spanOf(prefix));
   const isPrefix = prefix.length > 0 && prefix.length <= KEY_BYTES_MAX;

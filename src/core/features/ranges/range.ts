@@ -3,8 +3,9 @@
  * docs/internals/protocol/commands.md.
  */
 import { compareBytes } from '../../../base/bytes.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Job, TYPE } from '../../commands/collection.ts';
+import { TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';

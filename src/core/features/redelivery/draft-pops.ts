@@ -19,9 +19,10 @@ import { formatDouble } from '../../../base/double.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { storeCommand } from '../../apply/table.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
-import { type Job, type Span, spanOf, viewOf } from '../../commands/collection.ts';
+import { type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { ONE_KEY } from '../../commands/row.ts';
@@ -251,7 +252,7 @@ export class DraftHeldPops implements HeldPops {
     call.spend(WORK.KEY);
   }
 
-  *giveBack(tickets: readonly Span[]): Generator<void, number, void> {
+  *giveBack(tickets: readonly Span[]): Job<number> {
     const { call, draft } = this.#context;
     const held: { readonly ticket: Span; readonly revision: number }[] = [];
     for (const ticket of tickets) {

@@ -5,9 +5,10 @@
  * an outcome simply sends the command again.
  */
 import { concatBytes } from '../../../base/bytes.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { type Job, type Span, spanOf } from '../../commands/collection.ts';
+import { type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import {
   COMMAND,

@@ -13,9 +13,9 @@
 import { assert } from '../../../base/assert.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { tableOf } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';

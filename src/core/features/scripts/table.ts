@@ -1,8 +1,8 @@
 /** EVAL and its relatives. The store runs the scripts and keeps them (features/scripts). */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import type { StringKey } from '../../commands/key-space.ts';
 import { hasFlushSyntax } from '../../commands/keys.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';

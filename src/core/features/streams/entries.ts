@@ -1,11 +1,11 @@
 /** The commands that add, list and remove the entries of a stream. */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import {
   CELL_PART_BYTES_MAX,
   type Collection,
-  type Job,
   type Span,
   spanOf,
 } from '../../commands/collection.ts';

@@ -1,7 +1,9 @@
 /** XGROUP, which creates and removes groups and consumers. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import type { Collection } from '../../commands/collection.ts';
 import { emits, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';

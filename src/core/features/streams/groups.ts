@@ -15,6 +15,7 @@
 import { getU16BE, getU32BE, joinU64, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { I64_MAX } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import {
   type Cells,
@@ -192,7 +193,7 @@ export class Group {
   }
 
   /** Its pending entries go with it. Returns their number. */
-  *removeConsumer(consumer: Consumer, keys: KeySpace): Generator<void, number, void> {
+  *removeConsumer(consumer: Consumer, keys: KeySpace): Job<number> {
     const { owned, pending, consumers } = this;
     const { from, to } = this.ownedRanks(consumer.number);
     yield* eachCell(owned, keys, { rank: from, count: to - from }, () => {

@@ -1,9 +1,10 @@
 /** The options IDMP and IDMPAUTO of XADD, and the commands about what they remember (producers.ts). */
 import { concatBytes, putU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import type { Collection } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

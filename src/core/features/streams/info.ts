@@ -3,9 +3,10 @@
  * clients for Redis 7 may refuse a field that they do not know.
  */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, portion, READS, type Run } from '../../commands/row.ts';

@@ -1,9 +1,9 @@
 /** Lists, acknowledges and claims the entries that a group has delivered. */
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';

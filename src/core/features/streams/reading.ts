@@ -2,9 +2,10 @@
 
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Cells, Collection, Job } from '../../commands/collection.ts';
+import type { Cells, Collection } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
@@ -192,7 +193,7 @@ interface Part {
 }
 
 /** Writes as many as fit, and returns their number. If none does, the stream is left out. */
-function* writePart(reading: Reading, part: Part): Generator<void, number, void> {
+function* writePart(reading: Reading, part: Part): Job<number> {
   const { args, keys, out } = reading;
   const { cells, claimed } = part;
   const count = claimed.length + part.count;

@@ -6,7 +6,8 @@
  */
 import { equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
-import { type Collection, EMPTY, type Job, type Span } from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
+import { type Collection, EMPTY, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { Group, groupsOf } from './groups.ts';
 import { ID_BYTES, ID_MAX, type Id, idIn } from './ids.ts';

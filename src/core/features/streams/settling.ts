@@ -1,8 +1,8 @@
 /** XDELEX, XACKDEL and XNACK, which end the work on a list of entries. */
 import { I64_MAX } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -7,14 +7,9 @@
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import {
-  type Cells,
-  type Collection,
-  type Job,
-  type Span,
-  spanOf,
-} from '../../commands/collection.ts';
+import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { eachCell } from '../collections/words.ts';

@@ -1,4 +1,6 @@
 /** The options that XADD and XTRIM share, and what they remove. With KEEPREF its cost is logarithmic. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { CELL_OVERHEAD_BYTES, type Cells, type Collection } from '../../commands/collection.ts';
@@ -74,7 +76,7 @@ export class Trimming {
   }
 
   /** Like `trim`, for any policy. As in Redis, `~` rounds to blocks only with KEEPREF. */
-  *trimByPolicy(stream: Collection, keys: KeySpace): Generator<void, number, void> {
+  *trimByPolicy(stream: Collection, keys: KeySpace): Job<number> {
     const { threshold, policy } = this;
     const { cells } = stream;
     if (threshold === null || policy === null || policy === 'KEEPREF') return this.trim(cells);

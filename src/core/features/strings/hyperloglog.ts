@@ -6,9 +6,9 @@
 
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';

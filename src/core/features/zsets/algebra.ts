@@ -1,8 +1,9 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts with the score 1. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, type Job, type Span, TYPE } from '../../commands/collection.ts';
+import { type Cells, type Span, TYPE } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -33,14 +34,12 @@ interface Request {
   limit: number;
 }
 
-type Reading = Generator<void, Request | string, void>;
-
 function* readRequest(
   args: Arguments,
   keys: KeySpace,
   operation: Operation,
   outcome: Outcome,
-): Reading {
+): Job<Request | string> {
   let word = outcome === 'store' ? 2 : 1;
   const count = args.integer(word++);
   if (count === null) return NOT_AN_INTEGER_TEXT;

@@ -1,8 +1,9 @@
 /** The commands of sorted sets that name members. */
 import { formatDouble } from '../../../base/double.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Cells, Collection, Job, Span } from '../../commands/collection.ts';
+import type { Cells, Collection, Span } from '../../commands/collection.ts';
 import { type Events, emits, keyEvent } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';

@@ -1,6 +1,8 @@
 /** Takes the members with the lowest or highest scores. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import type { Collection } from '../../commands/collection.ts';
 import { type Events, emits, keyEvent } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';

@@ -1,7 +1,8 @@
 /** The commands that read, count, copy or remove an interval of a sorted set. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {

@@ -4,13 +4,8 @@
  *   0  member → score          1  score, member → nothing
  */
 import { copyBytes } from '../../../base/copy.ts';
-import {
-  type Cells,
-  type Collection,
-  EMPTY,
-  type Job,
-  type Span,
-} from '../../commands/collection.ts';
+import type { Job } from '../../budget/job.ts';
+import { type Cells, type Collection, EMPTY, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { putScore, SCORE_BYTES } from './scores.ts';
 

@@ -6,10 +6,11 @@
  */
 import { crc32c } from '../../../base/crc32c.ts';
 import { ACCESS } from '../../../core/access/rights.ts';
+import type { Job } from '../../../core/budget/job.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../core/etcd/errors.ts';
 import { Reply } from '../../../core/features/etcd/reply.ts';
 import type { EtcdSpace } from '../../../core/features/etcd/space.ts';
-import { type Steps, walkKeys } from '../../../core/features/etcd/walk.ts';
+import { walkKeys } from '../../../core/features/etcd/walk.ts';
 import { isRestoring } from '../../../core/features/follow/restore.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { deny } from '../logins.ts';
@@ -31,7 +32,7 @@ class KeyHash implements ReadJob {
   /** How often the hash may still start at the newest revision. A named revision never changes. */
   #startsLeft: number;
   #hash = 0;
-  #steps: Steps<boolean> | null = null;
+  #steps: Job<boolean> | null = null;
 
   constructor(space: EtcdSpace, named: number) {
     this.#space = space;
@@ -61,7 +62,7 @@ class KeyHash implements ReadJob {
     return [encodeMessage('HashKVResponse', fields)];
   }
 
-  #walk(): Steps<boolean> {
+  #walk(): Job<boolean> {
     const space = this.#space;
     const present = this.#hashed;
     const pauseBytes = Number.POSITIVE_INFINITY;

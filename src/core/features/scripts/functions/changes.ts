@@ -1,24 +1,18 @@
 /** The commands that change the libraries. Each changes all that it names, or nothing. */
 import { sha1Hex } from '../../../../base/sha1.ts';
+import type { Job } from '../../../budget/job.ts';
+import { refusalIn } from '../../../budget/refusal.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { hasFlushSyntax } from '../../../commands/keys.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { damageIn, expect, OPCODE } from '../../../rdb/format.ts';
+import { expect, OPCODE } from '../../../rdb/format.ts';
 import { TOO_LONG } from '../../../rdb/input.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../../rdb/payload.ts';
 import { libraryName, NAME_BYTES_MAX } from '../../../shebang.ts';
 import { CATALOG_GROUP } from '../../../types.ts';
 import { SHA_WORK, SOURCE_BYTES_MAX } from '../table.ts';
-import {
-  LIBRARIES_BYTES_MAX,
-  LIBRARIES_MAX,
-  Libraries,
-  NO_ROOM,
-  PARSE_WORK,
-  type Task,
-} from './libraries.ts';
+import { LIBRARIES_BYTES_MAX, LIBRARIES_MAX, Libraries, NO_ROOM, PARSE_WORK } from './libraries.ts';
 import { ADOPTED_RECORD, readLibrary, type StoredLibrary, storedOf } from './records.ts';
 
 const TOO_LARGE = 'ERR The library is larger than 1 MiB. Split it into several.';
@@ -106,7 +100,7 @@ export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job 
   finish(keys, libraries, yield* libraries.exchange(removed, added), out);
 }
 
-function* librariesIn(payload: Payload, keys: KeySpace): Task<StoredLibrary[] | string> {
+function* librariesIn(payload: Payload, keys: KeySpace): Job<StoredLibrary[] | string> {
   const input = inputOf(payload, keys, SOURCE_BYTES_MAX);
   const libraries = new Map<string, StoredLibrary>();
   let [fault, bytes] = [null as string | null, 0];
@@ -125,7 +119,7 @@ function* librariesIn(payload: Payload, keys: KeySpace): Task<StoredLibrary[] | 
       if (keys.isDue) yield;
     }
   }
-  const damage = yield* damageIn(read());
+  const damage = yield* refusalIn(read());
   if (damage === null) return fault ?? [...libraries.values()];
   return `ERR ${damage.includes('function') ? damage : 'Failed loading library payload'}`;
 }

@@ -1,6 +1,7 @@
 /** A group's libraries, as a running command sees and changes them. */
 import { equalBytes } from '../../../../base/bytes.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { KeySpace, StringKey } from '../../../commands/key-space.ts';
 import { KEY_OVERHEAD_BYTES } from '../../../types.ts';
 import {
@@ -26,8 +27,6 @@ export const NO_ROOM =
 
 /** The work of parsing one byte of a record. */
 export const PARSE_WORK = 8;
-
-export type Task<Result> = Generator<void, Result, void>;
 
 export class Libraries {
   readonly list: Map<string, Listed>;
@@ -62,7 +61,7 @@ export class Libraries {
    * Puts `added` in place of the libraries in `removed`, which exist and include those of the same
    * names. Returns the error that leaves all as it was, or null.
    */
-  *exchange(removed: readonly string[], added: readonly StoredLibrary[]): Task<string | null> {
+  *exchange(removed: readonly string[], added: readonly StoredLibrary[]): Job<string | null> {
     const leaving = new Set(removed);
     const fault = (yield* this.#conflictOf(leaving, added)) ?? this.#excessOf(leaving, added);
     if (fault !== null) return fault;
@@ -80,7 +79,7 @@ export class Libraries {
     return null;
   }
 
-  *#conflictOf(leaving: ReadonlySet<string>, added: readonly StoredLibrary[]): Task<string | null> {
+  *#conflictOf(leaving: ReadonlySet<string>, added: readonly StoredLibrary[]): Job<string | null> {
     const seen = new Set<string>();
     for (const { functions } of added) {
       for (const { name } of functions) {
@@ -101,7 +100,7 @@ export class Libraries {
     return after.length > LIBRARIES_MAX || bytes > LIBRARIES_BYTES_MAX ? NO_ROOM : null;
   }
 
-  *#remove(name: string): Task<void> {
+  *#remove(name: string): Job {
     for (const known of this.read(name).functions) {
       this.#write(functionKey(known.name), null);
       if (this.#keys.isDue) yield;
@@ -110,7 +109,7 @@ export class Libraries {
     this.list.delete(name);
   }
 
-  *#add(library: StoredLibrary): Task<void> {
+  *#add(library: StoredLibrary): Job {
     for (const known of library.functions) {
       this.#write(functionKey(known.name), encodeFunction(known, library.name));
       if (this.#keys.isDue) yield;

@@ -1,8 +1,8 @@
 /** The commands that describe the libraries. */
 import { Glob } from '../../../../base/glob.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Run } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../../../../base/prng.ts';
+import { refusalOf } from '../../../budget/refusal.ts';
 import { latin1Bytes } from '../../../commands/arguments.ts';
-import { refusalOf } from '../query/limits.ts';
 import { compileExpression } from './expressions.ts';
 import { FUNCTIONS } from './functions.ts';
-import { Meter } from './limits.ts';
+import { AggregateMeter } from './limits.ts';
 import { Columns } from './rows.ts';
 import { dateOf, daysBefore } from './times.ts';
 import { formatNumber, type Value } from './values.ts';
@@ -18,7 +18,11 @@ function evaluate(text: string): Value {
   for (const name of Object.keys(PROPERTIES)) columns.add(name, null);
   const parameters = new Map([['p', latin1Bytes('5')]]);
   try {
-    const expression = compileExpression(text, { columns, parameters, meter: new Meter(KEYS) });
+    const expression = compileExpression(text, {
+      columns,
+      parameters,
+      meter: new AggregateMeter(KEYS),
+    });
     return expression({ match: 0, values: Object.values(PROPERTIES) });
   } catch (error) {
     return refusalOf(error);

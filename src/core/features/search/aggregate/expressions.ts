@@ -7,9 +7,10 @@
  */
 import { power } from '../../../../base/logarithm.ts';
 import { WORK } from '../../../budget/budget.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { FUNCTIONS } from './functions.ts';
-import { EXPRESSION_DEPTH_MAX, type Meter, refuse, shown } from './limits.ts';
+import { type AggregateMeter, EXPRESSION_DEPTH_MAX, shown } from './limits.ts';
 import { type Columns, type Row, valueIn } from './rows.ts';
 import {
   compareValues,
@@ -27,11 +28,11 @@ export type Expression = (row: Row) => Value;
 export interface Scope {
   readonly columns: Columns;
   readonly parameters: ReadonlyMap<string, Uint8Array>;
-  readonly meter: Meter;
+  readonly meter: AggregateMeter;
 }
 
 /** It gets the right operand as a function, so that `&&` and `||` can skip it. */
-type Operator = (left: Value, right: Expression, row: Row, meter: Meter) => Value;
+type Operator = (left: Value, right: Expression, row: Row, meter: AggregateMeter) => Value;
 
 const arithmetic =
   (compute: (left: number, right: number) => number): Operator =>
@@ -42,7 +43,7 @@ const arithmetic =
   };
 
 /** NaN: they have no order. A text is compared with a number as a number, if it spells one. */
-function orderOf(left: Value, right: Value, meter: Meter): number {
+function orderOf(left: Value, right: Value, meter: AggregateMeter): number {
   if (left === null || right === null) return left === right ? 0 : Number.NaN;
   if (typeof left === 'string' && typeof right === 'string') {
     meter.work(Math.min(left.length, right.length));
@@ -147,7 +148,7 @@ class Parser {
   /** Every recursion passes here, so this is where the depth is counted. */
   #signed(): Expression {
     if (++this.#depth > EXPRESSION_DEPTH_MAX) {
-      refuse(`the expression is nested more than ${EXPRESSION_DEPTH_MAX} deep`);
+      refuse(`ERR the expression is nested more than ${EXPRESSION_DEPTH_MAX} deep`);
     }
     this.#work += 2 * NODE_WORK;
     const expression = this.#take('!') ? this.#negated() : this.#raised();
@@ -190,7 +191,8 @@ class Parser {
     }
     if (this.#take('$')) {
       const name = this.#name();
-      const value = this.#scope.parameters.get(name) ?? refuse(`No such parameter ${shown(name)}`);
+      const value =
+        this.#scope.parameters.get(name) ?? refuse(`ERR No such parameter ${shown(name)}`);
       this.#scope.meter.work(2 * value.length);
       return constant(latin1(value));
     }
@@ -199,12 +201,12 @@ class Parser {
     const name = lowerAscii(this.#name());
     if (this.#take('(')) return this.#call(name);
     if (CONSTANTS.has(name)) return constant(CONSTANTS.get(name)!);
-    return refuse(`Unknown symbol ${shown(name)}. The name of a property starts with @`);
+    return refuse(`ERR Unknown symbol ${shown(name)}. The name of a property starts with @`);
   }
 
   #call(name: string): Expression {
     const [least, most, compute] =
-      FUNCTIONS.get(name) ?? refuse(`Unknown or unsupported function name ${shown(name)}`);
+      FUNCTIONS.get(name) ?? refuse(`ERR Unknown or unsupported function name ${shown(name)}`);
     const operands: Expression[] = [];
     while (!this.#take(')')) {
       if (operands.length > 0 && !this.#take(',')) this.#fail();
@@ -212,7 +214,7 @@ class Parser {
     }
     if (operands.length < least || operands.length > most) {
       const wanted = least === most ? least : `${least} to ${most}`;
-      refuse(`Function ${shown(name)} expects ${wanted} arguments, but got ${operands.length}`);
+      refuse(`ERR Function ${shown(name)} expects ${wanted} arguments, but got ${operands.length}`);
     }
     this.#work += CALL_WORK;
     const { meter } = this.#scope;
@@ -266,7 +268,7 @@ class Parser {
 
   #fail(): never {
     const at = Math.min(this.#at, this.#text.length);
-    return refuse(`Syntax error at offset ${at} of the expression ${shown(this.#text)}`);
+    return refuse(`ERR Syntax error at offset ${at} of the expression ${shown(this.#text)}`);
   }
 }
 

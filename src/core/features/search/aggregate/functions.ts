@@ -2,10 +2,11 @@
 import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base/logarithm.ts';
 import { squareRoot } from '../../../../base/trigonometry.ts';
 import { WORK } from '../../../budget/budget.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { metersBetween } from '../../geo/areas.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, Position } from '../../geo/grid.ts';
 import { foldCase } from '../text/folding.ts';
-import { type Meter, refuse } from './limits.ts';
+import type { AggregateMeter } from './limits.ts';
 import {
   DAY_SECONDS,
   type DateParts,
@@ -17,7 +18,7 @@ import {
 } from './times.ts';
 import { isTrue, numberOf, scalarsOf, textOf, upperAscii, type Value } from './values.ts';
 
-type Compute = (values: readonly Value[], meter: Meter) => Value;
+type Compute = (values: readonly Value[], meter: AggregateMeter) => Value;
 
 /** The least and the greatest number of its arguments. */
 export type Builtin = readonly [least: number, most: number, compute: Compute];
@@ -44,7 +45,7 @@ const roundedTo = (unit: number): Builtin =>
 
 /** A function of texts, which counts `work` for each of their characters. */
 const ofTexts =
-  (work: number, compute: (texts: readonly string[], meter: Meter) => Value): Compute =>
+  (work: number, compute: (texts: readonly string[], meter: AggregateMeter) => Value): Compute =>
   (values, meter) => {
     const texts = values.map((value) => textOf(value, meter));
     if (!texts.every((text) => text !== null)) return null;
@@ -78,8 +79,8 @@ const format: Compute = ([pattern, ...values], meter) => {
   meter.work(CHARACTER_WORK * pattern.length);
   return pattern.replace(/%(.?)/gs, (_, letter: string) => {
     if (letter === '%') return letter;
-    if (letter !== 's') refuse('format knows only %s and %%');
-    if (values.length === 0) refuse('Not enough arguments for format');
+    if (letter !== 's') refuse('ERR format knows only %s and %%');
+    if (values.length === 0) refuse('ERR Not enough arguments for format');
     const texts = scalarsOf(values.shift()!).map((item) => textOf(item, meter) ?? '(null)');
     for (const { length } of texts) meter.work(WORK.CELL + WORK.STEP * length);
     return texts.join(',');

@@ -1,6 +1,7 @@
 /** GROUPBY. Groups come out in the order of their first rows. */
 import { WORK } from '../../../budget/budget.ts';
-import { GROUPS_MAX, type Meter, refuse, shown } from './limits.ts';
+import { refuse } from '../../../budget/refusal.ts';
+import { type AggregateMeter, GROUPS_MAX, shown } from './limits.ts';
 import { compileReducer, type Reduction } from './reducers.ts';
 import type { GroupBy } from './request.ts';
 import { type Column, Columns, type Row, type Rows, valueIn } from './rows.ts';
@@ -34,16 +35,17 @@ export class Grouping {
   readonly #reducers: readonly (() => Reduction)[];
   readonly #groups = new Map<string, Group>();
   readonly #identities: Identities;
-  readonly #meter: Meter;
+  readonly #meter: AggregateMeter;
 
-  constructor({ properties, reducers }: GroupBy, input: Columns, meter: Meter) {
+  constructor({ properties, reducers }: GroupBy, input: Columns, meter: AggregateMeter) {
     const identities = new Identities(meter);
     this.#identities = identities;
     this.#meter = meter;
     this.#keys = properties.map((name) => input.use(name));
     this.#reducers = reducers.map((it) => compileReducer(it, input, { meter, identities }));
     for (const name of [...properties, ...reducers.map(({ alias }) => alias)]) {
-      if (this.columns.byName.has(name)) refuse(`Property ${shown(name)} specified more than once`);
+      if (this.columns.byName.has(name))
+        refuse(`ERR Property ${shown(name)} specified more than once`);
       this.columns.add(name, null);
     }
   }
@@ -80,7 +82,9 @@ export class Grouping {
 
   #start(identity: string, values: readonly Scalar[]): Group {
     if (this.#groups.size === GROUPS_MAX) {
-      refuse(`GROUPBY makes over ${GROUPS_MAX} groups. Narrow the query, or group by fewer values`);
+      refuse(
+        `ERR GROUPBY makes over ${GROUPS_MAX} groups. Narrow the query, or group by fewer values`,
+      );
     }
     const reducers = this.#reducers;
     const bytes = GROUP_BYTES + identity.length + bytesOf(values);

@@ -1,7 +1,9 @@
 /** The limits of one FT.AGGREGATE (docs/reference/limits.md), and what counts its work and memory. */
 import { WORK } from '../../../budget/budget.ts';
+import type { Meter, RequestMeter } from '../../../budget/meter.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { QueryError, SEARCH_STEPS_MAX, shown as shortened } from '../query/limits.ts';
+import { SEARCH_STEPS_MAX, shown as shortened } from '../query/limits.ts';
 
 export const WORDS_MAX = 8192;
 /** LOAD, GROUPBY, REDUCE, APPLY, FILTER, SORTBY and LIMIT each count as a step. */
@@ -21,20 +23,16 @@ export const ROW_WORK_MAX = 32 * 1024 * 1024;
 /** The limit on the work of all steps on all rows. It is a little below the request's, so a lone aggregation gets this error. */
 export const TOTAL_WORK_MAX = SEARCH_STEPS_MAX * WORK.CELL;
 
-export function refuse(text: string): never {
-  throw new QueryError(`ERR ${text}`);
-}
-
 /** A word of the request, as an error repeats it. */
 export const shown = (text: string): string => `\`${shortened(text)}\``;
 
-export class Meter {
-  readonly keys: Pick<KeySpace, 'spend' | 'charge' | 'isDue' | 'sample'>;
+export class AggregateMeter implements Meter {
+  readonly keys: RequestMeter & Pick<KeySpace, 'sample'>;
   #heldBytes = 0;
   #rowWork = 0;
   #totalWork = 0;
 
-  constructor(keys: Meter['keys']) {
+  constructor(keys: AggregateMeter['keys']) {
     this.keys = keys;
   }
 
@@ -46,9 +44,13 @@ export class Meter {
     this.keys.charge(Math.floor(this.#totalWork / WORK.CELL) - charged);
     if (this.#totalWork > TOTAL_WORK_MAX) {
       refuse(
-        'the steps do too much work on all rows together. Narrow the query, or use fewer steps',
+        'ERR the steps do too much work on all rows together. Narrow the query, or use fewer steps',
       );
     }
+  }
+
+  get isDue(): boolean {
+    return this.keys.isDue;
   }
 
   /** Call it between two rows. True: the job must yield. */
@@ -63,7 +65,7 @@ export class Meter {
     this.spend(units);
     this.#rowWork += units;
     if (this.#rowWork > ROW_WORK_MAX) {
-      refuse('the steps do too much work on the texts of one row. Load shorter fields');
+      refuse('ERR the steps do too much work on the texts of one row. Load shorter fields');
     }
   }
 
@@ -72,7 +74,7 @@ export class Meter {
     this.#heldBytes += bytes;
     if (this.#heldBytes > HELD_BYTES_MAX) {
       refuse(
-        'the aggregation needs over 64 MiB for its groups and sorted rows. ' +
+        'ERR the aggregation needs over 64 MiB for its groups and sorted rows. ' +
           'Narrow the query, or give SORTBY a MAX',
       );
     }

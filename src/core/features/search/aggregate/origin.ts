@@ -1,14 +1,14 @@
 /** The matches of an aggregation's query, and how their properties are loaded. */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { viewOf } from '../../../commands/collection.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { DocumentFields, type Field, fieldNamed, indexedValues } from '../query/fields.ts';
 import type { Hits } from '../query/hits.ts';
 import type { Search } from '../query/matches.ts';
-import type { Task } from '../query/meter.ts';
 import { foldCase } from '../text/folding.ts';
-import type { Meter } from './limits.ts';
+import type { AggregateMeter } from './limits.ts';
 import type { Load } from './rows.ts';
 import type { Value } from './values.ts';
 
@@ -26,11 +26,11 @@ export class Origin {
   readonly #hits: Hits;
   /** The documents in the order of the rows. After KNN the nearest comes first. */
   readonly #documents: Int32Array;
-  readonly #meter: Meter;
+  readonly #meter: AggregateMeter;
   /** The document that was opened last, so that its fields share one parse of its JSON. */
   #open: { readonly match: number; readonly content: DocumentFields } | null = null;
 
-  constructor(search: Search, hits: Hits, hasScores: boolean, meter: Meter) {
+  constructor(search: Search, hits: Hits, hasScores: boolean, meter: AggregateMeter) {
     this.#search = search;
     this.#hits = hits;
     const documents = search.nearestFirst ?? hits.documents;
@@ -81,7 +81,7 @@ export class Origin {
     return indexedValues(this.#search, attribute, this.#documents[match]!);
   }
 
-  *#value(field: Field, match: number): Task<Value> {
+  *#value(field: Field, match: number): Job<Value> {
     const numbers =
       field.attribute?.type === 'NUMERIC' ? this.#indexed(field.attribute, match) : [];
     if (numbers.length === 1) return numbers[0]!;
@@ -91,7 +91,7 @@ export class Origin {
     return latin1(viewOf(value.text));
   }
 
-  *#folded(field: Field, match: number): Task<Value> {
+  *#folded(field: Field, match: number): Job<Value> {
     const tags = field.attribute!.type === 'TAG' ? this.#indexed(field.attribute!, match) : [];
     if (tags.length === 1) return tags[0]!;
     const value = yield* this.#value(field, match);

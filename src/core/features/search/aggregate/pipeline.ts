@@ -3,9 +3,10 @@
  * Only GROUPBY and SORTBY keep rows, so the others need no memory for any number of matches.
  */
 import { WORK } from '../../../budget/budget.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { compileExpression, type Expression, type Scope } from './expressions.ts';
 import { Grouping } from './grouping.ts';
-import { type Meter, refuse } from './limits.ts';
+import type { AggregateMeter } from './limits.ts';
 import type { Origin } from './origin.ts';
 import type { Step } from './request.ts';
 import { type Column, Columns, type Rows } from './rows.ts';
@@ -45,7 +46,7 @@ export class Pipeline {
     const { meter } = this.#scope;
     switch (step.kind) {
       case 'load':
-        if (this.#isGrouped) refuse('LOAD cannot follow GROUPBY');
+        if (this.#isGrouped) refuse('ERR LOAD cannot follow GROUPBY');
         this.showsAllFields ||= step.fields === null;
         for (const { name, alias } of step.fields ?? []) {
           columns.add(alias, this.#origin.named(name));
@@ -106,14 +107,14 @@ export class Pipeline {
   }
 }
 
-function* matchRows(count: number, meter: Meter): Rows {
+function* matchRows(count: number, meter: AggregateMeter): Rows {
   for (let match = 0; match < count; match++) {
     yield { match, values: [] };
     if (meter.endRow()) yield null;
   }
 }
 
-function* loadedRows(rows: Rows, columns: readonly Column[], meter: Meter): Rows {
+function* loadedRows(rows: Rows, columns: readonly Column[], meter: AggregateMeter): Rows {
   for (const row of rows) {
     for (const { slot, load } of row === null ? [] : columns) {
       const task = load!(row!.match);
@@ -121,24 +122,29 @@ function* loadedRows(rows: Rows, columns: readonly Column[], meter: Meter): Rows
       for (; step.done !== true; step = task.next()) yield null;
       row!.values[slot] = step.value;
       meter.work(2 * WORK.CELL);
-      if (meter.keys.isDue) yield null;
+      if (meter.isDue) yield null;
     }
     yield row;
   }
 }
 
-function* appliedRows(rows: Rows, expression: Expression, { slot }: Column, meter: Meter): Rows {
+function* appliedRows(
+  rows: Rows,
+  expression: Expression,
+  { slot }: Column,
+  meter: AggregateMeter,
+): Rows {
   for (const row of rows) {
     if (row !== null) row.values[slot] = expression(row);
-    if (row !== null && meter.keys.isDue) yield null;
+    if (row !== null && meter.isDue) yield null;
     yield row;
   }
 }
 
-function* filteredRows(rows: Rows, expression: Expression, meter: Meter): Rows {
+function* filteredRows(rows: Rows, expression: Expression, meter: AggregateMeter): Rows {
   for (const row of rows) {
     const isKept = row === null || isTrue(expression(row));
-    if (row !== null && meter.keys.isDue) yield null;
+    if (row !== null && meter.isDue) yield null;
     if (isKept) yield row;
   }
 }

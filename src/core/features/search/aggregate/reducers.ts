@@ -2,7 +2,8 @@
 import { Heap } from '../../../../base/heap.ts';
 import { squareRoot } from '../../../../base/trigonometry.ts';
 import { WORK } from '../../../budget/budget.ts';
-import { type Meter, refuse, SAMPLE_SIZE_MAX, shown } from './limits.ts';
+import { refuse } from '../../../budget/refusal.ts';
+import { type AggregateMeter, SAMPLE_SIZE_MAX, shown } from './limits.ts';
 import { propertyName, type Reduce } from './request.ts';
 import { type Columns, type Row, valueIn } from './rows.ts';
 import {
@@ -31,7 +32,7 @@ interface Input {
   readonly words: readonly string[];
   /** Returns a function that reads the property which a word names. */
   reader(word: number): (row: Row) => Value;
-  readonly meter: Meter;
+  readonly meter: AggregateMeter;
   readonly identities: Identities;
 }
 
@@ -99,7 +100,7 @@ const standardDeviation: Reducer = (input) =>
 const quantile: Reducer = (input) => {
   const { words, meter } = input;
   const share = parseNumber(words[1]!) ?? -1;
-  if (share < 0 || share > 1) refuse('the share of QUANTILE must be a number from 0 to 1');
+  if (share < 0 || share > 1) refuse('ERR the share of QUANTILE must be a number from 0 to 1');
   return ofNumbers(input, () => {
     const heap = new Heap<number>((left, right) => left - right);
     let count = 0;
@@ -153,7 +154,7 @@ const firstValue: Reducer = (input) => {
   const [, by, property, direction = 'ASC'] = input.words.map(upperAscii);
   const isValid = by === undefined || (by === 'BY' && property !== undefined);
   if (!isValid || (direction !== 'ASC' && direction !== 'DESC')) {
-    refuse('FIRST_VALUE takes a property, and optionally BY, a property, and ASC or DESC');
+    refuse('ERR FIRST_VALUE takes a property, and optionally BY, a property, and ASC or DESC');
   }
   const value = input.reader(0);
   const rank = by === undefined ? () => null : input.reader(2);
@@ -185,7 +186,7 @@ const distinct =
 const randomSample: Reducer = ({ words, reader, meter }) => {
   const size = parseNumber(words[1]!) ?? -1;
   if (!Number.isInteger(size) || size < 0 || size > SAMPLE_SIZE_MAX) {
-    refuse(`the size of RANDOM_SAMPLE must be a whole number from 0 to ${SAMPLE_SIZE_MAX}`);
+    refuse(`ERR the size of RANDOM_SAMPLE must be a whole number from 0 to ${SAMPLE_SIZE_MAX}`);
   }
   const read = reader(0);
   return () => {
@@ -228,9 +229,9 @@ export function compileReducer(
   shared: Pick<Input, 'meter' | 'identities'>,
 ): () => Reduction {
   const [least, most, reducer] =
-    REDUCERS.get(upperAscii(name)) ?? refuse(`Unknown or unsupported reducer ${shown(name)}`);
+    REDUCERS.get(upperAscii(name)) ?? refuse(`ERR Unknown or unsupported reducer ${shown(name)}`);
   if (words.length < least || words.length > most) {
-    refuse(`the reducer ${shown(name)} has the wrong number of arguments`);
+    refuse(`ERR the reducer ${shown(name)} has the wrong number of arguments`);
   }
   const reader = (word: number) => {
     const column = columns.use(propertyName(words[word]!));

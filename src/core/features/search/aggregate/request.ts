@@ -1,13 +1,13 @@
 /** Reads the words of FT.AGGREGATE. Steps keep their order, and the other options may stand anywhere. */
+
+import { refusalOf, refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { CursorOptions } from '../../../commands/row.ts';
-import { refusalOf } from '../query/limits.ts';
 import { OptionReader, QueryOptions, takeQueryOption } from '../query/options.ts';
 import {
   EXPRESSION_BYTES_MAX,
   NAME_BYTES_MAX,
   NAMES_MAX,
-  refuse,
   STEPS_MAX,
   shown,
   WORDS_MAX,
@@ -45,7 +45,7 @@ const UNSUPPORTED = ['WITHSCHEMA', 'FORMAT', 'HIGHLIGHT', 'SUMMARIZE', 'EXPANDER
 /** The `@` before the name of a property is optional, except in an expression. */
 export const propertyName = (word: string): string => (word[0] === '@' ? word.slice(1) : word);
 
-/** Its constructor throws a QueryError. */
+/** Its constructor may refuse. */
 export class AggregateRequest {
   readonly query = new QueryOptions();
   readonly steps: Step[] = [];
@@ -57,7 +57,7 @@ export class AggregateRequest {
   #expressionBytes = 0;
 
   constructor(args: Arguments) {
-    if (args.count > WORDS_MAX) refuse(`FT.AGGREGATE takes at most ${WORDS_MAX} words`);
+    if (args.count > WORDS_MAX) refuse(`ERR FT.AGGREGATE takes at most ${WORDS_MAX} words`);
     const reader = new OptionReader(args, 3);
     this.#reader = reader;
     while (reader.hasMore) {
@@ -104,8 +104,8 @@ export class AggregateRequest {
       return { kind: 'limit', offset: reader.integer(), count: reader.integer() };
     }
     const option = reader.args.oneOf(reader.word, UNSUPPORTED);
-    if (option !== null) refuse(`${option} is not supported in FT.AGGREGATE`);
-    return refuse(`Unknown argument ${shown(reader.args.quoted(reader.word))} of FT.AGGREGATE`);
+    if (option !== null) refuse(`ERR ${option} is not supported in FT.AGGREGATE`);
+    return refuse(`ERR Unknown argument ${shown(reader.args.quoted(reader.word))} of FT.AGGREGATE`);
   }
 
   #load(): Step {
@@ -120,7 +120,7 @@ export class AggregateRequest {
       const name = propertyName(this.#name());
       fields.push({ name, alias: (reader.word < end ? this.#alias() : null) ?? name });
     }
-    if (reader.word > end) refuse('the count of LOAD must include AS and the name after it');
+    if (reader.word > end) refuse('ERR the count of LOAD must include AS and the name after it');
     return { kind: 'load', fields };
   }
 
@@ -154,7 +154,9 @@ export class AggregateRequest {
     const word = this.#reader.next();
     this.#expressionBytes += args.bytes[word]!;
     if (this.#expressionBytes > EXPRESSION_BYTES_MAX) {
-      refuse(`the expressions of FT.AGGREGATE have at most ${EXPRESSION_BYTES_MAX} bytes in all`);
+      refuse(
+        `ERR the expressions of FT.AGGREGATE have at most ${EXPRESSION_BYTES_MAX} bytes in all`,
+      );
     }
     return args.text(word);
   }
@@ -169,12 +171,12 @@ export class AggregateRequest {
   }
 
   #name(): string {
-    if (++this.#nameCount > NAMES_MAX) refuse(`the steps name at most ${NAMES_MAX} properties`);
+    if (++this.#nameCount > NAMES_MAX) refuse(`ERR the steps name at most ${NAMES_MAX} properties`);
     return this.#reader.name(NAME_BYTES_MAX);
   }
 
   #countStep(): void {
-    if (++this.#stepCount > STEPS_MAX) refuse(`FT.AGGREGATE takes at most ${STEPS_MAX} steps`);
+    if (++this.#stepCount > STEPS_MAX) refuse(`ERR FT.AGGREGATE takes at most ${STEPS_MAX} steps`);
   }
 }
 

@@ -4,8 +4,10 @@
  * A field of a document is loaded just before the first step that uses it, or else for the reply. So a
  * row that FILTER, MAX or LIMIT drops never loads the fields that only the reply would have shown.
  */
-import type { Task } from '../query/meter.ts';
-import { NAMES_MAX, refuse, shown } from './limits.ts';
+
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
+import { NAMES_MAX, shown } from './limits.ts';
 import type { Value } from './values.ts';
 
 export interface Row {
@@ -19,7 +21,7 @@ export interface Row {
 export type Rows = Iterable<Row | null>;
 
 /** Returns a property of the match at this position. */
-export type Load = (match: number) => Task<Value>;
+export type Load = (match: number) => Job<Value>;
 
 export interface Column {
   readonly slot: number;
@@ -65,8 +67,8 @@ export class Columns {
   }
 
   #addImplicit(name: string): Column {
-    if (this.byName.size >= NAMES_MAX) refuse(`a row has at most ${NAMES_MAX} properties`);
+    if (this.byName.size >= NAMES_MAX) refuse(`ERR a row has at most ${NAMES_MAX} properties`);
     const load = this.#implicit(name);
-    return this.add(name, load ?? refuse(`Property ${shown(name)} not loaded nor in pipeline`));
+    return this.add(name, load ?? refuse(`ERR Property ${shown(name)} not loaded nor in pipeline`));
   }
 }

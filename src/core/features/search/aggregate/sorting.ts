@@ -1,6 +1,6 @@
 /** SORTBY. A heap keeps only the rows that MAX or the next LIMIT can let through. */
 import { Heap } from '../../../../base/heap.ts';
-import type { Meter } from './limits.ts';
+import type { AggregateMeter } from './limits.ts';
 import { HEAP_WORK } from './reducers.ts';
 import { type Column, type Row, type Rows, valueIn } from './rows.ts';
 import { bytesOf, compareSorted, countItems } from './values.ts';
@@ -20,7 +20,12 @@ interface Kept {
   readonly bytes: number;
 }
 
-export function* sortedRows(input: Rows, by: readonly SortKey[], max: number, meter: Meter): Rows {
+export function* sortedRows(
+  input: Rows,
+  by: readonly SortKey[],
+  max: number,
+  meter: AggregateMeter,
+): Rows {
   const compare = (left: Kept, right: Kept): number => {
     for (const { column, isDescending } of by) {
       const one = valueIn(left.row, column);

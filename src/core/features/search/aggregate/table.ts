@@ -4,17 +4,19 @@
  * The store always returns the whole result, and keeps nothing. With WITHCURSOR it adds the cursor 0,
  * which says that no rows follow. The client's node cuts such a reply into pages (resp/cursors.ts).
  */
+
+import type { Job } from '../../../budget/job.ts';
+import { orRefusal } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
-import { type Job, spanOf, viewOf } from '../../../commands/collection.ts';
+import { spanOf, viewOf } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
-import { orRefusal, prepareSearch } from '../query/matches.ts';
-import type { Task } from '../query/meter.ts';
+import { prepareSearch } from '../query/matches.ts';
 import { ROW_END, ROW_START, writeEnd, writeStart } from './frame.ts';
-import { EXPRESSION_BYTES_MAX, Meter } from './limits.ts';
+import { AggregateMeter, EXPRESSION_BYTES_MAX } from './limits.ts';
 import { Origin } from './origin.ts';
 import { Pipeline } from './pipeline.ts';
 import { AggregateRequest, cursorOf } from './request.ts';
@@ -25,7 +27,7 @@ interface Output {
   readonly out: RespWriter;
   readonly origin: Origin;
   readonly pipeline: Pipeline;
-  readonly meter: Meter;
+  readonly meter: AggregateMeter;
 }
 
 function writeScalar({ out, meter }: Output, value: Scalar): void {
@@ -34,7 +36,7 @@ function writeScalar({ out, meter }: Output, value: Scalar): void {
 }
 
 /** These two return the number of fields that they have written. A missing field is left out. */
-function* writeColumns(output: Output, row: Row): Task<number> {
+function* writeColumns(output: Output, row: Row): Job<number> {
   const { out, pipeline, meter } = output;
   let count = 0;
   for (const [name, column] of pipeline.columns.byName) {
@@ -51,7 +53,7 @@ function* writeColumns(output: Output, row: Row): Task<number> {
   return count;
 }
 
-function* writeOtherFields({ out, origin, pipeline, meter }: Output, row: Row): Task<number> {
+function* writeOtherFields({ out, origin, pipeline, meter }: Output, row: Row): Job<number> {
   const { source } = origin.contentOf(row.match);
   const fields = origin.isJson ? [[JSON_ROOT, spanOf(source.json())] as const] : source.fields();
   let count = 0;
@@ -94,7 +96,7 @@ function* writeResult(output: Output): Job {
 function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const { query, steps, addsScores, cursor } = new AggregateRequest(args);
   const search = yield* prepareSearch(args, keys, query);
-  const meter = new Meter(keys);
+  const meter = new AggregateMeter(keys);
   const origin = new Origin(search, yield* search.run(addsScores), addsScores, meter);
   const pipeline = new Pipeline(origin, steps, { parameters: query.parameters, meter });
   if (cursor !== null) out.array(2);

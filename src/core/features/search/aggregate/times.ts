@@ -1,5 +1,7 @@
 /** Unix times in seconds as dates in UTC, and their texts as C's `strftime` and `strptime` have them. */
-import { refuse, shown } from './limits.ts';
+
+import { refuse } from '../../../budget/refusal.ts';
+import { shown } from './limits.ts';
 
 export const DAY_SECONDS = 86_400;
 /** Times count from the year 0 to the year 9999. */
@@ -84,7 +86,7 @@ const expanded = (format: string): string =>
   format.replace(/%(.)/gs, (whole, letter: string) => COMPOSITES[letter] ?? whole);
 
 const unsupported = (name: string, letter: string): never =>
-  refuse(`${name} does not support the format ${shown(`%${letter}`)}`);
+  refuse(`ERR ${name} does not support the format ${shown(`%${letter}`)}`);
 
 export function formatTime(seconds: number, format: string): string {
   const date = dateOf(seconds);

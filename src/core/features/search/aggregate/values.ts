@@ -3,7 +3,7 @@ import { parseDouble } from '../../../../base/double.ts';
 import { formatGeneral } from '../../../../base/general-format.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { latin1Bytes } from '../../../commands/arguments.ts';
-import type { Meter } from './limits.ts';
+import type { AggregateMeter } from './limits.ts';
 
 /** A string has one character for each byte. Null stands for a missing field and an undefined result. */
 export type Scalar = null | number | string;
@@ -43,20 +43,20 @@ export function parseNumber(text: string): number | null {
 }
 
 /** A text that spells a number counts as one, because the fields of a hash are all texts. */
-export function numberOf(value: Value, meter: Meter): number | null {
+export function numberOf(value: Value, meter: AggregateMeter): number | null {
   if (typeof value !== 'string') return typeof value === 'number' ? value : null;
   meter.work(NUMBER_WORK);
   return parseNumber(value);
 }
 
-export function textOf(value: Value, meter: Meter): string | null {
+export function textOf(value: Value, meter: AggregateMeter): string | null {
   if (typeof value !== 'number') return typeof value === 'string' ? value : null;
   meter.work(NUMBER_WORK);
   return formatNumber(value);
 }
 
 /** Call it before a loop over the value's scalars that counts nothing itself. */
-export function countItems(value: Value, meter: Meter): void {
+export function countItems(value: Value, meter: AggregateMeter): void {
   if (isList(value)) meter.work(ITEM_WORK * value.length);
 }
 
@@ -77,7 +77,7 @@ function rankOf(value: Value): number {
 }
 
 /** A total order. Texts go by their bytes, and lists by their first elements. */
-export function compareValues(left: Value, right: Value, meter: Meter): number {
+export function compareValues(left: Value, right: Value, meter: AggregateMeter): number {
   const order = rankOf(left) - rankOf(right);
   if (order !== 0 || left === null || right === null) return order;
   if (isList(left) || isList(right)) {
@@ -88,7 +88,12 @@ export function compareValues(left: Value, right: Value, meter: Meter): number {
 }
 
 /** Like `compareValues`, in either direction. Null is last in both. */
-export function compareSorted(left: Value, right: Value, isDescending: boolean, meter: Meter) {
+export function compareSorted(
+  left: Value,
+  right: Value,
+  isDescending: boolean,
+  meter: AggregateMeter,
+) {
   const order = compareValues(left, right, meter);
   return isDescending && left !== null && right !== null ? -order : order;
 }
@@ -99,9 +104,9 @@ const PIECE_BYTES = 8192;
 /** Gives equal lists of values, and only those, the same short text. */
 export class Identities {
   readonly #pieces = new Map<string, number>();
-  readonly #meter: Meter;
+  readonly #meter: AggregateMeter;
 
-  constructor(meter: Meter) {
+  constructor(meter: AggregateMeter) {
     this.#meter = meter;
   }
 

@@ -6,8 +6,8 @@
  */
 import { ACCESS } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Run } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
@@ -93,7 +93,7 @@ function placementAdvice(spreadPrefixes: string, prefix: string): string {
 }
 
 /** Whether some key would be in too many indexes. Such a key starts with the longest of their prefixes. */
-function* isCrowded(keys: KeySpace, added: Definition): Generator<void, boolean, void> {
+function* isCrowded(keys: KeySpace, added: Definition): Job<boolean> {
   const others = keys.search.catalog.indexes.filter(({ keyType }) => keyType === added.keyType);
   if (others.length < INDEXES_PER_KEY_MAX) return false;
   const prefixes = [added, ...others].flatMap((index) => index.prefixes);
@@ -176,7 +176,7 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
 }
 
 /** Whether some key could be a document of this index and of another. */
-function* sharesKeys(keys: KeySpace, index: Definition): Generator<void, boolean, void> {
+function* sharesKeys(keys: KeySpace, index: Definition): Job<boolean> {
   for (const other of keys.search.catalog.indexes) {
     if (other === index || other.keyType !== index.keyType) continue;
     for (const prefix of other.prefixes) {
@@ -194,7 +194,7 @@ function* deleteKeys(
   keys: KeySpace,
   dropped: Definition,
   atOnceMax: number,
-): Generator<void, boolean | string, void> {
+): Job<boolean | string> {
   const index = yield* openIndex(keys, dropped);
   if (typeof index === 'string') return index;
   const isLarge = index.documentCount > atOnceMax;

@@ -1,5 +1,6 @@
 /** How a command finds an index and begins to read it. */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { indexNamed } from './catalog.ts';
 import type { Definition } from './definition.ts';
@@ -18,10 +19,7 @@ export const noSuchIndex = (keys: KeySpace, text: string): string =>
   keys.database === 0 ? text : `${text} (only database 0 has indexes)`;
 
 /** A string is the text of an error reply. It checks no rights. */
-export function* openIndex(
-  keys: KeySpace,
-  definition: Definition,
-): Generator<void, IndexReader | string, void> {
+export function* openIndex(keys: KeySpace, definition: Definition): Job<IndexReader | string> {
   const opened = yield* keys.search.open(definition);
   if (typeof opened !== 'number') return opened;
   return (

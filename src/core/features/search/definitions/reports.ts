@@ -2,8 +2,8 @@
 import { formatDouble } from '../../../../base/double.ts';
 import { ACCESS } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { vectorInfo } from '../vectors/attribute.ts';

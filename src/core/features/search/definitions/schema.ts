@@ -3,6 +3,7 @@
  * them again. So words that a release has accepted must keep their meaning.
  */
 import { parseDouble } from '../../../../base/double.ts';
+import { refusalOf, refuse } from '../../../budget/refusal.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { foldCase } from '../text/folding.ts';
 import { DEFAULT_STOP_WORDS } from '../text/words.ts';
@@ -46,11 +47,7 @@ const UNSUPPORTED = [
   'NOFREQS', 'INDEXALL',
 ];
 
-/** Ends the reading with the text of an error reply. It never leaves this file. */
-class SchemaError extends Error {}
-
-const unsupported = (what: string): SchemaError =>
-  new SchemaError(`ERR ${what} is not supported in an index`);
+const unsupported = (what: string): string => `ERR ${what} is not supported in an index`;
 
 class SchemaReader {
   readonly #args: Arguments;
@@ -67,13 +64,13 @@ class SchemaReader {
     while (this.#at < this.#args.count) {
       const attribute = this.#attribute(attributes.length, options.keyType);
       if (attributes.some((other) => other.name === attribute.name)) {
-        throw new SchemaError(`Duplicate field in schema - ${attribute.name}`);
+        refuse(`Duplicate field in schema - ${attribute.name}`);
       }
       if (attributes.push(attribute) > ATTRIBUTES_MAX) {
-        throw new SchemaError(`Schema is limited to ${ATTRIBUTES_MAX} fields`);
+        refuse(`Schema is limited to ${ATTRIBUTES_MAX} fields`);
       }
     }
-    if (attributes.length === 0) throw new SchemaError('Fields arguments are missing');
+    if (attributes.length === 0) refuse('Fields arguments are missing');
     return { id, name, ...options, attributes, words };
   }
 
@@ -102,14 +99,14 @@ class SchemaReader {
 
   #keyType(): Definition['keyType'] {
     const keyType = this.#oneOf(['HASH', 'JSON'] as const);
-    if (keyType === null) throw new SchemaError('Invalid rule type: ON takes HASH or JSON');
+    if (keyType === null) refuse('Invalid rule type: ON takes HASH or JSON');
     return keyType;
   }
 
   #prefixes(): string[] {
     const prefixes = this.#list('PREFIX');
     if (prefixes.length > PREFIXES_MAX || prefixes.some(({ length }) => length > NAME_BYTES_MAX)) {
-      throw new SchemaError(
+      refuse(
         `ERR An index has at most ${PREFIXES_MAX} prefixes, each of at most ${NAME_BYTES_MAX} bytes`,
       );
     }
@@ -118,26 +115,26 @@ class SchemaReader {
 
   #language(): void {
     if (this.#takes('ENGLISH')) return;
-    throw unsupported(`LANGUAGE ${this.#word('LANGUAGE')}`);
+    refuse(unsupported(`LANGUAGE ${this.#word('LANGUAGE')}`));
   }
 
   #otherOption(): string {
-    if (this.#at === this.#args.count) throw new SchemaError('No schema found');
+    if (this.#at === this.#args.count) refuse('No schema found');
     const option = this.#oneOf(ONLY_REPORTED);
     if (option !== null) return option;
     const refused = this.#oneOf(UNSUPPORTED);
-    if (refused !== null) throw unsupported(refused);
-    throw new SchemaError(`Unknown argument \`${this.#args.quoted(this.#at)}\``);
+    if (refused !== null) refuse(unsupported(refused));
+    refuse(`Unknown argument \`${this.#args.quoted(this.#at)}\``);
   }
 
   #attribute(position: number, keyType: Definition['keyType']): Attribute {
     const identifier = this.#name('A field');
     const name = this.#takes('AS') ? this.#name('The name after AS') : identifier;
     const fault = keyType === 'JSON' ? pathFault(identifier) : null;
-    if (fault !== null) throw new SchemaError(`Invalid JSONPath '${identifier}': ${fault}`);
-    if (this.#takes('GEOSHAPE')) throw unsupported('GEOSHAPE');
+    if (fault !== null) refuse(`Invalid JSONPath '${identifier}': ${fault}`);
+    if (this.#takes('GEOSHAPE')) refuse(unsupported('GEOSHAPE'));
     const type = this.#oneOf(TYPES);
-    if (type === null) throw new SchemaError(`Invalid field type for field \`${name}\``);
+    if (type === null) refuse(`Invalid field type for field \`${name}\``);
     const vector = type === 'VECTOR' ? this.#vector() : null;
     const flags = new Set<AttributeFlag>();
     let weight = 1;
@@ -153,7 +150,7 @@ class SchemaReader {
       else break;
     }
     if (flags.has('NOINDEX') && flags.has('INDEXMISSING')) {
-      throw new SchemaError(`Field \`${name}\` cannot have both NOINDEX and INDEXMISSING`);
+      refuse(`Field \`${name}\` cannot have both NOINDEX and INDEXMISSING`);
     }
     // Numbers are never normalized, and Redis reports that.
     if (type === 'NUMERIC' && flags.has('SORTABLE')) flags.add('UNF');
@@ -162,7 +159,7 @@ class SchemaReader {
 
   #vector(): VectorOptions {
     const read = readVectorOptions(this.#args, this.#at);
-    if (typeof read === 'string') throw new SchemaError(read);
+    if (typeof read === 'string') refuse(read);
     this.#at = read.next;
     return read.options;
   }
@@ -170,19 +167,19 @@ class SchemaReader {
   #matcher(): string {
     const matcher = this.#oneOf(MATCHERS);
     if (matcher !== null) return matcher.toLowerCase();
-    throw new SchemaError('Bad arguments for PHONETIC: it takes dm:en, dm:fr, dm:pt or dm:es');
+    refuse('Bad arguments for PHONETIC: it takes dm:en, dm:fr, dm:pt or dm:es');
   }
 
   #separator(): string {
     const separator = this.#word('SEPARATOR');
     if (separator.length === 1) return separator;
-    throw new SchemaError('Tag separator must be a single character');
+    refuse('Tag separator must be a single character');
   }
 
   #list(option: string): string[] {
     const count = this.#at < this.#args.count ? this.#args.integer(this.#at++) : null;
     if (count === null || count < 0 || this.#at + count > this.#args.count) {
-      throw new SchemaError(`Bad arguments for ${option}: it takes a count and that many words`);
+      refuse(`Bad arguments for ${option}: it takes a count and that many words`);
     }
     return Array.from({ length: count }, () => this.#word(option));
   }
@@ -191,18 +188,18 @@ class SchemaReader {
     const word = latin1Bytes(this.#word(option));
     const number = parseDouble(word, 0, word.length, 'refuse');
     if (number >= 0 && number <= max) return number;
-    throw new SchemaError(`Bad arguments for ${option}: it takes a number from 0 to ${max}`);
+    refuse(`Bad arguments for ${option}: it takes a number from 0 to ${max}`);
   }
 
   #name(subject: string): string {
     const name = this.#word('AS');
     if (name.length <= NAME_BYTES_MAX) return name;
-    throw new SchemaError(`ERR ${subject} has at most ${NAME_BYTES_MAX} bytes`);
+    refuse(`ERR ${subject} has at most ${NAME_BYTES_MAX} bytes`);
   }
 
   #word(after: string): string {
     if (this.#at < this.#args.count) return this.#args.text(this.#at++);
-    throw new SchemaError(`Bad arguments for ${after}: Expected an argument, but none provided`);
+    refuse(`Bad arguments for ${after}: Expected an argument, but none provided`);
   }
 
   #takes(upper: string): boolean {
@@ -225,8 +222,7 @@ export function readDefinition(id: number, words: readonly string[]): Definition
   try {
     return new SchemaReader(words).definition(id, words);
   } catch (error) {
-    if (error instanceof SchemaError) return error.message;
-    throw error;
+    return refusalOf(error);
   }
 }
 

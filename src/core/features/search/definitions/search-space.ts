@@ -1,4 +1,6 @@
 /** The search indexes of a group, as a running command sees them. The store has them in features/search/index. */
+
+import type { Job } from '../../../budget/job.ts';
 import type { SearchCatalog } from './catalog.ts';
 import type { Definition } from './definition.ts';
 import type { IndexReader } from './reader.ts';
@@ -35,8 +37,8 @@ export interface SearchSpace {
   /** False: the record would be too large, and nothing has changed. Dropping an index never fails. */
   change(catalog: SearchCatalog): boolean;
   /** A number is the `builtShare` of an index whose build is too far from its end. */
-  open(definition: Definition): Generator<void, IndexReader | number, void>;
-  status(definition: Definition): Generator<void, IndexStatus, void>;
+  open(definition: Definition): Job<IndexReader | number>;
+  status(definition: Definition): Job<IndexStatus>;
   /** Only with USES_RIGHTS: whether the caller has this ACCESS to all keys with the prefix. */
   allows(access: number, prefix: string): boolean;
 }

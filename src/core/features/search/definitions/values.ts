@@ -8,9 +8,10 @@
  * 3. A value of the wrong type keeps the whole key out of the index.
  */
 import { parseDouble } from '../../../../base/double.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/grid.ts';
 import { type JsonPath, parsePath } from '../../json/path.ts';
 import { selectNodes } from '../../json/select.ts';

@@ -3,8 +3,9 @@
  * and the key's content. Stored indexes depend on these rules, so they never change.
  */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import { spanOf } from '../../../commands/collection.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { treeOf } from '../../json/tree.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
 import type { Source, Vectors } from '../definitions/reader.ts';

@@ -9,8 +9,8 @@
  */
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { latin1Bytes } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import { writeCatalog } from '../../../engine/catalog-writes.ts';
 import { CHANGE } from '../../../engine/change-lane.ts';
 import { dropStoredTrees, nextRevision, removeRecord } from '../../../engine/changes.ts';

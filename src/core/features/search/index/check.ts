@@ -1,6 +1,7 @@
 /** The search indexes equal a scan of the keys, for `checkWholeStore`. */
 import { assert } from '../../../../base/assert.ts';
 import { equalBytes } from '../../../../base/bytes.ts';
+import { complete } from '../../../budget/job.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
@@ -9,7 +10,6 @@ import type { Definition } from '../definitions/definition.ts';
 import type { Outcome } from './analysis.ts';
 import { DocumentCell, documentIn, documentValue, headOf, KIND, u32 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
-import { complete } from './search-indexes.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
 import { checkVectors } from './vectors/check.ts';
 

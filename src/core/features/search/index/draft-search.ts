@@ -5,13 +5,13 @@
  * it changes no page (overlay.ts). So a follower that replays a script without its reads gets the same tree.
  */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
-import type { Job } from '../../../rdb/format.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { CATALOG } from '../../../types.ts';
 import {

@@ -7,10 +7,11 @@
  */
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { COMPLETE } from '../../ranges/declared.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';

@@ -6,7 +6,7 @@ import { encodeCommandList } from '../../../commands/payload.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 import { RESULTS_MAX, SEARCH_BYTES_MAX } from '../query/limits.ts';
-import { Meter } from '../query/meter.ts';
+import { SearchMeter } from '../query/meter.ts';
 
 const numbered = <Item>(count: number, itemOf: (n: number) => Item): Item[] =>
   Array.from({ length: count }, (_, n) => itemOf(n));
@@ -87,8 +87,11 @@ test.each([
 
 /** Filling the real limit would take seconds. */
 function lowerMemoryLimit(bytesMax: number): void {
-  const { hold } = Meter.prototype;
-  const spy = vi.spyOn(Meter.prototype, 'hold').mockImplementation(function (this: Meter, bytes) {
+  const { hold } = SearchMeter.prototype;
+  const spy = vi.spyOn(SearchMeter.prototype, 'hold').mockImplementation(function (
+    this: SearchMeter,
+    bytes,
+  ) {
     hold.call(this, bytes * (SEARCH_BYTES_MAX / bytesMax));
   });
   onTestFinished(() => spy.mockRestore());

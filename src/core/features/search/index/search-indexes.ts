@@ -9,10 +9,11 @@
  * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
  */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
 import { tableOf } from '../../../engine/databases.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { PAGES } from '../../../types.ts';
 import { COMPLETE } from '../../ranges/declared.ts';
 import {
@@ -45,14 +46,6 @@ interface StaleKey {
   readonly name: string;
   /** The upper half of its hash, if it has only lost fields. Null: it is no hash or JSON key any more. */
   readonly hashHigh: number | null;
-}
-
-/** Runs a job to its end, where nothing can pause. */
-export function complete<Result>(job: Generator<void, Result, void>): Result {
-  for (;;) {
-    const step = job.next();
-    if (step.done === true) return step.value;
-  }
 }
 
 export class SearchIndexes implements Meter {

@@ -12,6 +12,7 @@ import {
   CONFIG as USUAL,
 } from '../../../apply/testing/fixture.ts';
 import { call, readCall, reply, type Words } from '../../../apply/testing/fixture-words.ts';
+import { complete } from '../../../budget/job.ts';
 import { RESULT_HEAD_BYTES } from '../../../commands/result-reader.ts';
 import { hasGarbage } from '../../../engine/collections/garbage.ts';
 import { contentDigest, logicalBytes } from '../../../engine/state.ts';
@@ -19,7 +20,6 @@ import { OPERATION, STATUS } from '../../../types.ts';
 import { type Entries, type IndexReader, NO_DOCUMENT } from '../definitions/reader.ts';
 import { UNBUILT } from '../definitions/search-space.ts';
 import { DOCUMENT_MAX } from './analysis.ts';
-import { complete } from './search-indexes.ts';
 
 const CONFIG = { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, expiredPerEntryMax: 256 };
 const SETTINGS = { quotaBytes: 2 ** 30 };

@@ -1,8 +1,10 @@
 /** Reads the stored keys of database 0 for an index. */
+
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { readRecord } from '../../../engine/table/record.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { analyze, type Outcome } from './analysis.ts';
 import { nameIn } from './cells.ts';

@@ -6,9 +6,9 @@
  */
 import { assert } from '../../../../base/assert.ts';
 import { type Budget, WORK } from '../../../budget/budget.ts';
-import type { Job } from '../../../commands/collection.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Meter } from '../../../rdb/format.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';

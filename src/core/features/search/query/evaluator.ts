@@ -6,12 +6,14 @@
  * cheaper than testing each candidate. So an intersection costs about as much as its smallest part,
  * whatever the size of the index.
  */
+
+import type { Job } from '../../../budget/job.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { type IndexReader, NO_DOCUMENT, type Postings } from '../definitions/reader.ts';
 import { findNearest } from '../vectors/nearest.ts';
 import { indexedValues } from './fields.ts';
 import { DROPPED, Hits, rescored, scoresIn, sortedHits, sum, Union, united } from './hits.ts';
-import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import type { List, Plan, WordList } from './plan.ts';
 import { hasProximity } from './proximity.ts';
 import { type Scorer, WEIGHT_MAX } from './scores.ts';
@@ -33,17 +35,17 @@ export class Evaluator {
   /** The matches of the last vector clause, by distance and then by key. */
   nearestFirst: Int32Array | null = null;
   readonly #index: IndexReader;
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   /** Null: no scores are needed. */
   readonly #scorer: Scorer | null;
 
-  constructor(index: IndexReader, meter: Meter, scorer: Scorer | null) {
+  constructor(index: IndexReader, meter: SearchMeter, scorer: Scorer | null) {
     this.#index = index;
     this.#meter = meter;
     this.#scorer = scorer;
   }
 
-  *matches(plan: Plan, candidates: Candidates): Task<Hits> {
+  *matches(plan: Plan, candidates: Candidates): Job<Hits> {
     if (this.#meter.isDueAfter(1)) yield;
     if (plan.size === 0 || candidates?.count === 0) return new Hits();
     switch (plan.kind) {
@@ -86,7 +88,7 @@ export class Evaluator {
     { vector, distanceName }: VectorClause,
     candidates: Candidates,
     bounds: { readonly count: number; readonly radius: number },
-  ): Task<Hits> {
+  ): Job<Hits> {
     const meter = this.#meter;
     const index = this.#index;
     const documents = candidates?.documents.subarray(0, candidates.count) ?? null;
@@ -106,14 +108,14 @@ export class Evaluator {
   }
 
   /** Runs a part of the plan while its caller keeps sets of so many bytes. */
-  *#beside(bytes: number, part: Task<Hits>): Task<Hits> {
+  *#beside(bytes: number, part: Job<Hits>): Job<Hits> {
     this.#meter.hold(bytes);
     const hits = yield* part;
     this.#meter.hold(-bytes);
     return hits;
   }
 
-  *#all(candidates: Candidates, weight: number): Task<Hits> {
+  *#all(candidates: Candidates, weight: number): Job<Hits> {
     const scorer = weight === 0 ? null : this.#scorer;
     const scoreOf = (document: number): number => weight * (scorer?.wildcard(document) ?? 0);
     if (candidates !== null) return yield* rescored(this.#meter, candidates, 1, scoreOf);
@@ -122,16 +124,16 @@ export class Evaluator {
 
   *#union<Part>(
     parts: readonly Part[],
-    matchesOf: (part: Part) => Task<Hits>,
+    matchesOf: (part: Part) => Job<Hits>,
     combine = this.#scorer?.combine ?? sum,
-  ): Task<Hits> {
+  ): Job<Hits> {
     if (parts.length === 1) return yield* matchesOf(parts[0]!);
     const union = new Union(this.#meter, combine);
     for (const part of parts) yield* union.add(yield* this.#beside(union.bytes, matchesOf(part)));
     return yield* union.result();
   }
 
-  *#intersection({ parts, proximity }: PlanOf<'and'>, candidates: Candidates): Task<Hits> {
+  *#intersection({ parts, proximity }: PlanOf<'and'>, candidates: Candidates): Job<Hits> {
     const meter = this.#meter;
     let hits: Hits | null = null;
     for (const part of [...parts].sort((one, other) => one.size - other.size)) {
@@ -155,11 +157,7 @@ export class Evaluator {
   }
 
   /** The candidates that are in the list. `scoreOf` is called while the list stands at the document. */
-  *#read(
-    list: Postings,
-    candidates: Candidates,
-    scoreOf: (document: number) => number,
-  ): Task<Hits> {
+  *#read(list: Postings, candidates: Candidates, scoreOf: (document: number) => number): Job<Hits> {
     const meter = this.#meter;
     const hits = new Hits(Math.min(list.size, candidates?.count ?? list.size));
     const skips = candidates !== null && candidates.count * LOOKUP_STEPS < list.size;
@@ -185,7 +183,7 @@ export class Evaluator {
     return hits;
   }
 
-  *#word({ open, fields }: WordList, weight: number, candidates: Candidates): Task<Hits> {
+  *#word({ open, fields }: WordList, weight: number, candidates: Candidates): Job<Hits> {
     const postings = open();
     const index = this.#index;
     const scorer = weight === 0 ? null : this.#scorer;
@@ -203,7 +201,7 @@ export class Evaluator {
     });
   }
 
-  *#numbers(plan: PlanOf<'numbers'>, candidates: Candidates): Task<Hits> {
+  *#numbers(plan: PlanOf<'numbers'>, candidates: Candidates): Job<Hits> {
     const { attribute, accepts } = plan;
     const meter = this.#meter;
     const index = this.#index;
@@ -226,7 +224,7 @@ export class Evaluator {
     return yield* sortedHits(meter, found);
   }
 
-  *#keys(keys: readonly string[], candidates: Candidates): Task<Hits> {
+  *#keys(keys: readonly string[], candidates: Candidates): Job<Hits> {
     const found = new Hits();
     for (const key of keys) {
       const document = this.#index.documentOf(key);

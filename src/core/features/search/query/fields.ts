@@ -1,5 +1,7 @@
 /** Reads the fields of a matching document, as RETURN, SORTBY and LOAD name them. */
 import { formatDouble, parseDouble } from '../../../../base/double.ts';
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import { type JsonPath, PATH_BYTE_WORK, parsePath } from '../../json/path.ts';
@@ -9,9 +11,8 @@ import { type Attribute, attributeNamed } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
 import { pathOf } from '../definitions/values.ts';
 import { formatDistance } from '../vectors/distances.ts';
-import { refuse } from './limits.ts';
 import type { Search } from './matches.ts';
-import { LOOKUP_STEPS, type Task } from './meter.ts';
+import { LOOKUP_STEPS } from './meter.ts';
 
 /** Where the value of a name comes from. `attribute` is the one that the name stands for, if any. */
 export type Field = { readonly attribute: Attribute | null } & (
@@ -43,7 +44,7 @@ function numberValue(text: Span): Value {
   return { kind: 'number', number, text: isPlain ? text : spanOfText(formatDouble(number)) };
 }
 
-/** A name is that of a distance or an attribute, or else a field of a hash or a JSONPath. It may throw a QueryError. */
+/** A name is that of a distance or an attribute, or else a field of a hash or a JSONPath. It may refuse. */
 export function fieldNamed({ index, meter, distanceNames }: Search, name: string): Field {
   const { definition } = index;
   meter.count(1 + ((definition.attributes.length + distanceNames.length) >>> 3));
@@ -104,8 +105,8 @@ export class DocumentFields {
     return this.#source;
   }
 
-  /** It may throw a QueryError. */
-  *value(field: Field): Task<Value> {
+  /** It may refuse. */
+  *value(field: Field): Job<Value> {
     const search = this.#search;
     if (search.meter.isDueAfter(4)) yield;
     switch (field.kind) {
@@ -128,7 +129,7 @@ export class DocumentFields {
     }
   }
 
-  *#firstMatch(path: JsonPath): Task<Value> {
+  *#firstMatch(path: JsonPath): Job<Value> {
     if (path.steps.length === 0) return { kind: 'text', text: spanOf(this.source.json()) };
     this.#tree ??= yield* treeOf(spanOf(this.source.json()), this.#search.meter);
     const tree = this.#tree;

@@ -1,6 +1,8 @@
 /** Sets of documents with their scores, and the operations on whole sets. */
+
+import type { Job } from '../../../budget/job.ts';
 import { NO_DOCUMENT } from '../definitions/reader.ts';
-import type { Meter, Task } from './meter.ts';
+import type { SearchMeter } from './meter.ts';
 
 /** A loop over arrays asks the meter after so many entries, which count as a quarter of a step each. */
 const BLOCK = 1024;
@@ -122,7 +124,7 @@ class Merge {
   }
 }
 
-export function* united(meter: Meter, one: Hits, other: Hits, combine: Combine): Task<Hits> {
+export function* united(meter: SearchMeter, one: Hits, other: Hits, combine: Combine): Job<Hits> {
   if (one.count === 0 || other.count === 0) return one.count === 0 ? other : one;
   const merge = new Merge(one, other);
   for (let added = BLOCK; added === BLOCK; ) {
@@ -134,12 +136,12 @@ export function* united(meter: Meter, one: Hits, other: Hits, combine: Combine):
 
 /** Unites many sets. As in a merge sort, it merges those of similar sizes, so the cost is n log n. */
 export class Union {
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   readonly #combine: Combine;
   /** Each set is more than twice as large as the next. */
   readonly #sets: Hits[] = [];
 
-  constructor(meter: Meter, combine: Combine) {
+  constructor(meter: SearchMeter, combine: Combine) {
     this.#meter = meter;
     this.#combine = combine;
   }
@@ -149,7 +151,7 @@ export class Union {
     return this.#sets.reduce((total, { bytes }) => total + bytes, 0);
   }
 
-  *add(hits: Hits): Task<void> {
+  *add(hits: Hits): Job {
     const sets = this.#sets;
     let last = hits;
     while (sets.length > 0 && sets.at(-1)!.count <= 2 * last.count) {
@@ -158,7 +160,7 @@ export class Union {
     sets.push(last);
   }
 
-  *result(): Task<Hits> {
+  *result(): Job<Hits> {
     let all = this.#sets.pop() ?? new Hits();
     while (this.#sets.length > 0) {
       all = yield* united(this.#meter, this.#sets.pop()!, all, this.#combine);
@@ -168,7 +170,7 @@ export class Union {
 }
 
 /** Makes a set without scores of documents that come in any order, and may come again. */
-export function* sortedHits(meter: Meter, unsorted: Hits): Task<Hits> {
+export function* sortedHits(meter: SearchMeter, unsorted: Hits): Job<Hits> {
   const union = new Union(meter, sum);
   for (let from = 0; from < unsorted.count; from += BLOCK) {
     const block = unsorted.documents.subarray(from, Math.min(from + BLOCK, unsorted.count)).sort();
@@ -187,11 +189,11 @@ export const DROPPED = -1;
 
 /** The set with new scores. `steps` is the work of one call of `scoreOf`. */
 export function* rescored(
-  meter: Meter,
+  meter: SearchMeter,
   hits: Hits,
   steps: number,
   scoreOf: (document: number, score: number) => number,
-): Task<Hits> {
+): Job<Hits> {
   const kept = new Hits(hits.count);
   for (let row = 0; row < hits.count; row++) {
     const document = hits.documents[row]!;

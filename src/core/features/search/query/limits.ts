@@ -1,4 +1,4 @@
-/** The limits of a search (docs/reference/limits.md), and the error that ends one. */
+/** The limits of a search (docs/reference/limits.md). */
 
 export const QUERY_BYTES_MAX = 1024 * 1024;
 /** Of parentheses, negations and field names inside each other. */
@@ -25,20 +25,7 @@ export const SEARCH_BYTES_MAX = 256 * 1024 * 1024;
 /** Of the name of a field or a parameter. */
 export const NAME_BYTES_MAX = 4096;
 
-/** Its message is the text of the error reply. It is thrown only inside this folder. */
-export class QueryError extends Error {}
-
-export function refuse(text: string): never {
-  throw new QueryError(text);
-}
-
 export const unsupported = (feature: string): string => `ERR ${feature} is not supported`;
-
-/** The text of a QueryError. Anything else is a bug, and is thrown again. */
-export function refusalOf(error: unknown): string {
-  if (error instanceof QueryError) return error.message;
-  throw error;
-}
 
 const SHOWN_BYTES_MAX = 128;
 

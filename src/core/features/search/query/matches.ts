@@ -1,12 +1,15 @@
 /** From an index's name and the text of a query to the documents that match and that the caller may read. */
+
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { findDefinition, noSuchIndex, openIndex } from '../definitions/open.ts';
 import type { IndexReader } from '../definitions/reader.ts';
 import { Evaluator } from './evaluator.ts';
 import { DROPPED, type Hits, rescored, scoresIn } from './hits.ts';
-import { NAME_BYTES_MAX, QUERY_BYTES_MAX, refusalOf, refuse } from './limits.ts';
-import { LOOKUP_STEPS, Meter, type Task } from './meter.ts';
+import { NAME_BYTES_MAX, QUERY_BYTES_MAX } from './limits.ts';
+import { LOOKUP_STEPS, SearchMeter } from './meter.ts';
 import type { QueryOptions } from './options.ts';
 import { parseQuery } from './parser.ts';
 import type { Plan } from './plan.ts';
@@ -20,7 +23,7 @@ const QUERY_BYTE_WORK = 32;
 /** A query that is checked against its index, and ready to run. */
 export class Search {
   readonly index: IndexReader;
-  readonly meter: Meter;
+  readonly meter: SearchMeter;
   /** The names under which results have a distance. */
   readonly distanceNames: readonly string[];
   readonly #options: QueryOptions;
@@ -32,7 +35,7 @@ export class Search {
 
   constructor(keys: KeySpace, index: IndexReader, query: Query, options: QueryOptions) {
     this.index = index;
-    this.meter = new Meter(keys);
+    this.meter = new SearchMeter(keys);
     this.#options = options;
     this.#query = query;
     this.#planner = new Planner(index, options, this.meter);
@@ -51,14 +54,14 @@ export class Search {
     return isAll && this.#seesAll && !isTfIdf(this.#options.scorer);
   }
 
-  *prepare(): Task<void> {
+  *prepare(): Job {
     this.#plan = yield* this.#planner.plan(this.#query.filter);
     const { nearest } = this.#query;
     if (nearest !== null) this.#planner.noteVectorClause(nearest);
   }
 
   /** The matches among `candidates`, or among all documents. Without `wantsScores` each has the score 0. */
-  *run(wantsScores: boolean, candidates: Hits | null = null): Task<Hits> {
+  *run(wantsScores: boolean, candidates: Hits | null = null): Job<Hits> {
     const { index, meter } = this;
     const { scorer: name, tanhFactor } = this.#options;
     const scorer = wantsScores ? new Scorer(name, index, meter, this.#seesAll) : null;
@@ -77,7 +80,7 @@ export class Search {
     return this.#evaluator?.distances.get(name)?.get(document) ?? null;
   }
 
-  *#readableMatches(evaluator: Evaluator, candidates: Hits | null): Task<Hits> {
+  *#readableMatches(evaluator: Evaluator, candidates: Hits | null): Job<Hits> {
     const { index, meter } = this;
     const plan = this.#plan!;
     const { nearest } = this.#query;
@@ -103,12 +106,12 @@ export class Search {
   }
 }
 
-/** Word 1 names the index, and word 2 is the query. It throws a QueryError. */
+/** Word 1 names the index, and word 2 is the query. It may refuse. */
 export function* prepareSearch(
   args: Arguments,
   keys: KeySpace,
   options: QueryOptions,
-): Task<Search> {
+): Job<Search> {
   const definition = args.bytes[1]! > NAME_BYTES_MAX ? null : findDefinition(keys, args.text(1));
   if (definition === null) refuse(noSuchIndex(keys, `No such index ${args.quoted(1)}`));
   if (args.bytes[2]! > QUERY_BYTES_MAX) refuse(`ERR A query has at most ${QUERY_BYTES_MAX} bytes`);
@@ -119,13 +122,4 @@ export function* prepareSearch(
   const search = new Search(keys, index, query, options);
   yield* search.prepare();
   return search;
-}
-
-/** The result of a task of this folder, or the text of its error. */
-export function* orRefusal<Result>(task: Task<Result>): Task<Result | string> {
-  try {
-    return yield* task;
-  } catch (error) {
-    return refusalOf(error);
-  }
 }

@@ -1,14 +1,16 @@
 /** Counts the work of one search, for the turn's budget, the request's limit and its own, and its memory. */
 import { WORK } from '../../../budget/budget.ts';
+import type { Meter } from '../../../budget/meter.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
-import { refuse, SEARCH_BYTES_MAX, SEARCH_STEPS_MAX } from './limits.ts';
+import { SEARCH_BYTES_MAX, SEARCH_STEPS_MAX } from './limits.ts';
 
 /** The steps of a search in the index's tree. */
 export const LOOKUP_STEPS = 16;
 /** The index's reader counts its own work. This is for what the search does with an entry. */
 const STEP_WORK = WORK.CELL / 2;
 
-export class Meter {
+export class SearchMeter implements Meter {
   readonly keys: KeySpace;
   #steps = 0;
   #heldBytes = 0;
@@ -55,6 +57,3 @@ export class Meter {
     return this.keys.isDue;
   }
 }
-
-/** Work that yields whenever it is due, and ends with a result. */
-export type Task<Result> = Generator<void, Result, void>;

@@ -1,6 +1,8 @@
 /** The options that FT.SEARCH and FT.AGGREGATE share. They decide which documents match, and their scores. */
+
+import { refusalOf, refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
-import { LIST_ITEMS_MAX, NAME_BYTES_MAX, refusalOf, refuse, unsupported } from './limits.ts';
+import { LIST_ITEMS_MAX, NAME_BYTES_MAX, unsupported } from './limits.ts';
 import type { Dialect } from './parser.ts';
 import { SCORERS, type ScorerName } from './scores.ts';
 import type { Clause } from './syntax.ts';
@@ -24,7 +26,7 @@ export class QueryOptions {
   readonly filters: Clause[] = [];
 }
 
-/** The words of a command, from left to right. Its methods throw a QueryError. */
+/** The words of a command, from left to right. Its methods may refuse. */
 export class OptionReader {
   readonly args: Arguments;
   word: number;

@@ -10,6 +10,8 @@
  * In dialect 1, plain words that follow each other are one primary. So `-`, `|` and a field's name
  * apply to all of them. Punctuation without a meaning separates words, as it does in documents.
  */
+
+import { refuse } from '../../../budget/refusal.ts';
 import { foldCase } from '../text/folding.ts';
 import { isWordByte, wordsOf } from '../text/words.ts';
 import {
@@ -20,7 +22,7 @@ import {
   OPERATORS,
   tagsClause,
 } from './conditions.ts';
-import { QUERY_DEPTH_MAX, refuse } from './limits.ts';
+import { QUERY_DEPTH_MAX } from './limits.ts';
 import { ANY_RUN } from './patterns.ts';
 import { boundedPattern, type Parameters, patternTerm, Scanner } from './scanner.ts';
 import type { Clause, Nearest, Query, Term } from './syntax.ts';
@@ -32,7 +34,7 @@ const MEANINGLESS = ',.!?/&#+^`<>=';
 /** A number is one word, with its sign and its point. */
 const NUMBER = /-?\d{1,64}(?:\.\d{1,64})?(?![\w\\*\x80-\xff])/y;
 
-/** Throws a QueryError. */
+/** It may refuse. */
 export function parseQuery(text: string, dialect: Dialect, parameters: Parameters): Query {
   return new Parser(new Scanner(text, parameters), dialect).query();
 }

@@ -1,7 +1,8 @@
 /** Compares words with patterns and with misspelt words. Strings have one character for each byte. */
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { characterBytes } from '../text/folding.ts';
-import type { Meter, Task } from './meter.ts';
+import type { SearchMeter } from './meter.ts';
 
 /** These two stand for `*` and `?` in a pattern. No byte equals them, so a pattern needs no escapes. */
 export const ANY_RUN = '\uffff';
@@ -17,7 +18,11 @@ export function literalStart(pattern: string): string {
 }
 
 /** After a mismatch only the last ANY_RUN grows, so the steps are at most the product of the lengths. */
-export function* matchesPattern({ keys }: Meter, pattern: string, text: string): Task<boolean> {
+export function* matchesPattern(
+  { keys }: SearchMeter,
+  pattern: string,
+  text: string,
+): Job<boolean> {
   let place = 0;
   let afterRun = -1;
   let runEnd = 0;

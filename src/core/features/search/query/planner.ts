@@ -2,6 +2,9 @@
  * Turns a query's clauses into a plan for one index: it resolves fields, drops stop words, and expands
  * stems, patterns and fuzzy words into the index's own terms.
  */
+
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { Circle } from '../../geo/areas.ts';
 import { Position } from '../../geo/grid.ts';
 import { tilesOf } from '../../geo/tiles.ts';
@@ -12,8 +15,8 @@ import { soundOf } from '../text/sounds.ts';
 import { stemOf } from '../text/stemmer.ts';
 import { normalTag } from '../text/tags.ts';
 import { queryVectorFault } from '../vectors/distances.ts';
-import { EXPANSIONS_MAX, refuse, shown } from './limits.ts';
-import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+import { EXPANSIONS_MAX, shown } from './limits.ts';
+import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import type { QueryOptions } from './options.ts';
 import { ANY_RUN, charactersOf, isNear, literalStart, matchesPattern } from './patterns.ts';
 import {
@@ -56,19 +59,19 @@ export class Planner {
   readonly distanceNames: string[] = [];
   readonly #index: IndexReader;
   readonly #options: QueryOptions;
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   readonly #texts: readonly Attribute[];
   #expansions = 0;
   #lists = 0;
 
-  constructor(index: IndexReader, options: QueryOptions, meter: Meter) {
+  constructor(index: IndexReader, options: QueryOptions, meter: SearchMeter) {
     this.#index = index;
     this.#options = options;
     this.#meter = meter;
     this.#texts = index.definition.attributes.filter(({ type }) => type === 'TEXT');
   }
 
-  *plan(filter: Clause): Task<Plan> {
+  *plan(filter: Clause): Job<Plan> {
     const { fields, keys, filters } = this.#options;
     const names = fields?.map((name) => ({ name, offset: 0 }));
     const scope = {
@@ -125,7 +128,7 @@ export class Planner {
     return fields.size === this.#texts.length ? null : fields;
   }
 
-  *#plans(clauses: readonly Clause[], scope: Scope): Task<Plan[]> {
+  *#plans(clauses: readonly Clause[], scope: Scope): Job<Plan[]> {
     const plans: Plan[] = [];
     for (const clause of clauses) {
       const plan = yield* this.#plan(clause, scope);
@@ -135,7 +138,7 @@ export class Planner {
   }
 
   /** Null: the clause has only stop words, so it is left out. */
-  *#plan(clause: Clause, scope: Scope): Task<Plan | null> {
+  *#plan(clause: Clause, scope: Scope): Job<Plan | null> {
     if (this.#meter.isDueAfter(1)) yield;
     const index = this.#index;
     const { documentCount } = index;
@@ -250,7 +253,7 @@ export class Planner {
     return sound === null ? [] : [this.#list(() => this.#index.sound(sound), scope.fields)];
   }
 
-  *#word(term: Term, scope: Scope): Task<Plan | null> {
+  *#word(term: Term, scope: Scope): Job<Plan | null> {
     const index = this.#index;
     const text = foldCase(term.text);
     if (term.kind === 'exact') return this.#exactWord(text, scope, !this.#options.isVerbatim);
@@ -261,7 +264,7 @@ export class Planner {
     return this.#wordsPlan(lists, scope);
   }
 
-  *#phrase(words: readonly string[], scope: Scope): Task<Plan | null> {
+  *#phrase(words: readonly string[], scope: Scope): Job<Plan | null> {
     const parts: Plan[] = [];
     for (const word of words.length === 0 ? [''] : words) {
       const part = this.#exactWord(word, scope, false);
@@ -303,7 +306,7 @@ export class Planner {
     }
   }
 
-  *#tags(field: FieldName, terms: readonly Term[], { weight }: Scope): Task<Plan> {
+  *#tags(field: FieldName, terms: readonly Term[], { weight }: Scope): Job<Plan> {
     const index = this.#index;
     const attribute = this.#attribute(field, 'TAG');
     if (attribute === null) return NOTHING;

@@ -1,6 +1,9 @@
 /** Whether the words of an intersection lie close enough together in a document, and in order. */
-import { POSITIONS_MAX, refuse } from './limits.ts';
-import { LOOKUP_STEPS, type Meter, type Task } from './meter.ts';
+
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
+import { POSITIONS_MAX } from './limits.ts';
+import { LOOKUP_STEPS, type SearchMeter } from './meter.ts';
 import type { Plan, Proximity } from './plan.ts';
 
 /** Where one document has the words of one part of an intersection. */
@@ -13,7 +16,7 @@ interface Positions {
   readonly room: number;
 }
 
-function* addPositions(meter: Meter, plan: Plan, wanted: Positions): Task<void> {
+function* addPositions(meter: SearchMeter, plan: Plan, wanted: Positions): Job {
   const { document, gap, found, room } = wanted;
   if (plan.kind === 'and' || plan.kind === 'or') {
     for (const part of plan.parts) yield* addPositions(meter, part, wanted);
@@ -40,7 +43,11 @@ function* addPositions(meter: Meter, plan: Plan, wanted: Positions): Task<void> 
 }
 
 /** For each start, it takes the first position of each next word that follows the one before. */
-function* hasOrderedRun(meter: Meter, lists: readonly number[][], slop: number): Task<boolean> {
+function* hasOrderedRun(
+  meter: SearchMeter,
+  lists: readonly number[][],
+  slop: number,
+): Job<boolean> {
   const rows = lists.map(() => 0);
   for (const start of lists[0]!) {
     let last = start;
@@ -57,7 +64,7 @@ function* hasOrderedRun(meter: Meter, lists: readonly number[][], slop: number):
 }
 
 /** It slides a window that has one position of each word, by moving on the word that comes first. */
-function* hasWindow(meter: Meter, lists: readonly number[][], slop: number): Task<boolean> {
+function* hasWindow(meter: SearchMeter, lists: readonly number[][], slop: number): Job<boolean> {
   const rows = lists.map(() => 0);
   const at = (n: number): number => lists[n]![rows[n]!]!;
   for (;;) {
@@ -75,11 +82,11 @@ function* hasWindow(meter: Meter, lists: readonly number[][], slop: number): Tas
 
 /** The document matches all `parts`. Those without words, such as tags and negations, do not count. */
 export function* hasProximity(
-  meter: Meter,
+  meter: SearchMeter,
   parts: readonly Plan[],
   document: number,
   { slop, isInOrder }: Proximity,
-): Task<boolean> {
+): Job<boolean> {
   // A phrase must lie in one attribute.
   const gap = Number(slop === 0 && isInOrder);
   const lists: number[][] = [];

@@ -6,6 +6,7 @@
  * list that holds the first results.
  */
 import { Heap } from '../../../../base/heap.ts';
+import type { Job } from '../../../budget/job.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import { viewOf } from '../../../commands/collection.ts';
 import type { Attribute } from '../definitions/definition.ts';
@@ -14,7 +15,7 @@ import { foldCase } from '../text/folding.ts';
 import { DocumentFields, type Field, indexedValues } from './fields.ts';
 import { Hits, rescored, scoresIn, sortedHits } from './hits.ts';
 import type { Search } from './matches.ts';
-import { LOOKUP_STEPS, type Task } from './meter.ts';
+import { LOOKUP_STEPS } from './meter.ts';
 
 export interface Sorting {
   readonly field: Field;
@@ -63,7 +64,7 @@ function compareValues(one: SortValue, other: SortValue, isDescending: boolean):
   return isLess === isDescending ? 1 : -1;
 }
 
-function* sortValueOf(search: Search, sorting: Sorting, document: number): Task<SortValue> {
+function* sortValueOf(search: Search, sorting: Sorting, document: number): Job<SortValue> {
   const { field, isDescending } = sorting;
   if (field.kind === 'distance') return orMissing(search.distanceOf(field.name, document));
   const numeric = indexedAs('NUMERIC', field);
@@ -111,7 +112,7 @@ function* firstByNumber(search: Search, hits: Hits | null, sorting: Sorting, cou
 }
 
 /** The matches with the `count` first keys, and those that the request has written. Null: scores differ, or the walk is too long. */
-function* firstByKey(search: Search, hits: Hits | null, count: number): Task<Hits | null> {
+function* firstByKey(search: Search, hits: Hits | null, count: number): Job<Hits | null> {
   const { index, meter } = search;
   if (search.nearestName !== null) return null;
   for (let row = 1; hits !== null && row < hits.count; row++) {

@@ -1,10 +1,12 @@
 /** The words of FT.SEARCH after the query. Options come in any order. */
 
+import type { Job } from '../../../budget/job.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { KEY_BYTES_MAX } from '../../../types.ts';
 import { circleOf } from './conditions.ts';
-import { LIST_ITEMS_MAX, RESULTS_MAX, refuse, unsupported } from './limits.ts';
-import type { Meter, Task } from './meter.ts';
+import { LIST_ITEMS_MAX, RESULTS_MAX, unsupported } from './limits.ts';
+import type { SearchMeter } from './meter.ts';
 import { OptionReader, QueryOptions, takeQueryOption } from './options.ts';
 import { numberOf } from './scanner.ts';
 
@@ -54,7 +56,7 @@ function readReturned(reader: OptionReader, request: SearchRequest): void {
     reader.fail(`The list has at most ${LIST_ITEMS_MAX} items`);
 }
 
-function* readNames(reader: OptionReader, meter: Meter, itemsMax: number): Task<string[]> {
+function* readNames(reader: OptionReader, meter: SearchMeter, itemsMax: number): Job<string[]> {
   const names: string[] = [];
   for (const end = reader.listEnd(itemsMax); reader.word < end; ) {
     names.push(reader.name(KEY_BYTES_MAX));
@@ -88,8 +90,8 @@ function refuseOption({ args, word }: OptionReader): never {
   refuse(`Unknown argument \`${args.quoted(word)}\` at position ${word - 2} for <main>`);
 }
 
-/** It throws a QueryError. */
-export function* readRequest(args: Arguments, meter: Meter): Task<SearchRequest> {
+/** It may refuse. */
+export function* readRequest(args: Arguments, meter: SearchMeter): Job<SearchRequest> {
   const request = new SearchRequest();
   const { query } = request;
   const reader = new OptionReader(args, 3);

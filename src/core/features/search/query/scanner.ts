@@ -1,9 +1,10 @@
 /** A place in the text of a query, and the small things that can be read there. */
 import { parseDouble } from '../../../../base/double.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { isBlank } from '../text/tags.ts';
 import { isWordByte, unescaped, wordEnd } from '../text/words.ts';
-import { PATTERN_BYTES_MAX, QUERY_BYTES_MAX, QUERY_TERMS_MAX, refuse, shown } from './limits.ts';
+import { PATTERN_BYTES_MAX, QUERY_BYTES_MAX, QUERY_TERMS_MAX, shown } from './limits.ts';
 import { ANY_CHARACTER, ANY_RUN } from './patterns.ts';
 import type { FieldName, Term } from './syntax.ts';
 

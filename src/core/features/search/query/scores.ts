@@ -3,9 +3,10 @@
  * every machine.
  */
 import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base/logarithm.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { IndexReader, Length } from '../definitions/reader.ts';
 import { type Combine, type Hits, rescored, sum } from './hits.ts';
-import type { Meter, Task } from './meter.ts';
+import type { SearchMeter } from './meter.ts';
 
 // biome-ignore format: a list
 export const SCORERS = [
@@ -27,7 +28,7 @@ export class Scorer {
   readonly combine: Combine;
   readonly #name: ScorerName;
   readonly #index: IndexReader;
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   /**
    * The caller may read all documents. Otherwise no score depends on other documents, since the
    * rarity of a word would tell how many of them have it.
@@ -36,7 +37,7 @@ export class Scorer {
   /** A frequency is divided by the document's length, or for TFIDF by that of its most frequent word. */
   readonly #divisor: Length;
 
-  constructor(name: ScorerName, index: IndexReader, meter: Meter, seesAll: boolean) {
+  constructor(name: ScorerName, index: IndexReader, meter: SearchMeter, seesAll: boolean) {
     this.combine = name === 'DISMAX' ? Math.max : sum;
     this.#name = name;
     this.#index = index;
@@ -70,7 +71,7 @@ export class Scorer {
   }
 
   /** Turns the sums over a query's words into final scores. */
-  *finished(hits: Hits, tanhFactor: number): Task<Hits> {
+  *finished(hits: Hits, tanhFactor: number): Job<Hits> {
     const meter = this.#meter;
     const name = this.#name;
     const factor = name === 'DISMAX' ? 1 : this.#index.definition.score;

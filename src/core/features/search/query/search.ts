@@ -1,16 +1,18 @@
 /** FT.SEARCH, and its reply in RESP2 and RESP3. */
 import { formatDouble } from '../../../../base/double.ts';
+import type { Job } from '../../../budget/job.ts';
+import { orRefusal, refuse } from '../../../budget/refusal.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1 } from '../../../commands/arguments.ts';
-import { type Job, spanOf, viewOf } from '../../../commands/collection.ts';
+import { spanOf, viewOf } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import { commands, NO_KEY } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { BY_INDEX, READS_INDEX } from '../definitions/rows.ts';
 import { DocumentFields, type Field, fieldNamed } from './fields.ts';
-import { refuse, shown } from './limits.ts';
-import { orRefusal, prepareSearch, type Search } from './matches.ts';
-import { LOOKUP_STEPS, Meter, type Task } from './meter.ts';
+import { shown } from './limits.ts';
+import { prepareSearch, type Search } from './matches.ts';
+import { LOOKUP_STEPS, SearchMeter } from './meter.ts';
 import { type Result, rank, type Sorting } from './ranking.ts';
 import { readRequest, type SearchRequest } from './request.ts';
 
@@ -28,7 +30,7 @@ function sortingOf(search: Search, request: SearchRequest): Sorting | null {
 function* namedFields(
   search: Search,
   { returned, sortBy }: SearchRequest,
-): Task<Map<string, Field>> {
+): Job<Map<string, Field>> {
   const leading = sortBy === null ? search.distanceNames : [...search.distanceNames, sortBy];
   const fields = new Map<string, Field>();
   for (const [name, field] of returned ?? leading.map((it) => [it, it] as const)) {
@@ -103,7 +105,7 @@ class ResultWriter {
   }
 
   /** These two return the number of fields that they have written. */
-  *#namedValues(content: DocumentFields): Task<number> {
+  *#namedValues(content: DocumentFields): Job<number> {
     const out = this.#out;
     let count = 0;
     for (const [name, field] of this.#fields) {
@@ -117,7 +119,7 @@ class ResultWriter {
     return count;
   }
 
-  *#wholeDocument({ source }: DocumentFields): Task<number> {
+  *#wholeDocument({ source }: DocumentFields): Job<number> {
     const out = this.#out;
     const { index, meter } = this.#search;
     if (index.definition.keyType === 'JSON') {
@@ -139,7 +141,7 @@ class ResultWriter {
 }
 
 function* answer(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const request = yield* readRequest(args, new Meter(keys));
+  const request = yield* readRequest(args, new SearchMeter(keys));
   const search = yield* prepareSearch(args, keys, request.query);
   const sorting = sortingOf(search, request);
   const fields = yield* namedFields(search, request);

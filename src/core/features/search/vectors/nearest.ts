@@ -8,10 +8,11 @@
  */
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type IndexReader } from '../definitions/reader.ts';
-import { LOOKUP_STEPS, type Meter } from '../query/meter.ts';
+import { LOOKUP_STEPS, type SearchMeter } from '../query/meter.ts';
 import { Distances, vectorWork } from './distances.ts';
 
 export interface VectorQuery {
@@ -44,7 +45,7 @@ export interface StoredVectors {
     index: IndexReader,
     attribute: Attribute,
     query: VectorQuery,
-  ): Generator<void, Measured, void>;
+  ): Job<Measured>;
 }
 
 /** A pass over the distances can pause after so many. */
@@ -61,11 +62,11 @@ const NEIGHBOUR_BYTES = 96;
  * must write no reply before this has returned.
  */
 export function* findNearest(
-  meter: Meter,
+  meter: SearchMeter,
   index: IndexReader,
   attribute: Attribute,
   query: VectorQuery,
-): Generator<void, Neighbour[], void> {
+): Job<Neighbour[]> {
   if (query.count === 0) return [];
   const { keys } = meter;
   const stored = yield* keys.vectors.measure(keys, index, attribute, query);
@@ -89,7 +90,7 @@ function* measureUnstored(
   { unstoredVectors }: IndexReader,
   { position, vector: space }: Attribute,
   { vector: query, candidates }: VectorQuery,
-): Generator<void, Measured, void> {
+): Job<Measured> {
   const documents: number[] = [];
   const distances: number[] = [];
   if (unstoredVectors.length === 0) return { documents, distances, count: 0 };
@@ -121,14 +122,14 @@ type Entry = Omit<Neighbour, 'key'>;
 class Selection {
   readonly found: Neighbour[] = [];
   heldBytes = 0;
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   readonly #seen = new Set<number>();
   readonly #keys: KeySpace;
   readonly #index: IndexReader;
   readonly #parts: readonly Measured[];
   readonly #count: number;
 
-  constructor(meter: Meter, index: IndexReader, parts: readonly Measured[], count: number) {
+  constructor(meter: SearchMeter, index: IndexReader, parts: readonly Measured[], count: number) {
     this.#meter = meter;
     this.#keys = meter.keys;
     this.#index = index;
@@ -141,7 +142,7 @@ class Selection {
   }
 
   /** The least limit under which the band has `wanted` distances, or else its own limit. */
-  *limitOf(wanted: number, band: Band): Generator<void, number, void> {
+  *limitOf(wanted: number, band: Band): Job<number> {
     if (wanted >= this.#parts.reduce((sum, { count }) => sum + count, 0)) return band.upTo;
     const nearest = new Heap<number>((left, right) => (left > right ? -1 : 1));
     let limit = band.upTo;
@@ -159,7 +160,7 @@ class Selection {
   }
 
   /** Adds the documents of a band in their order, until there are enough. Null: those at NaN. */
-  *take(band: Band | null): Generator<void, void, void> {
+  *take(band: Band | null): Job {
     const entries = new Heap<Entry>((left, right) => (left.distance < right.distance ? -1 : 1));
     yield* this.#inBlocks(({ documents, distances }, from, to) => {
       for (let at = from; at < to; at++) {
@@ -174,7 +175,7 @@ class Selection {
   }
 
   /** Takes the entries with the least distance. */
-  *#takeTied(entries: Heap<Entry>): Generator<void, void, void> {
+  *#takeTied(entries: Heap<Entry>): Job {
     const keys = this.#keys;
     const tied = new Heap<Neighbour>((left, right) => (left.key < right.key ? -1 : 1));
     const { distance } = entries.peek()!;
@@ -202,9 +203,7 @@ class Selection {
     this.#meter.hold(bytes);
   }
 
-  *#inBlocks(
-    visit: (part: Measured, from: number, to: number) => void,
-  ): Generator<void, void, void> {
+  *#inBlocks(visit: (part: Measured, from: number, to: number) => void): Job {
     for (const part of this.#parts) {
       for (let from = 0; from < part.count; from += BLOCK) {
         const to = Math.min(part.count, from + BLOCK);

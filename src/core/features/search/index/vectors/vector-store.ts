@@ -1,6 +1,7 @@
 /** The packed vectors of all indexes of a store, and the searches in them (ADR 0121). */
 import { equalBytes } from '../../../../../base/bytes.ts';
 import type { Budget } from '../../../../budget/budget.ts';
+import type { Job } from '../../../../budget/job.ts';
 import type { KeySpace } from '../../../../commands/key-space.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import type { Attribute, Definition } from '../../definitions/definition.ts';
@@ -82,7 +83,7 @@ export class VectorStore implements StoredVectors {
     index: IndexReader,
     attribute: Attribute,
     { vector, candidates }: VectorQuery,
-  ): Generator<void, Measured, void> {
+  ): Job<Measured> {
     const { isLoneRead } = keys;
     const read = isLoneRead ? this.postponed.running : null;
     const { definition } = index;
@@ -114,7 +115,7 @@ export class VectorStore implements StoredVectors {
   }
 }
 
-function* allDocuments(keys: KeySpace, index: IndexReader): Generator<void, number[], void> {
+function* allDocuments(keys: KeySpace, index: IndexReader): Job<number[]> {
   const documents: number[] = [];
   const all = index.all();
   for (let document = all.next(); document !== NO_DOCUMENT; document = all.next()) {

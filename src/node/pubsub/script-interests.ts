@@ -11,7 +11,7 @@ import { SHA_BYTES, SOURCE_BYTES_MAX } from '../../core/features/scripts/table.t
 import { type Interest, interestOf, UNKNOWN_SOURCE } from './script-sources.ts';
 
 const SOURCES_KEPT = 256;
-/** A longer source of EVAL is read anew each time. */
+/** A longer source of EVAL is not cached, so it is read at each call. */
 const KEPT_SOURCE_BYTES_MAX = 16 * 1024;
 
 /** What the latest sources see: by their text, their SHA-1, or the name of a function. */

@@ -50,7 +50,7 @@ export const COLLECTION_MUTANTS = mutantsOf('cluster', [
     note: 'commands see a field that has expired, until an entry removes it',
     edits: [
       {
-        file: 'src/core/features/collections/expiring-fields.ts',
+        file: 'src/core/commands/cells/expiring-fields.ts',
         find: 'return this.expiredCount > 0 && this.deadlineOf(field) < this.times.logTime;',
         replace: 'return false;',
       },

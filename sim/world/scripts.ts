@@ -1,6 +1,7 @@
 /** The engine of simulated nodes. All share this thread's, whose cache depends on earlier runs. */
+
+import type { ScriptEngine } from '../../src/core/commands/script-engine.ts';
 import { ringOf } from '../../src/core/router/ring.ts';
-import type { ScriptEngine } from '../../src/core/script-engine.ts';
 import { luaEngine } from '../../src/lua/index.ts';
 import type { ScriptsPort } from '../../src/ports/scripts.ts';
 

@@ -1,7 +1,7 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
 
+import { requestsOf } from '../core/apply/entry-summary.ts';
 import { entryIndex } from '../core/entry.ts';
-import { requestsOf } from '../core/entry-summary.ts';
 import { type Incompleteness, incompletenessOf } from '../core/features/follow/completeness.ts';
 import { listText } from '../operator/groups/texts.ts';
 import { useOf } from '../runtime/disk/data-directory.ts';

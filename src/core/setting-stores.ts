@@ -1,6 +1,5 @@
 /** Translates between the values of setting-table.ts and the four stores that hold them. */
 import type { NamedChange } from './named-settings.ts';
-import type { Policy } from './placement/record.ts';
 import {
   type Assignment,
   assignmentsIn,
@@ -9,7 +8,7 @@ import {
   valuesFrom,
 } from './setting-table.ts';
 import { DURABILITIES, type SettingChange, type SettingName } from './settings.ts';
-import type { Durability, Settings } from './types.ts';
+import type { Durability, Policy, Settings } from './types.ts';
 
 /** A cluster's settings before its formation has given it an id. */
 type Unformed = Omit<Settings, 'clusterId' | 'tableSeed'>;

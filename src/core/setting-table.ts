@@ -9,7 +9,7 @@
 import type { SizeDialect } from '../base/quantities.ts';
 import { encodeUtf8 } from '../base/text.ts';
 import { SINCE } from './capabilities.ts';
-import { classesText, readClasses } from './commands/events.ts';
+import { classesText, readClasses } from './event-classes.ts';
 import {
   choice,
   integer,

@@ -234,3 +234,11 @@ export const KEY_OVERHEAD_BYTES = 64;
 export const SESSION_WINDOW = 1024;
 /** Below feature level 4, a session keeps no larger value. */
 export const SESSION_RESULT_BYTES_MAX = 4 * 1024;
+
+/** What operators set about the placement of groups. */
+export interface Policy {
+  readonly replicas: number;
+  /** A node that has been dead for this long loses its replicas. */
+  readonly healAfterMs: number;
+  readonly isPaused: boolean;
+}

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Arguments } from '../core/commands/arguments.ts';
+import { newScriptRun, SCRIPT_OUTCOME, type ScriptHost } from '../core/commands/script-engine.ts';
 import { RespWriter } from '../core/commands/writer.ts';
-import { newScriptRun, SCRIPT_OUTCOME, type ScriptHost } from '../core/script-engine.ts';
 import { LuaEngine } from './engine.ts';
 import { luaEngine } from './index.ts';
 import { readModule } from './module-file.ts';

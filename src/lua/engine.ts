@@ -6,7 +6,6 @@
  * after its code has run, so its variables are the same at the start of every call.
  */
 import { equalRanges } from '../base/copy.ts';
-import type { RespWriter } from '../core/commands/writer.ts';
 import {
   FUEL_MAX,
   type Library,
@@ -17,8 +16,9 @@ import {
   type ScriptHost,
   type ScriptOutcome,
   type ScriptRun,
-} from '../core/script-engine.ts';
-import { scriptFlags } from '../core/shebang.ts';
+} from '../core/commands/script-engine.ts';
+import { scriptFlags } from '../core/commands/shebang.ts';
+import type { RespWriter } from '../core/commands/writer.ts';
 import { Registrations } from './functions.ts';
 import { COMPILE_FUEL, LIBRARY_HEAP_BYTES } from './limits.ts';
 import { type Image, Machine, PAUSED } from './machine.ts';

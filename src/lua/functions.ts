@@ -5,8 +5,14 @@
  * it runs, its only global is a small table `redis`. The same table of globals is filled afterwards,
  * because each function has kept a reference to it.
  */
-import type { Library, LibraryFunction, ScriptHost } from '../core/script-engine.ts';
-import { BAD_NAME, FLAG_BY_NAME, isName, NAME_BYTES_MAX, SCRIPT_FLAG } from '../core/shebang.ts';
+import type { Library, LibraryFunction, ScriptHost } from '../core/commands/script-engine.ts';
+import {
+  BAD_NAME,
+  FLAG_BY_NAME,
+  isName,
+  NAME_BYTES_MAX,
+  SCRIPT_FLAG,
+} from '../core/commands/shebang.ts';
 import { missingGlobal } from './libraries/base.ts';
 import { GLOBALS, type Lua, REGISTRY, TYPE } from './lua.ts';
 import { type Names, pushError } from './replies.ts';

@@ -1,4 +1,4 @@
-import type { ScriptEngine } from '../core/script-engine.ts';
+import type { ScriptEngine } from '../core/commands/script-engine.ts';
 import { LuaEngine } from './engine.ts';
 import { readModule } from './module-file.ts';
 

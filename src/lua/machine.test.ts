@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { equalRanges } from '../base/copy.ts';
 import { Arguments } from '../core/commands/arguments.ts';
+import { newScriptRun, type ScriptHost } from '../core/commands/script-engine.ts';
 import { RespWriter } from '../core/commands/writer.ts';
-import { newScriptRun, type ScriptHost } from '../core/script-engine.ts';
 import { SCRATCH, SCRATCH_BYTES } from './lua.ts';
 import { Machine } from './machine.ts';
 import { readModule } from './module-file.ts';

@@ -1,7 +1,7 @@
 /** One instance of Lua's module: its memory, its imports, and the images that reset it. */
 import { concatBytes } from '../base/bytes.ts';
 import { sha1Hex } from '../base/sha1.ts';
-import { SCRIPT_OUTCOME, type ScriptOutcome } from '../core/script-engine.ts';
+import { SCRIPT_OUTCOME, type ScriptOutcome } from '../core/commands/script-engine.ts';
 import { functionType, HEADER, name, SECTION, section } from '../core/wasm.ts';
 import { copyFuel, DEPTH, DEPTH_MAX, FUEL } from './limits.ts';
 import type { LuaExports } from './wasm/exports.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SCRIPT_OUTCOME } from '../core/script-engine.ts';
+import { SCRIPT_OUTCOME } from '../core/commands/script-engine.ts';
 import { evaluate } from './testing/evaluate.ts';
 
 const HEAD = "local function echo(x) return redis.call('echo', x) end ";

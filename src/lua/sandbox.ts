@@ -1,13 +1,14 @@
 /** The Lua state that scripts see, and how one script is compiled and called in it. */
-import type { RespWriter } from '../core/commands/writer.ts';
+
 import {
   SCRIPT_OUTCOME,
   type Script,
   type ScriptHost,
   type ScriptOutcome,
   type ScriptRun,
-} from '../core/script-engine.ts';
-import { shebangBytes } from '../core/shebang.ts';
+} from '../core/commands/script-engine.ts';
+import { shebangBytes } from '../core/commands/shebang.ts';
+import type { RespWriter } from '../core/commands/writer.ts';
 import { LibraryLoader, type Registrations } from './functions.ts';
 import { addHooks } from './hooks.ts';
 import { compileText, defineBase, missingGlobal } from './libraries/base.ts';

@@ -1,4 +1,4 @@
-import type { ScriptEngine } from '../core/script-engine.ts';
+import type { ScriptEngine } from '../core/commands/script-engine.ts';
 
 export interface ScriptsPort {
   /** It keeps nothing that affects a result, so nodes may share one. */

@@ -1,8 +1,8 @@
 /** Replays one entry in a tool, and names the entry if apply fails on it (ADR 0035). */
 import { getHeapStatistics } from 'node:v8';
+import { describeEntry, type EntryRequest, requestsOf } from '../../core/apply/entry-summary.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { entryCount, entryIndex, entryStamp } from '../../core/entry.ts';
-import { describeEntry, type EntryRequest, requestsOf } from '../../core/entry-summary.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { timeText } from '../../terminal/time.ts';
 import { BackupError } from '../failure.ts';

@@ -1,6 +1,6 @@
 /** An entry's requests as a person or a program reads them. Session ids are secrets, and stay out. */
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
-import { commandsOf, type EntryRequest, type Word } from '../../core/entry-summary.ts';
+import { commandsOf, type EntryRequest, type Word } from '../../core/apply/entry-summary.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 

@@ -12,15 +12,15 @@
  *    REPLAY_FAILED advises a stop at an entry that fails although it is skipped.
  */
 
-import { STORE_COMMANDS } from '../../core/apply/table.ts';
-import { COMMAND_FLAG, rewritten } from '../../core/command.ts';
-import { ENTRY_HEADER_BYTES, encodeEntry, readEntryHeader } from '../../core/entry.ts';
 import {
   commandsOf,
   describeEntry,
   type EntryRequest,
   requestsOf,
-} from '../../core/entry-summary.ts';
+} from '../../core/apply/entry-summary.ts';
+import { STORE_COMMANDS } from '../../core/apply/table.ts';
+import { COMMAND_FLAG, rewritten } from '../../core/command.ts';
+import { ENTRY_HEADER_BYTES, encodeEntry, readEntryHeader } from '../../core/entry.ts';
 import { encodeChanges } from '../../core/settings.ts';
 import { OPERATION, type Settings } from '../../core/types.ts';
 import { countText, Progress } from '../../terminal/progress.ts';

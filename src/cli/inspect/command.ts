@@ -5,7 +5,7 @@ import { listRequest } from '../../backup/entries/listing.ts';
 import { type EntryName, entryNameText } from '../../backup/entries/names.ts';
 import { BackupError, runAction } from '../../backup/failure.ts';
 import { useHelper } from '../../backup/replica.ts';
-import { requestsOf } from '../../core/entry-summary.ts';
+import { requestsOf } from '../../core/apply/entry-summary.ts';
 import { useOf } from '../../runtime/disk/data-directory.ts';
 import { exitOnClosedStdout, writeStdout } from '../../terminal/output.ts';
 import type { Progress } from '../../terminal/progress.ts';

@@ -2,9 +2,9 @@
 import { type Directory, type Survivor, snapshotsOf } from '../../backup/directory.ts';
 import { hashText } from '../../backup/replica.ts';
 import { getU64, isSafeU64 } from '../../base/bytes.ts';
+import { requestsOf } from '../../core/apply/entry-summary.ts';
 import type { SnapshotHead } from '../../core/engine/snapshot/format.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from '../../core/entry.ts';
-import { requestsOf } from '../../core/entry-summary.ts';
 import { decodeConfiguration } from '../../core/members.ts';
 import { decodeFormation } from '../../core/settings.ts';
 import { DATABASES, type Member, OPERATION } from '../../core/types.ts';

@@ -5,8 +5,8 @@
 import { sha1Hex } from '../../base/sha1.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
+import { newScriptRun, type ScriptHost } from '../../core/commands/script-engine.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { newScriptRun, type ScriptHost } from '../../core/script-engine.ts';
 import { luaEngine } from '../../lua/index.ts';
 import { type Check, same } from './check.ts';
 

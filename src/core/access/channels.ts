@@ -1,8 +1,10 @@
 /** Checks channels and patterns against rights. */
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
-import { PATTERN_BYTES_MAX } from '../features/pubsub/publish.ts';
 import { type Rights, splitPattern } from './rights.ts';
+
+/** With this limit, matching one channel against one pattern is a short slice. */
+export const PATTERN_BYTES_MAX = 1024;
 
 /** A pattern needs the right to every channel that it can match. */
 export function allowsName(rights: Rights, name: string, isPattern: boolean): boolean {

@@ -6,7 +6,6 @@
  * 2. A listing needs the right to read everything that its pattern can match.
  */
 
-import { STORE_COMMANDS } from '../apply/table.ts';
 import { type Arguments, latin1 } from '../commands/arguments.ts';
 import {
   beforeCounted,
@@ -17,7 +16,7 @@ import {
   lastKey,
 } from '../commands/row.ts';
 import { PATTERN_BYTES_MAX } from '../transaction.ts';
-import { classOf, type Named, RIGHT } from './categories.ts';
+import type { Named } from './categories.ts';
 import { deniedChannel } from './channels.ts';
 import { ACCESS, EVERY_DATABASE, type Rights, splitPattern } from './rights.ts';
 
@@ -146,11 +145,6 @@ const MONITOR: Named = { name: 'monitor', flags: COMMAND.ADMIN, group: 'server' 
 
 export const mayMonitor = (rights: Rights): boolean =>
   rights.allows(MONITOR) && rights.seesEverything;
-
-const READERS = STORE_COMMANDS.filter((row) => classOf(row) === RIGHT.READ);
-
-/** Whether some command lets the user read its keys. Only then may it hear of their changes. */
-export const mayRead = (rights: Rights): boolean => rights.isAll || rights.allowsSome(READERS);
 
 /** Redis' error for it. */
 export function denialText(denial: Denial, user: string, command: string): string {

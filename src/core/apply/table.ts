@@ -1,5 +1,7 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
 
+import { classOf, RIGHT } from '../access/categories.ts';
+import type { Rights } from '../access/rights.ts';
 import { SINCE } from '../capabilities.ts';
 import type { Arguments } from '../commands/arguments.ts';
 import { CommandIndex, hasArity } from '../commands/lookup.ts';
@@ -49,3 +51,8 @@ export const takesStoredLongKeys = (
   level >= SINCE.storedLongKeys &&
   (command.flags & (COMMAND.GROWS | COMMAND.BLOCKS | COMMAND.MOVES)) === 0 &&
   !someKey(command, args, isUnstorable);
+
+const READERS = STORE_COMMANDS.filter((row) => classOf(row) === RIGHT.READ);
+
+/** Whether some command lets the user read its keys. Only then may it hear of their changes. */
+export const mayRead = (rights: Rights): boolean => rights.isAll || rights.allowsSome(READERS);

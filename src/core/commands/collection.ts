@@ -4,7 +4,7 @@
  * A collection has a few bytes of metadata, and one or more sequences of cells. A cell has a key and
  * a value. Finding, adding and removing a cell costs a logarithm of their number.
  */
-import type { ExpiringFields } from '../features/collections/expiring-fields.ts';
+import type { ExpiringFields } from './cells/expiring-fields.ts';
 
 /** The bytes [at, at + bytes) of `source`. */
 export interface Span {

@@ -1,4 +1,6 @@
-/** A word that names a database. */
+/** The words of the commands that name or empty a database. */
+
+import type { Arguments } from './arguments.ts';
 import { error, NOT_AN_INTEGER, type Reply } from './replies.ts';
 import type { Translation } from './row.ts';
 
@@ -13,3 +15,7 @@ export function readDatabase({ args, databases }: Translation, word: number): nu
   }
   return index >= 0 && index < databases ? index : NO_SUCH_DATABASE;
 }
+
+/** Whether the command ends before this word, or with SYNC or ASYNC in it. */
+export const hasFlushSyntax = (args: Arguments, word: number): boolean =>
+  args.count === word || (args.count === word + 1 && args.oneOf(word, ['SYNC', 'ASYNC']) !== null);

@@ -28,6 +28,9 @@ export const STREAM: CollectionType = {
   staysEmpty: true,
 };
 
+/** The places of a stream's sequences after the first, which has its entries. */
+export const STREAM_SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
+
 /** leases.ts has the cells. */
 export const LEASE: CollectionType = {
   code: TYPE.LEASE,

@@ -8,7 +8,8 @@
 import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
-import { classOfLetter, type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
+import { type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
+import { classOfLetter } from '../event-classes.ts';
 import {
   CHANNEL_BYTES_MAX,
   MESSAGE_BYTES,

@@ -23,21 +23,13 @@ import {
   SETTINGS_BYTES,
   withTail,
 } from '../settings.ts';
-import type { Member, Settings } from '../types.ts';
+import type { Member, Policy, Settings } from '../types.ts';
 
 export const PLACEMENT_RECORD = asciiBytes('placement');
 export const REPLICAS_MAX = SETTING_ROWS.replicas.kind.high;
 /** The most groups with keys that a cluster can be formed with. */
 export const DATA_GROUPS_MAX = SETTING_ROWS.groups.kind.high;
 export const HEAL_AFTER_MS_MIN = SETTING_ROWS.healAfterMs.kind.low;
-
-/** What operators set. */
-export interface Policy {
-  readonly replicas: number;
-  /** A node that has been dead for this long loses its replicas. */
-  readonly healAfterMs: number;
-  readonly isPaused: boolean;
-}
 
 export const DEFAULT_POLICY: Policy = {
   replicas: SETTING_ROWS.replicas.usual,

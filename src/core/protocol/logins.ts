@@ -26,9 +26,9 @@ import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../ac
 import { SINCE } from '../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
-import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../commands/users.ts';
 import { redacted } from '../features/audit/actions.ts';
 import { SETTING_WORD_BYTES_MAX } from '../features/settings/general.ts';
+import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../features/users/public.ts';
 import { Authors, type Behalf } from './authors.ts';
 
 export const PASSWORD_BYTES_MAX = 1024;

@@ -2,12 +2,12 @@
 import type { Named } from '../access/categories.ts';
 import { type Denied, shownName } from '../access/check.ts';
 import { ACCESS, type Rights } from '../access/rights.ts';
-import { deniedStep } from '../access/steps.ts';
 import { storeCommandNamed as named } from '../apply/table.ts';
 import { LOCAL } from '../commands/row.ts';
 import type { Frame } from './frame.ts';
 import type { Login } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
+import { deniedStep } from './step-rights.ts';
 import { commandRow, FIELD, FRAME_HEADER_BYTES, REQUEST } from './wire.ts';
 
 /** The command that each request counts as. */

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { SCRIPT_OUTCOME } from '../../core/script-engine.ts';
+import { SCRIPT_OUTCOME } from '../../core/commands/script-engine.ts';
 import { evaluate } from '../testing/evaluate.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };

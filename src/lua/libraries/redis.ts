@@ -3,7 +3,6 @@
 import { formatDouble } from '../../base/double.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { RespWriter } from '../../core/commands/writer.ts';
 import {
   ABORT_SCRIPT,
   type Cost,
@@ -12,7 +11,8 @@ import {
   type RunningScript,
   SCRIPT_OUTCOME,
   type ScriptHost,
-} from '../../core/script-engine.ts';
+} from '../../core/commands/script-engine.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
 import { copyFuel, FUEL } from '../limits.ts';
 import { type Lua, TYPE } from '../lua.ts';
 import { PAUSED, Stop } from '../machine.ts';

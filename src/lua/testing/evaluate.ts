@@ -1,7 +1,6 @@
 /** Runs scripts on an engine alone, with a host that knows a few commands. */
 import { sha1Hex } from '../../base/sha1.ts';
 import { Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { RespWriter } from '../../core/commands/writer.ts';
 import {
   ABORT_SCRIPT,
   newScriptRun,
@@ -11,7 +10,8 @@ import {
   type ScriptEngine,
   type ScriptHost,
   type ScriptOutcome,
-} from '../../core/script-engine.ts';
+} from '../../core/commands/script-engine.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
 import { luaEngine } from '../index.ts';
 
 export interface Options {

@@ -8,7 +8,7 @@
  */
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import { classesText } from '../../core/commands/events.ts';
+import { classesText } from '../../core/event-classes.ts';
 import { NAMED_BEFORE, type NamedSettings } from '../../core/named-settings.ts';
 import type { Place, Topology } from '../../core/protocol/resp/directory.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';

@@ -9,10 +9,10 @@
 
 import { asciiBytes } from '../../base/text.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { readClasses } from '../../core/commands/events.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex } from '../../core/entry.ts';
+import { readClasses } from '../../core/event-classes.ts';
 import { isRestoring } from '../../core/features/follow/restore.ts';
 import { NOTIFICATIONS_RECORD } from '../../core/features/settings/notifications.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';

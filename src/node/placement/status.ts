@@ -9,8 +9,8 @@ import {
   withMove,
   zoneCount,
 } from '../../core/placement/planner.ts';
-import type { Move, Placement, Policy } from '../../core/placement/record.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Move, Placement } from '../../core/placement/record.ts';
+import { CATALOG_GROUP, type Policy } from '../../core/types.ts';
 import { deadHolders, expectedLayout, isOverdue } from '../membership/hosts.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { PlacementView } from './view.ts';

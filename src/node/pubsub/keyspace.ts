@@ -1,6 +1,6 @@
 /** The subscriptions that keyspace notifications can reach. Without one, the stores make none. */
-import { mayRead } from '../../core/access/check.ts';
 import { ACCESS, NO_RIGHTS, type Rights, splitPattern } from '../../core/access/rights.ts';
+import { mayRead } from '../../core/apply/table.ts';
 import type { Published } from '../../core/features/pubsub/publish.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topic } from './topics.ts';

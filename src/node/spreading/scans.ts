@@ -11,9 +11,10 @@
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
-import { readCursor, scannedPrefix } from '../../core/commands/key-scans.ts';
+import { readCursor } from '../../core/commands/cursors.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
+import { scannedPrefix } from '../../core/features/keys/scans.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';

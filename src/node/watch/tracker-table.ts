@@ -7,8 +7,8 @@
  * 3. A script's keys are registered with its reply. One that has changed since the script was sent
  *    is invalidated at once.
  */
-import { mayRead } from '../../core/access/check.ts';
 import { ACCESS } from '../../core/access/rights.ts';
+import { mayRead } from '../../core/apply/table.ts';
 import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CHANGE } from '../../core/engine/change-lane.ts';

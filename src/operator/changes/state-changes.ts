@@ -4,8 +4,7 @@
  */
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import type { Policy } from '../../core/placement/record.ts';
-import type { Settings } from '../../core/types.ts';
+import type { Policy, Settings } from '../../core/types.ts';
 import type { Phase } from '../../node/charts/lifecycle.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import type { Group } from '../../node/group.ts';

@@ -7,8 +7,8 @@
  */
 import { dirname, join } from 'node:path';
 import { type Failure, failure } from '../../base/errors.ts';
+import { describeEntry } from '../../core/apply/entry-summary.ts';
 import { entryIndex, isEntryBodyIntact, readEntryHeader } from '../../core/entry.ts';
-import { describeEntry } from '../../core/entry-summary.ts';
 import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 

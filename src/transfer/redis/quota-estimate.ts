@@ -11,8 +11,8 @@ import {
   ZSET,
 } from '../../core/commands/value-types.ts';
 import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
+import { cellOverheadOf, discountOf } from '../../core/engine/collections/quota.ts';
 import { blocksIn } from '../../core/features/bloom/chunks.ts';
-import { cellOverheadOf, discountOf } from '../../core/features/collections/quota.ts';
 import { SCORE_BYTES } from '../../core/features/zsets/scores.ts';
 import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';

@@ -1,7 +1,7 @@
 /** For `node --import`: LSET stores another element on this node than on the others. */
 import { loadMutant } from '../../../sim/cli/mutant-loader.ts';
 
-const file = 'src/core/features/collections/lists.ts';
+const file = 'src/core/features/lists/elements.ts';
 
 loadMutant({
   id: 'wrong-replica',

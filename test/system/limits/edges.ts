@@ -4,6 +4,7 @@
  */
 
 import type { Stream } from '../../../sim/world/streams.ts';
+import { PATTERN_BYTES_MAX } from '../../../src/core/access/channels.ts';
 import { COMMAND_WORDS_MAX } from '../../../src/core/commands/arguments.ts';
 import { CELL_PART_BYTES_MAX } from '../../../src/core/commands/collection.ts';
 import {
@@ -14,7 +15,7 @@ import { HISTORY_VALUE_BYTES_MAX } from '../../../src/core/engine/history.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/core/etcd/checks.ts';
 import { TXN_PARTS_MAX } from '../../../src/core/etcd/requests.ts';
 import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/features/leases/leases.ts';
-import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../src/core/features/pubsub/publish.ts';
+import { CHANNEL_BYTES_MAX } from '../../../src/core/features/pubsub/publish.ts';
 import { INDEX_PREFIX_BYTES_MAX, INDEXES_MAX } from '../../../src/core/features/ranges/declared.ts';
 import { RANGE_LIMIT_MAX } from '../../../src/core/features/ranges/range.ts';
 import { LIBRARIES_MAX } from '../../../src/core/features/scripts/functions/libraries.ts';

@@ -8,5 +8,5 @@ const replace = `${find}
 
 loadMutant({
   id: 'poison',
-  edits: [{ file: 'src/core/features/collections/lists.ts', find, replace }],
+  edits: [{ file: 'src/core/features/lists/elements.ts', find, replace }],
 });

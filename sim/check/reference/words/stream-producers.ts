@@ -1,7 +1,7 @@
 /** Idempotent XADD. It shares XXH3 with the real store, whose own test compares it with the C library. */
 
+import { xxh128 } from '../../../../src/base/hashing/xxh3.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
-import { xxh128 } from '../../../../src/core/features/strings/xxh3.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { bigEndian } from '../values.ts';

@@ -1,7 +1,7 @@
 /** The commands that read and write values. */
 
+import { xxh3 } from '../../../../src/base/hashing/xxh3.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
-import { xxh3 } from '../../../../src/core/features/strings/xxh3.ts';
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';

@@ -1,8 +1,8 @@
 /** The invariants of hashes whose fields have deadlines, for `checkWholeStore`. */
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64BE } from '../../../base/bytes.ts';
+import { NO_DEADLINE } from '../../commands/cells/expiring-fields.ts';
 import { HASH } from '../../commands/value-types.ts';
-import { NO_DEADLINE } from '../../features/collections/expiring-fields.ts';
 import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
 import { newRecordView, type RecordView, readRecord } from '../table/record.ts';

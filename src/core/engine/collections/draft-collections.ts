@@ -1,9 +1,9 @@
 /** The collections of a draft, and the memory that their small cells use. Both are reused. */
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
+import type { Times } from '../../commands/cells/expiring-fields.ts';
 import { type CollectionType, TYPE } from '../../commands/collection.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
-import type { Times } from '../../features/collections/expiring-fields.ts';
 import type { StoreState } from '../state.ts';
 import type { KeyHash } from '../table/key-hash.ts';
 import type { Draft } from '../transactions/draft.ts';

@@ -3,6 +3,7 @@ import { getU16, getU32, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { ExpiringFields, NO_DEADLINE } from '../../commands/cells/expiring-fields.ts';
 import {
   type Collection,
   type CollectionType,
@@ -10,12 +11,11 @@ import {
   ORDER,
   TYPE,
 } from '../../commands/collection.ts';
-import { ExpiringFields, NO_DEADLINE } from '../../features/collections/expiring-fields.ts';
-import { cellOverheadOf, discountOf } from '../../features/collections/quota.ts';
 import type { DraftKey } from '../transactions/draft-key.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
 import { getU48, putU48 } from './page.ts';
+import { cellOverheadOf, discountOf } from './quota.ts';
 import { type Limits, type Owner, Sequence } from './sequence.ts';
 import {
   EXPIRING,

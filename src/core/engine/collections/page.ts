@@ -95,7 +95,7 @@ export function putU48(bytes: Uint8Array, at: number, value: number): void {
   putU16(bytes, at + 4, value < TWO_32 ? 0 : Math.floor(value / TWO_32));
 }
 
-/** The flat bytes of the leaf cell at `at` (features/collections/quota.ts). */
+/** The flat bytes of the leaf cell at `at` (engine/collections/quota.ts). */
 export function quotaOfCell(bytes: Uint8Array, at: number, headBytes: number): number {
   const flags = getU16(bytes, at + 2);
   const end = at + getU16(bytes, at);

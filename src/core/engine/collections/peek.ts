@@ -1,6 +1,6 @@
 /** Looks at a key of the local replica, outside any request. */
 import { type Span, TYPE } from '../../commands/collection.ts';
-import { SEQUENCE } from '../../features/streams/groups.ts';
+import { STREAM_SEQUENCE } from '../../commands/value-types.ts';
 import type { StoreState } from '../state.ts';
 import { hasPassed, newRecordView, type RecordView, readRecord } from '../table/record.ts';
 import { countOfSequence, countOfTyped, firstRootOfTyped, quotaOfTyped } from './typed-value.ts';
@@ -45,7 +45,7 @@ export function peekStream(state: StoreState, database: number, key: Span) {
   if (bytes[valueAt] !== TYPE.STREAM) return null;
   return {
     entries: countOfTyped(bytes, valueAt),
-    groups: countOfSequence(bytes, valueAt, SEQUENCE.GROUPS),
-    pending: countOfSequence(bytes, valueAt, SEQUENCE.PENDING),
+    groups: countOfSequence(bytes, valueAt, STREAM_SEQUENCE.GROUPS),
+    pending: countOfSequence(bytes, valueAt, STREAM_SEQUENCE.PENDING),
   };
 }

@@ -13,8 +13,8 @@
  */
 import { getU16, getU32, getU64 } from '../../../base/bytes.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
-import { cellOverheadOf, discountOf } from '../../features/collections/quota.ts';
 import { getU48 } from './page.ts';
+import { cellOverheadOf, discountOf } from './quota.ts';
 
 export const TYPED = { TYPE: 0, TREES: 1, QUOTA: 2, META: 8 } as const;
 export const HAS_FIELD_DEADLINES = 0x80;

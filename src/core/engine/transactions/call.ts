@@ -12,6 +12,7 @@ import {
   type Span,
   TYPE,
 } from '../../commands/collection.ts';
+import { digestOf } from '../../commands/digest.ts';
 import type { KeyEvent } from '../../commands/events.ts';
 import type { KeySpace, KeyUse, StringKey } from '../../commands/key-space.ts';
 import { Rows } from '../../commands/result-reader.ts';
@@ -28,7 +29,6 @@ import type { ScriptRunner } from '../../features/scripts/runner.ts';
 import { receiversOf } from '../../features/scripts/subscribers.ts';
 import type { SearchSpace } from '../../features/search/definitions/search-space.ts';
 import type { StoredVectors } from '../../features/search/vectors/nearest.ts';
-import { digestOf } from '../../features/strings/digests.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';

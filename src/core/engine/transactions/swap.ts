@@ -6,9 +6,9 @@
  */
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
+import { Sorter } from '../../commands/cells/sorter.ts';
 import { TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import { Sorter } from '../../features/collections/sorter.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import { KeyWalk } from './key-walk.ts';

@@ -9,10 +9,10 @@
  */
 import { getU16BE, getU32BE, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import { Murmur } from '../../../base/hashing/murmur.ts';
 import { WORK } from '../../budget/budget.ts';
 import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import { Murmur } from '../strings/murmur.ts';
 import { BLOCK_BITS, BLOCK_BYTES, HASHES_PER_BLOCK, Layers, type Shape } from './layers.ts';
 
 /** Offsets in the metadata. It is little-endian, and all fields but the last are doubles. */

@@ -8,13 +8,18 @@ import { expect } from '../../rdb/format.ts';
 import { BLOOM_TYPE, type Field, type Part, type Sink } from '../../rdb/parts.ts';
 import { loadChunk, readChunk } from '../bloom/chunks.ts';
 import { isSameShape, type Shape } from '../bloom/layers.ts';
-import { Group, NEVER } from '../streams/groups.ts';
-import { MESSAGE_WORK } from '../streams/idempotence.ts';
-import { putIdInView } from '../streams/ids.ts';
-import { PENDING_WORK } from '../streams/pending.ts';
-import { Producers } from '../streams/producers.ts';
-import { encodeFields, entryKey, META } from '../streams/stream.ts';
-import { addMember } from '../zsets/sorted-set.ts';
+import {
+  encodeFields,
+  entryKey,
+  Group,
+  MESSAGE_WORK,
+  META,
+  NEVER,
+  PENDING_WORK,
+  Producers,
+  putIdInView,
+} from '../streams/public.ts';
+import { addMember } from '../zsets/public.ts';
 
 const TYPES = {
   list: LIST,

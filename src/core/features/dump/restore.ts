@@ -27,7 +27,7 @@ import { readerOf, type ValueReader } from '../../rdb/values.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { storeText } from '../json/document.ts';
 import { compactText } from '../json/parse.ts';
-import { entryBytesOf } from '../streams/stream.ts';
+import { entryBytesOf } from '../streams/public.ts';
 import { Filling } from './filling.ts';
 
 const BAD_FORMAT = 'ERR Bad data format';

@@ -7,12 +7,20 @@ import { BLOOM_TYPE, JSON_TYPE } from '../../rdb/parts.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
 import { chunksOf } from '../bloom/chunks.ts';
 import { textOf } from '../json/document.ts';
-import { Group, groupsOf, NEVER, type Ranks } from '../streams/groups.ts';
-import { idIn } from '../streams/ids.ts';
-import { Producers } from '../streams/producers.ts';
-import { addedOf, deletedIdOf, firstIdOf, lastIdOf, wordsOfEntry } from '../streams/stream.ts';
-import { scoreIn } from '../zsets/scores.ts';
-import { memberOf, orderedOf } from '../zsets/sorted-set.ts';
+import {
+  addedOf,
+  deletedIdOf,
+  firstIdOf,
+  Group,
+  groupsOf,
+  idIn,
+  lastIdOf,
+  NEVER,
+  Producers,
+  type Ranks,
+  wordsOfEntry,
+} from '../streams/public.ts';
+import { memberOf, orderedOf, scoreIn } from '../zsets/public.ts';
 
 /** `read` is called at each of these cells. */
 function each<Item>(cells: Cells, read: (rank: number) => Item, ranks?: Ranks): Counted<Item> {

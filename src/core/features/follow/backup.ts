@@ -15,13 +15,13 @@ import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts
 import type { Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
-import { mergeUsers } from '../../commands/users.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../../etcd/checks.ts';
 import { namedAt } from '../../named-settings.ts';
 import type { SettingChange } from '../../settings.ts';
 import type { Settings } from '../../types.ts';
 import { auditAttempt } from '../audit/actions.ts';
+import { mergeUsers } from '../users/public.ts';
 import type {
   CopiedChange,
   CopyPage,

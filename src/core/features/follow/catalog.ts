@@ -6,9 +6,9 @@
  */
 import { SINCE } from '../../capabilities.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
-import { removingUsers } from '../../commands/users.ts';
 import { audited, auditUsers } from '../audit/actions.ts';
 import { changingSettings } from '../settings/general.ts';
+import { removingUsers } from '../users/public.ts';
 import { attemptIn, inGroup } from './backup.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';
 

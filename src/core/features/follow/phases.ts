@@ -19,9 +19,9 @@ import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts
 import { spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../../commands/row.ts';
-import { mergeUsers } from '../../commands/users.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { auditAttempt } from '../audit/actions.ts';
+import { mergeUsers } from '../users/public.ts';
 import { attemptIn, inGroup, REVISION_FLOOR_MAX } from './backup.ts';
 
 export const FOLLOW_RECORD = asciiBytes('follow');

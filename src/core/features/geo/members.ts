@@ -3,6 +3,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { onKey } from '../../commands/cells/words.ts';
 import type { Cells, Span } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -10,9 +11,7 @@ import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { BLIND, commands, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { onKey } from '../collections/words.ts';
-import { ADDING, setScore } from '../zsets/members.ts';
-import { scoreIn } from '../zsets/scores.ts';
+import { ADDING, scoreIn, setScore } from '../zsets/public.ts';
 import { DISTANCE_WORK, metersBetween } from './areas.ts';
 import { geohashOf, Position, scoreOf } from './grid.ts';
 import {

@@ -2,6 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { Sorter } from '../../commands/cells/sorter.ts';
 import { type Cells, type Collection, EMPTY } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -20,9 +21,7 @@ import {
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { Sorter } from '../collections/sorter.ts';
-import { scoreIn } from '../zsets/scores.ts';
-import { addMember, memberOf, orderedKey, orderedOf } from '../zsets/sorted-set.ts';
+import { addMember, memberOf, orderedKey, orderedOf, scoreIn } from '../zsets/public.ts';
 import { DISTANCE_WORK, OUTSIDE } from './areas.ts';
 import { Position } from './grid.ts';
 import { type Form, findStoring, Query } from './query.ts';

@@ -5,7 +5,7 @@ import type { Arguments } from '../../commands/arguments.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { readingWork, readScore } from '../zsets/scores.ts';
+import { readingWork, readScore } from '../zsets/public.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, Position } from './grid.ts';
 
 export const UNIT_SYNTAX = 'M | KM | FT | MI';

@@ -2,7 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
-import { rankRange } from '../collections/words.ts';
+import { rankRange } from '../../commands/cells/words.ts';
 import { type JsonCall, jsonCommand } from './call.ts';
 import { areEqual } from './compare.ts';
 import { changeMatches, readMatches, type Target, type Visit } from './matches.ts';

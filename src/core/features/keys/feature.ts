@@ -1,12 +1,7 @@
-import { EXPIRY_COMMANDS } from '../../commands/expiry.ts';
-import { LISTING_COMMANDS } from '../../commands/key-scans.ts';
-import {
-  DATABASE_COMMANDS,
-  KEY_COMMANDS,
-  OBJECT_COMMANDS,
-  SWAP_COMMANDS,
-} from '../../commands/keys.ts';
 import type { Feature } from '../feature.ts';
+import { EXPIRY_COMMANDS } from './expiry.ts';
+import { LISTING_COMMANDS } from './scans.ts';
+import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS, SWAP_COMMANDS } from './whole-keys.ts';
 
 export const KEYS_FEATURE: Feature = {
   commands: [

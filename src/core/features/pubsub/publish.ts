@@ -2,9 +2,8 @@
 import { CHANGES, COMMAND, commands, NO_KEY, type Run } from '../../commands/row.ts';
 import { UNCOUNTED } from './subscriber-counts.ts';
 
-/** With these limits, matching one channel against one pattern is a short slice. */
+/** With this limit and that on patterns, matching one channel against one pattern is a short slice. */
 export const CHANNEL_BYTES_MAX = 8192;
-export const PATTERN_BYTES_MAX = 1024;
 export const LONG_CHANNEL = `ERR a channel's name cannot be longer than ${CHANNEL_BYTES_MAX} bytes`;
 
 /** These keep the messages of one request far below what a node can queue. */

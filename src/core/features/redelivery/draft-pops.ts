@@ -35,8 +35,7 @@ import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { CATALOG, KEY_BYTES_MAX, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import type { HeldPops } from '../follow/backup.ts';
-import { scoreIn } from '../zsets/scores.ts';
-import { addMember } from '../zsets/sorted-set.ts';
+import { addMember, scoreIn } from '../zsets/public.ts';
 import { HeldKeys } from './held-keys.ts';
 import {
   DATABASE_AT,

@@ -8,7 +8,7 @@
 import { asciiBytes } from '../../../base/text.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Command } from '../../commands/row.ts';
-import { POLICIES } from '../streams/references.ts';
+import { POLICIES } from '../streams/public.ts';
 import { optionAt, wordsOf } from './stream-words.ts';
 
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;

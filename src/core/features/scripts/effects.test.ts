@@ -20,9 +20,9 @@ import {
   textOf,
 } from '../../apply/testing/fixture.ts';
 import { call } from '../../apply/testing/fixture-words.ts';
-import { readClasses } from '../../commands/events.ts';
 import { contentDigest } from '../../engine/state.ts';
 import { entryHeaderCrc } from '../../entry.ts';
+import { readClasses } from '../../event-classes.ts';
 import { OPERATION, type Settings } from '../../types.ts';
 import { HotCounts } from '../eviction/hot-counts.ts';
 import { renewUses } from '../eviction/uses.ts';

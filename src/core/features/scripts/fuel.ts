@@ -11,7 +11,7 @@
  *
  * All of that depends on the script's own fuel, so every replica pauses it at the same places.
  */
-import { FUEL_MAX } from '../../script-engine.ts';
+import { FUEL_MAX } from '../../commands/script-engine.ts';
 
 /** All scripts of a request together may use this many budgets, or the second number if they may be long. */
 export const BUDGETS_PER_REQUEST = 8;

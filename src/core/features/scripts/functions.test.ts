@@ -8,8 +8,8 @@ import { store } from '../../apply/step.ts';
 import { type Command, commandsEntry, Replica, rowsOf } from '../../apply/testing/fixture.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
+import type { Script, ScriptEngine } from '../../commands/script-engine.ts';
 import { contentDigest, logicalBytes } from '../../engine/state.ts';
-import type { Script, ScriptEngine } from '../../script-engine.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 
 const configOf = (engine: ScriptEngine) => ({

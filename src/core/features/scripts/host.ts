@@ -21,18 +21,18 @@ import { Arguments } from '../../commands/arguments.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
-import { RespWriter } from '../../commands/writer.ts';
-import type { StoreState } from '../../engine/state.ts';
-import { namesMissingLongKey } from '../../engine/transactions/long-keys.ts';
-import { RUN } from '../../engine/transactions/progress.ts';
-import { beginSteps, runSteps } from '../../engine/transactions/run.ts';
 import {
   ABORT_SCRIPT,
   type Cost,
   PAUSE_SCRIPT,
   type RunningScript,
   type ScriptHost,
-} from '../../script-engine.ts';
+} from '../../commands/script-engine.ts';
+import { RespWriter } from '../../commands/writer.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { namesMissingLongKey } from '../../engine/transactions/long-keys.ts';
+import { RUN } from '../../engine/transactions/progress.ts';
+import { beginSteps, runSteps } from '../../engine/transactions/run.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { indexNameIn } from '../search/definitions/rows.ts';

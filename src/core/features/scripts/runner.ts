@@ -16,13 +16,6 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
-import type { RespWriter } from '../../commands/writer.ts';
-import { tableOf } from '../../engine/databases.ts';
-import type { StoreState } from '../../engine/state.ts';
-import type { TxContext } from '../../engine/transactions/context.ts';
-import type { DraftKey } from '../../engine/transactions/draft-key.ts';
-import { spareBytes } from '../../engine/transactions/margin.ts';
-import { RUN } from '../../engine/transactions/progress.ts';
 import {
   ABORT_SCRIPT,
   type LibraryFunction,
@@ -33,8 +26,15 @@ import {
   type Script,
   type ScriptOutcome,
   type ScriptRun,
-} from '../../script-engine.ts';
-import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
+} from '../../commands/script-engine.ts';
+import { SCRIPT_FLAG, scriptFlags } from '../../commands/shebang.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+import { tableOf } from '../../engine/databases.ts';
+import type { StoreState } from '../../engine/state.ts';
+import type { TxContext } from '../../engine/transactions/context.ts';
+import type { DraftKey } from '../../engine/transactions/draft-key.ts';
+import { spareBytes } from '../../engine/transactions/margin.ts';
+import { RUN } from '../../engine/transactions/progress.ts';
 import { CATALOG, SCRIPTS } from '../../types.ts';
 import { countedBytes } from '../etcd/share.ts';
 import { type EntryEffects, WAY } from './entry-effects.ts';

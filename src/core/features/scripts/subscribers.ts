@@ -1,11 +1,10 @@
 /** PUBSUB and the reply of PUBLISH in a script, from the counts that its request has brought. */
 import { Glob } from '../../../base/glob.ts';
-import { allowsName } from '../../access/channels.ts';
+import { allowsName, PATTERN_BYTES_MAX } from '../../access/channels.ts';
 import { WORK } from '../../budget/budget.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { error, literal, type Reply } from '../../commands/replies.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { PATTERN_BYTES_MAX } from '../pubsub/publish.ts';
 import { COUNTED, SubscriberCounts, UNCOUNTED } from '../pubsub/subscriber-counts.ts';
 import type { ScriptCall } from './callable.ts';
 

@@ -3,8 +3,8 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { hasFlushSyntax } from '../../commands/databases.ts';
 import type { StringKey } from '../../commands/key-space.ts';
-import { hasFlushSyntax } from '../../commands/keys.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
 import {
   CHANGES,
@@ -16,8 +16,8 @@ import {
   READS,
   type Run,
 } from '../../commands/row.ts';
+import type { LibraryFunction, Script } from '../../commands/script-engine.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import type { LibraryFunction, Script } from '../../script-engine.ts';
 
 export const SHA_BYTES = 40;
 /** The work of hashing one byte with SHA-1. */

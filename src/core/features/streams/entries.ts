@@ -3,6 +3,7 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { countOption, onKey } from '../../commands/cells/words.ts';
 import {
   CELL_PART_BYTES_MAX,
   type Collection,
@@ -25,7 +26,6 @@ import {
 } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { countOption, onKey } from '../collections/words.ts';
 import { isStorable, LONG_NAME, messageOf, skipIdempotence } from './idempotence.ts';
 import {
   copyId,

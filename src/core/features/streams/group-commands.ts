@@ -3,6 +3,7 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { ALL_CELLS_COSTLY } from '../../commands/cells/words.ts';
 import type { Collection } from '../../commands/collection.ts';
 import { emits, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -20,7 +21,6 @@ import {
 } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { ALL_CELLS_COSTLY } from '../collections/words.ts';
 import { Group, UNKNOWN } from './groups.ts';
 import { INVALID_ID, idText, readAnyId, readId } from './ids.ts';
 import { lastIdOf } from './stream.ts';

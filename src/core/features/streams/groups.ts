@@ -17,6 +17,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import { I64_MAX } from '../../../base/text.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { eachCell } from '../../commands/cells/words.ts';
 import {
   type Cells,
   type Collection,
@@ -25,7 +26,7 @@ import {
   spanOf,
 } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import { eachCell } from '../collections/words.ts';
+import { STREAM_SEQUENCE } from '../../commands/value-types.ts';
 import { getId, ID_BYTES, ID_MAX, type Id, idIn, putId } from './ids.ts';
 import { META } from './stream.ts';
 
@@ -103,9 +104,7 @@ export interface Delivery {
 export const oneMore = (count: bigint, { level }: KeySpace): bigint =>
   count === I64_MAX && level >= SINCE.redis8 ? count : count + 1n;
 
-export const SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
-
-export const groupsOf = (stream: Collection): Cells => stream.sequences[SEQUENCE.GROUPS]!;
+export const groupsOf = (stream: Collection): Cells => stream.sequences[STREAM_SEQUENCE.GROUPS]!;
 
 export class Group {
   readonly stream: Collection;
@@ -120,9 +119,9 @@ export class Group {
   private constructor(stream: Collection, name: Span, number: number) {
     this.stream = stream;
     this.name = name;
-    this.consumers = stream.sequences[SEQUENCE.CONSUMERS]!;
-    this.pending = stream.sequences[SEQUENCE.PENDING]!;
-    this.owned = stream.sequences[SEQUENCE.OWNED]!;
+    this.consumers = stream.sequences[STREAM_SEQUENCE.CONSUMERS]!;
+    this.pending = stream.sequences[STREAM_SEQUENCE.PENDING]!;
+    this.owned = stream.sequences[STREAM_SEQUENCE.OWNED]!;
     this.#number = number;
   }
 

@@ -1,10 +1,12 @@
 /** The options IDMP and IDMPAUTO of XADD, and the commands about what they remember (producers.ts). */
 import { concatBytes, putU32 } from '../../../base/bytes.ts';
+import { rotated, xxh128 } from '../../../base/hashing/xxh3.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { Collection } from '../../commands/collection.ts';
+import { HASH_WORK } from '../../commands/digest.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -12,7 +14,6 @@ import { BLIND, commands, FREES, GROWS, ONE_KEY, type Run, SHALLOW } from '../..
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { isMessageName, WINDOW_MAX } from '../../rdb/parts.ts';
-import { HASH_WORK, rotated, xxh128 } from '../strings/xxh3.ts';
 import { ID_WORK, INVALID_ID, readId } from './ids.ts';
 import { type Message, Producers } from './producers.ts';
 import { entryKey } from './stream.ts';

@@ -6,13 +6,13 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { eachCell } from '../../commands/cells/words.ts';
 import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, portion, READS, type Run } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { eachCell } from '../collections/words.ts';
 import { AFTER_SUBCOMMAND, badSubcommand, noSuchGroup } from './group-commands.ts';
 import { type Consumer, Group, groupsOf, NEVER, type Ranks, UNKNOWN } from './groups.ts';
 import { findIdle } from './idle.ts';

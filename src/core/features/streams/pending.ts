@@ -4,6 +4,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { CELL_PER_WORD, costly, countOption } from '../../commands/cells/words.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
@@ -12,7 +13,6 @@ import { BLIND, commands, FREES, ONE_KEY, portion, READS, SHALLOW } from '../../
 import { isFull } from '../../commands/shorter-replies.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { CELL_PER_WORD, costly, countOption } from '../collections/words.ts';
 import { endOfIds } from './entries.ts';
 import { noGroup, quotedName } from './group-commands.ts';
 import { type Consumer, type Delivery, Group, NOBODY, oneMore } from './groups.ts';

@@ -5,6 +5,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { costly } from '../../commands/cells/words.ts';
 import type { Cells, Collection } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -22,7 +23,6 @@ import {
 import { FIRST_ENTRY_SHARE, isFull } from '../../commands/shorter-replies.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { costly } from '../collections/words.ts';
 import { noGroup } from './group-commands.ts';
 import { type Consumer, Group, oneMore } from './groups.ts';
 import { CLAIMED_MAX, findIdle } from './idle.ts';

@@ -9,10 +9,10 @@ import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { eachCell } from '../../commands/cells/words.ts';
 import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { eachCell } from '../collections/words.ts';
 import { ID_BYTES, ID_MAX, type Id, idIn, idInView, putId, writeIdIn } from './ids.ts';
 
 export const META = { LAST_ID: 0, DELETED_ID: 16, ADDED: 32, LAST_NUMBER: 40 } as const;

@@ -1,22 +1,12 @@
 /** DIGEST, and the conditions IFDEQ and IFDNE of SET and DELEX. */
 import { SINCE } from '../../capabilities.ts';
-import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import { DIGEST_DIGITS, digestOf } from '../../commands/digest.ts';
 import { error, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, ONE_KEY, READS, type Run, type Translation } from '../../commands/row.ts';
 import { CONDITION } from '../../transaction.ts';
-import { HASH_WORK, xxh3 } from './xxh3.ts';
-
-const DIGITS = 16;
 
 export const DIGEST_OPTIONS = ['IFDEQ', 'IFDNE'] as const;
 export const BAD_DIGEST = error('ERR must be exactly 16 hexadecimal characters');
-
-/** Null: the key is missing, or the request has become too large and will fail. */
-export function digestOf(key: StringKey, keys: KeySpace): string | null {
-  if (!key.exists || !keys.charge(keys.length(key))) return null;
-  keys.spend(HASH_WORK + keys.length(key));
-  return xxh3(keys.bytes(key)).toString(16).padStart(DIGITS, '0');
-}
 
 /**
  * Decides the option whose digest is in `word`, for the key in word 1. Steps know no digests, so it
@@ -25,7 +15,7 @@ export function digestOf(key: StringKey, keys: KeySpace): string | null {
 export function digestCondition(call: Translation, word: number): number | null {
   const { args } = call;
   const digest = call.digestAt!(1);
-  if (digest !== null && args.bytes[word] !== DIGITS) return null;
+  if (digest !== null && args.bytes[word] !== DIGEST_DIGITS) return null;
   const isEqual = digest !== null && args.text(word).toLowerCase() === digest;
   const holds = isEqual === args.is(word - 1, 'IFDEQ');
   return holds === (digest !== null) ? CONDITION.PRESENT : CONDITION.ABSENT;

@@ -4,6 +4,7 @@
  * Redis' PFCOUNT stores its estimate in the value. Here it is a read, so it only uses one that it finds.
  */
 
+import { Murmur } from '../../../base/hashing/murmur.ts';
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
@@ -24,7 +25,6 @@ import {
   SHALLOW,
 } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { Murmur } from './murmur.ts';
 import {
   denseRank,
   estimate,

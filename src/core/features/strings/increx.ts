@@ -11,10 +11,10 @@ import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { keyEvent, NO_EVENTS } from '../../commands/events.ts';
-import { invalidTimeText, readTime, UNITS } from '../../commands/expiry.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, GROWS, ONE_KEY, type Run } from '../../commands/row.ts';
+import { invalidTimeText, readTime, UNITS } from '../../commands/times.ts';
 import { EXPIRY } from '../../transaction.ts';
 
 /** Integers or floats. A result may lie outside [lowest, highest], and then cannot be stored. */

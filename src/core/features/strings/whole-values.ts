@@ -2,7 +2,6 @@
 
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { invalidTime, readTime, type TimeUnit, UNITS } from '../../commands/expiry.ts';
 import {
   COUNT,
   either,
@@ -26,6 +25,7 @@ import {
   type Translate,
   translated,
 } from '../../commands/row.ts';
+import { invalidTime, readTime, type TimeUnit, UNITS } from '../../commands/times.ts';
 import { CONDITION, EXPIRY, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { BAD_DIGEST, DIGEST_OPTIONS, digestCondition } from './digests.ts';

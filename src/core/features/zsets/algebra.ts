@@ -3,14 +3,14 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { Sorter } from '../../commands/cells/sorter.ts';
+import { ALL_CELLS_COSTLY, readAtLeast } from '../../commands/cells/words.ts';
 import { type Cells, type Span, TYPE } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../../commands/row.ts';
 import { SET, ZSET } from '../../commands/value-types.ts';
-import { Sorter } from '../collections/sorter.ts';
-import { ALL_CELLS_COSTLY, readAtLeast } from '../collections/words.ts';
 import { beginMembers, readingWork, readScore, scoreIn, writeMember } from './scores.ts';
 import { addMember } from './sorted-set.ts';
 

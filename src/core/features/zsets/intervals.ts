@@ -1,10 +1,10 @@
 /** The two words that select a part of a sorted set: by rank, by score or by member. */
 import type { Arguments } from '../../commands/arguments.ts';
+import { compareSpans } from '../../commands/cells/sorter.ts';
+import { rankRange } from '../../commands/cells/words.ts';
 import { type Cells, EMPTY, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
-import { compareSpans } from '../collections/sorter.ts';
-import { rankRange } from '../collections/words.ts';
 import { readingWork, readLoosely, scoreIn } from './scores.ts';
 import { keyAbove, memberOf, orderedKey } from './sorted-set.ts';
 

@@ -3,6 +3,9 @@ import { formatDouble } from '../../../base/double.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { randomCells } from '../../commands/cells/random.ts';
+import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../../commands/cells/scan.ts';
+import { COUNTED_CELLS, onKey } from '../../commands/cells/words.ts';
 import type { Cells, Collection, Span } from '../../commands/collection.ts';
 import { type Events, emits, keyEvent } from '../../commands/events.ts';
 import { failureText } from '../../commands/failures.ts';
@@ -20,9 +23,6 @@ import {
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { randomCells } from '../collections/random.ts';
-import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../collections/scan.ts';
-import { COUNTED_CELLS, onKey } from '../collections/words.ts';
 import { readingWork, readScore, scoreIn, writeScore, writingWork } from './scores.ts';
 import { addMember, changeScore, memberOf, orderedKey, orderedOf } from './sorted-set.ts';
 

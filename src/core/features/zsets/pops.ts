@@ -2,6 +2,14 @@
 
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import {
+  COUNTED_CELLS,
+  costly,
+  countOption,
+  NOT_POSITIVE,
+  readAtLeast,
+  readMultiPop,
+} from '../../commands/cells/words.ts';
 import type { Collection } from '../../commands/collection.ts';
 import { type Events, emits, keyEvent } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -9,14 +17,6 @@ import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, FREES, ONE_KEY, type Run } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { readMultiPop } from '../collections/lists.ts';
-import {
-  COUNTED_CELLS,
-  costly,
-  countOption,
-  NOT_POSITIVE,
-  readAtLeast,
-} from '../collections/words.ts';
 import { scoreIn, writeScore } from './scores.ts';
 import { memberOf, orderedOf, removeCurrent } from './sorted-set.ts';
 

@@ -3,6 +3,13 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import {
+  ALL_CELLS_COSTLY,
+  costly,
+  eachCell,
+  RANGE_OF_CELLS,
+  rankRange,
+} from '../../commands/cells/words.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
@@ -20,13 +27,6 @@ import {
   TWO_KEYS,
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
-import {
-  ALL_CELLS_COSTLY,
-  costly,
-  eachCell,
-  RANGE_OF_CELLS,
-  rankRange,
-} from '../collections/words.ts';
 import { type By, type Ranks, readInterval } from './intervals.ts';
 import { beginMembers, scoreIn, writeMember } from './scores.ts';
 import { addMember, memberOf, orderedOf, removeRanks } from './sorted-set.ts';

@@ -1,11 +1,12 @@
 /** Reads what a blocking command waits for. The node does the waiting (node/waiters). */
 import type { Arguments } from '../../commands/arguments.ts';
+import { readMultiPop } from '../../commands/cells/words.ts';
 import { TYPE } from '../../commands/collection.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
-import { readMultiPop, SIDES } from '../../features/collections/lists.ts';
-import { readTimeout } from '../../features/collections/timeouts.ts';
-import { readRequest } from '../../features/streams/reading.ts';
-import { ENDS } from '../../features/zsets/pops.ts';
+import { readTimeout } from '../../features/blocking/public.ts';
+import { SIDES } from '../../features/lists/public.ts';
+import { readRequest } from '../../features/streams/public.ts';
+import { ENDS } from '../../features/zsets/public.ts';
 import type { AnyCommand } from './local.ts';
 
 export interface Wait {

@@ -1,6 +1,7 @@
 /** What Redis 8.8 has added to strings, bitmaps, sorted sets and streams. */
+
+import { xxh3 } from '../../../../src/base/hashing/xxh3.ts';
 import { latin1, latin1Bytes } from '../../../../src/core/commands/arguments.ts';
-import { xxh3 } from '../../../../src/core/features/strings/xxh3.ts';
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import type { ValkeyTest } from './index.ts';

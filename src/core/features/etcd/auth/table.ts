@@ -21,9 +21,9 @@ import {
 import { SINCE } from '../../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../../commands/row.ts';
-import { locksOut, readLines } from '../../../commands/users.ts';
 import type { EtcdError } from '../../../etcd/errors.ts';
 import { audited, auditUsers } from '../../audit/actions.ts';
+import { locksOut, readLines } from '../../users/public.ts';
 import { Accounts, isUnreserved } from './accounts.ts';
 import { AUTH_ERROR } from './errors.ts';
 

@@ -11,8 +11,8 @@
 import { concatBytes } from '../../../../base/bytes.ts';
 import { asciiBytes } from '../../../../base/text.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import type { LibraryFunction, Script } from '../../../script-engine.ts';
-import { isName, NAME_BYTES_MAX } from '../../../shebang.ts';
+import type { LibraryFunction, Script } from '../../../commands/script-engine.ts';
+import { isName, NAME_BYTES_MAX } from '../../../commands/shebang.ts';
 import { SHA_BYTES } from '../table.ts';
 
 export const LIBRARIES_RECORD = asciiBytes('libraries');

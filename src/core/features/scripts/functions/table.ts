@@ -13,7 +13,7 @@ import {
   type Run,
   SLOW,
 } from '../../../commands/row.ts';
-import { NAME_BYTES_MAX } from '../../../shebang.ts';
+import { NAME_BYTES_MAX } from '../../../commands/shebang.ts';
 import { audited, auditLoad } from '../../audit/actions.ts';
 import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../table.ts';
 import { adopt, flush, load, remove, restore } from './changes.ts';

@@ -3,8 +3,7 @@ import { binaryLogarithm, exponential, naturalLogarithm } from '../../../../base
 import { squareRoot } from '../../../../base/trigonometry.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { refuse } from '../../../budget/refusal.ts';
-import { metersBetween } from '../../geo/areas.ts';
-import { LATITUDE_MAX, LONGITUDE_MAX, Position } from '../../geo/grid.ts';
+import { LATITUDE_MAX, LONGITUDE_MAX, metersBetween, Position } from '../../geo/public.ts';
 import { foldCase } from '../text/folding.ts';
 import type { AggregateMeter } from './limits.ts';
 import {

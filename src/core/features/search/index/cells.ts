@@ -16,7 +16,7 @@
 import { getU32BE } from '../../../../base/bytes.ts';
 import { latin1 } from '../../../commands/arguments.ts';
 import type { Span } from '../../../commands/collection.ts';
-import { putScore, SCORE_BYTES, scoreIn } from '../../zsets/scores.ts';
+import { putScore, SCORE_BYTES, scoreIn } from '../../zsets/public.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
 import type { IndexedDocument, Occurrences } from '../definitions/reader.ts';
 

@@ -1,9 +1,9 @@
 /** The content of a draft's key, for indexing it and for the replies of searches. */
 import { latin1Bytes } from '../../../commands/arguments.ts';
+import type { ExpiringFields } from '../../../commands/cells/expiring-fields.ts';
 import { type Collection, type Span, spanOf, TYPE, viewOf } from '../../../commands/collection.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
-import type { ExpiringFields } from '../../collections/expiring-fields.ts';
 import { textOf } from '../../json/document.ts';
 import type { Definition } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';

@@ -5,9 +5,7 @@
 
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
-import { Circle } from '../../geo/areas.ts';
-import { Position } from '../../geo/grid.ts';
-import { tilesOf } from '../../geo/tiles.ts';
+import { Circle, Position, tilesOf } from '../../geo/public.ts';
 import { type Attribute, type AttributeType, attributeNamed } from '../definitions/definition.ts';
 import type { IndexReader, NumberRange, Postings, Terms } from '../definitions/reader.ts';
 import { foldCase } from '../text/folding.ts';

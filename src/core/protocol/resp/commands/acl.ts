@@ -1,4 +1,4 @@
-/** The ACL commands that a node answers. Those on the users are in commands/users.ts. */
+/** The ACL commands that a node answers. Those on the users are in features/users/accounts.ts. */
 import {
   CATEGORY_NAMES,
   CLASS_CATEGORIES,

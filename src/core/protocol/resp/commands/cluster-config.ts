@@ -9,8 +9,8 @@ import { DEFAULT_USER } from '../../../access/record.ts';
 import { storeCommand } from '../../../apply/table.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import { readClasses } from '../../../commands/events.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
+import { readClasses } from '../../../event-classes.ts';
 import { EVICTION_SETTINGS } from '../../../features/eviction/table.ts';
 import {
   checkRequest,

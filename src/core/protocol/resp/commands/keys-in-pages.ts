@@ -1,14 +1,14 @@
 /** KEYS outside MULTI reads page after page, so that other requests run in between. */
 import { allowsListing } from '../../../access/check.ts';
+import type { Reply } from '../../../commands/replies.ts';
+import { RespWriter } from '../../../commands/writer.ts';
 import {
   addScan,
   LONG_PATTERN,
   readPage,
   TOO_MANY_KEYS,
   writeKeys,
-} from '../../../commands/key-scans.ts';
-import type { Reply } from '../../../commands/replies.ts';
-import { RespWriter } from '../../../commands/writer.ts';
+} from '../../../features/keys/public.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
 import { refuse } from '../local.ts';
 import type { Call, Listing, RespState } from '../state.ts';

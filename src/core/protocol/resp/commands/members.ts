@@ -1,4 +1,4 @@
-/** The MEMBER command that a node answers. Those that change members are in commands/members.ts. */
+/** The MEMBER command that a node answers. Those that change members are in features/cluster/members.ts. */
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { type Answer, localCommands } from '../local.ts';
 

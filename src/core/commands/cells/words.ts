@@ -1,0 +1,150 @@
+/** Arguments and parts of rows that the commands of several collections share. */
+import { I64_MIN } from '../../../base/text.ts';
+import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import type { Arguments } from '../arguments.ts';
+import type { Cells, Collection, CollectionType } from '../collection.ts';
+import type { KeySpace } from '../key-space.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import { type Portion, portion, type Run } from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import type { Fields } from './expiring-fields.ts';
+
+export const NOT_POSITIVE = 'ERR value is out of range, must be positive';
+const NOT_NEGATABLE =
+  'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807';
+
+/** A command whose first step is to get the collection in word 1. */
+export const onKey =
+  (
+    type: CollectionType,
+    run: (cells: Cells, args: Arguments, keys: KeySpace, out: RespWriter) => ReturnType<Run>,
+  ): Run =>
+  (args, keys, out) => {
+    const collection = keys.collection(args, 1, type);
+    return collection === null
+      ? out.error(WRONG_TYPE_TEXT)
+      : run(collection.cells, args, keys, out);
+  };
+
+/** The collections in the words [from, to), for reading. Null: one has another type. */
+export function* collectionsIn(
+  { args, keys }: { readonly args: Arguments; readonly keys: KeySpace },
+  type: CollectionType,
+  from: number,
+  to: number,
+): Job<Collection[] | null> {
+  const found: Collection[] = [];
+  for (let word = from; word < to; word++) {
+    const collection = keys.sourceCollection(args, word, type);
+    if (collection === null) return null;
+    found.push(collection);
+    if (keys.isDue) yield;
+  }
+  return found;
+}
+
+/** Null: the word is no integer, or is below `least`. */
+export function readAtLeast(args: Arguments, word: number, least: number): number | null {
+  const value = args.integer(word);
+  return value !== null && value >= least ? value : null;
+}
+
+/** An integer whose sign is a direction, or the text of an error. */
+export function readSigned(args: Arguments, word: number): number | string {
+  const value = args.integer(word);
+  if (value === null) return NOT_AN_INTEGER_TEXT;
+  return value === Number.MIN_SAFE_INTEGER && args.bigint(word) === I64_MIN ? NOT_NEGATABLE : value;
+}
+
+/** The ranks [from, to) from `first` through `last`. Negative ones count from the end. */
+export function rankRange(first: number, last: number, count: number) {
+  const from = Math.min(count, Math.max(0, first < 0 ? count + first : first));
+  return { from, to: Math.max(from, Math.min(count, (last < 0 ? count + last : last) + 1)) };
+}
+
+/** Runs `write` at `count` cells, from `rank` up or down. They must exist. */
+export function* eachCell(
+  cells: Cells,
+  keys: KeySpace,
+  {
+    rank,
+    count,
+    isDown,
+  }: { readonly rank: number; readonly count: number; readonly isDown?: boolean },
+  write: () => void,
+): Job {
+  for (let n = 0; n < count; n++) {
+    if (n === 0) cells.seek(rank);
+    else if (isDown === true) cells.previous();
+    else cells.next();
+    write();
+    if (keys.isDue) yield;
+  }
+}
+
+/** For commands that search, add or remove another cell for each that they visit, or sort them. */
+export const costly = ({ cells }: Portion): Portion => portion(cells, 4 * WORK.KEY);
+export const ALL_CELLS_COSTLY = costly(portion((_, count) => count));
+/** It reads one cell. */
+export const ONE_CELL = portion(() => 1);
+/** It reads a cell for each word. */
+export const CELL_PER_WORD = portion((args) => args.count - 2);
+/** Word 2, if there is one, is the number of cells. It may be negative, for repeats. */
+export const COUNTED_CELLS = portion((args, count) => {
+  const wanted = args.count > 2 ? (args.integer(2) ?? 0) : 1;
+  return wanted < 0 ? -wanted : Math.min(wanted, count);
+});
+/** Words 2 and 3 are the first and the last rank. */
+export const RANGE_OF_CELLS = portion((args, count) => {
+  const { from, to } = rankRange(args.integer(2) ?? 0, args.integer(3) ?? 0, count);
+  return to - from;
+});
+/** The word after COUNT is the number of cells. */
+export const countOption = (usual: number) =>
+  portion((args, count) => {
+    const last = args.count - 1;
+    let wanted = usual;
+    for (let word = Math.max(2, last - 8); word < last; word++) {
+      if (args.is(word, 'COUNT')) wanted = args.integer(word + 1) ?? 0;
+    }
+    return Math.min(Math.max(0, wanted), count);
+  });
+
+export interface MultiPop {
+  /** The keys are the words [from, to). */
+  readonly from: number;
+  readonly to: number;
+  /** The position of the word among `sides`. */
+  readonly side: number;
+  readonly count: number;
+}
+
+/** Reads `numkeys key [key ...] side [COUNT count]` from that word on, or returns an error's text. */
+export function readMultiPop(
+  args: Arguments,
+  word: number,
+  sides: readonly string[],
+): MultiPop | string {
+  const keys = readAtLeast(args, word, 1);
+  if (keys === null) return 'ERR numkeys should be greater than 0';
+  const to = word + 1 + keys;
+  const side = sides.findIndex((name) => args.is(to, name));
+  if (side < 0) return SYNTAX_ERROR_TEXT;
+  const hasCount = to + 2 < args.count && args.is(to + 1, 'COUNT');
+  const count = hasCount ? readAtLeast(args, to + 2, 1) : 1;
+  if (count === null) return 'ERR count should be greater than 0';
+  return args.count === to + (hasCount ? 3 : 1)
+    ? { from: word + 1, to, side, count }
+    : SYNTAX_ERROR_TEXT;
+}
+
+/** Removes the cells that the words from 2 on name, and replies with their number, as HDEL and SREM do. */
+export function* removeKeys(cells: Fields, args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const before = cells.count;
+  for (let word = 2; word < args.count; word++) {
+    if (cells.find(args.span(word))) cells.remove();
+    if (keys.isDue) yield;
+  }
+  out.integer(before - cells.count);
+}

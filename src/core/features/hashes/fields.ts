@@ -1,0 +1,231 @@
+/** The commands of hashes. */
+import {
+  addLongDoubles,
+  formatLongDouble,
+  LONG_DOUBLE_ZERO,
+  parseLongDouble,
+} from '../../../base/long-double.ts';
+import { addI64, asciiBytes } from '../../../base/text.ts';
+import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
+import { SINCE } from '../../capabilities.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import type { Fields } from '../../commands/cells/expiring-fields.ts';
+import { randomCells } from '../../commands/cells/random.ts';
+import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../../commands/cells/scan.ts';
+import {
+  CELL_PER_WORD,
+  COUNTED_CELLS,
+  eachCell,
+  ONE_CELL,
+  removeKeys,
+} from '../../commands/cells/words.ts';
+import { type Cells, type Span, spanOf } from '../../commands/collection.ts';
+import { emits } from '../../commands/events.ts';
+import { failureText } from '../../commands/failures.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { LARGE_FIELD, PAIR_BYTES_MAX, refusesPair } from '../../commands/pairs.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import {
+  BLIND,
+  commands,
+  FREES,
+  GROWS,
+  ONE_KEY,
+  READS,
+  type Run,
+  SHALLOW,
+} from '../../commands/row.ts';
+import { HASH } from '../../commands/value-types.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+
+/** A float may have thousands of digits, and each goes through big integers. */
+const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
+
+/** A command that only looks fields up, so it never meets an expired one. */
+const onHash =
+  (
+    run: (fields: Fields, args: Arguments, keys: KeySpace, out: RespWriter) => ReturnType<Run>,
+  ): Run =>
+  (args, keys, out) => {
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    return run(hash.expiring ?? hash.cells, args, keys, out);
+  };
+
+function* setMany(
+  cells: Fields,
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  counts: boolean,
+): Job {
+  const before = cells.count;
+  for (let word = 2; word < args.count; word += 2) {
+    if (word > 2 && keys.isDue) yield;
+    cells.put(args.span(word), args.span(word + 1));
+  }
+  if (counts) out.integer(cells.count - before);
+  else out.raw('+OK\r\n');
+}
+
+const setFields =
+  (name: 'hset' | 'hmset'): Run =>
+  (args, keys, out) => {
+    if (args.count % 2 === 1) {
+      return out.error(`ERR wrong number of arguments for '${name}' command`);
+    }
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    // Words in a smaller buffer cannot hold such a pair, so the usual HSET skips the search.
+    const mayBeLarge = args.source.length > PAIR_BYTES_MAX;
+    if (mayBeLarge && refusesPair(args, keys, 2, args.count)) return out.error(LARGE_FIELD);
+    const cells = hash.expiring ?? hash.cells;
+    if (args.count === 4 && name === 'hset') {
+      return out.integer(Number(cells.put(args.span(2), args.span(3))));
+    }
+    return setMany(cells, args, keys, out, name === 'hset');
+  };
+
+const hsetnx = onHash((cells, args, keys, out) =>
+  refusesPair(args, keys, 2)
+    ? out.error(LARGE_FIELD)
+    : out.integer(Number(cells.add(args.span(2), args.span(3)))),
+);
+
+function writeField(cells: Fields, field: Span, out: RespWriter): void {
+  if (cells.find(field)) out.span(cells.value);
+  else out.null();
+}
+
+const hget = onHash((cells, args, _, out) => writeField(cells, args.span(2), out));
+
+const hmget = onHash(function* (cells, args, keys, out): Job {
+  out.array(args.count - 2);
+  for (let word = 2; word < args.count; word++) {
+    writeField(cells, args.span(word), out);
+    if (keys.isDue) yield;
+  }
+});
+
+export const WRONG_NUMFIELDS =
+  'ERR numfields should be greater than 0 and match the provided number of fields';
+
+function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  if (!args.is(2, 'FIELDS')) return out.error(SYNTAX_ERROR_TEXT);
+  const count = args.integer(3);
+  if (count === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (count !== args.count - 4) return out.error(WRONG_NUMFIELDS);
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
+  out.array(count);
+  for (let word = 4; word < args.count; word++) {
+    if (cells.find(args.span(word))) {
+      out.span(cells.value);
+      cells.remove();
+    } else out.null();
+    if (keys.isDue) yield;
+  }
+}
+
+const hlen = onHash((cells, _, __, out) => out.integer(cells.count));
+
+const hexists = onHash((cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
+
+const hstrlen = onHash((cells, args, _, out) =>
+  out.integer(cells.find(args.span(2)) ? cells.value.bytes : 0),
+);
+
+const listParts =
+  (hasFields: boolean, hasValues: boolean): Run =>
+  (args, keys, out) => {
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    const { cells, expiring } = hash;
+    const { count } = expiring ?? cells;
+    if (hasFields && hasValues) out.map(count);
+    else out.array(count);
+    return eachCell(cells, keys, { rank: 0, count: cells.count }, () => {
+      if (expiring?.isExpired(cells.key) === true) return;
+      if (hasFields) out.span(cells.key);
+      if (hasValues) out.span(cells.value);
+    });
+  };
+
+const floatIn = ({ source, at, bytes }: Span) => parseLongDouble(source, at, at + bytes);
+
+const hincrby: Run = (args, keys, out) => {
+  if (args.integer(3) === null) return out.error(NOT_AN_INTEGER_TEXT);
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
+  const exists = cells.find(args.span(2));
+  const text = addI64(exists ? cells.value : null, args.span(3));
+  if (text === 'not-an-integer') return out.error('ERR hash value is not an integer');
+  if (text === 'out-of-range') return out.error(failureText('OUT_OF_RANGE'));
+  if (exists) cells.setValue(spanOf(text));
+  else cells.add(args.span(2), spanOf(text));
+  out.digits(text, 0, text.length);
+};
+
+const hincrbyfloat: Run = (args, keys, out) => {
+  const amount = floatIn(args.span(3));
+  if (amount === null) return out.error(failureText('NOT_A_FLOAT'));
+  const isInfinite = addLongDoubles(amount, LONG_DOUBLE_ZERO) === 'infinite';
+  if (isInfinite) return out.error('ERR value is NaN or Infinity');
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
+  const exists = cells.find(args.span(2));
+  const current = exists ? floatIn(cells.value) : LONG_DOUBLE_ZERO;
+  if (current === null) return out.error('ERR hash value is not a float');
+  const sum = addLongDoubles(current, amount);
+  if (sum === 'infinite') return out.error('ERR increment would produce NaN or Infinity');
+  const text = spanOf(asciiBytes(formatLongDouble(sum)));
+  keys.charge(FLOAT_DIGIT_WORK * (args.bytes[3]! + text.bytes));
+  // A field keeps its deadline.
+  if (exists && hash.expiring !== null) cells.setValue(text);
+  else cells.put(args.span(2), text);
+  out.span(text);
+};
+
+const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value);
+const ADDS = GROWS | SHALLOW;
+
+// biome-ignore format: a table
+const COLLECTIONS_ROWS = commands('hash', SINCE.collections, [
+  ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
+    'Sets hash fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
+  ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
+    'Sets hash fields', { events: emits('h', 'hset'), replaces: 'fields' }],
+  ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx,
+    'Sets a hash field if it is missing', { events: emits('h', 'hset'), replaces: 'fields' }],
+  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a hash field', { portion: ONE_CELL }],
+  ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget,
+    'Returns the values of several hash fields', { portion: CELL_PER_WORD }],
+  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and values of a hash'],
+  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns the names of all fields of a hash'],
+  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields of a hash'],
+  ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onHash(removeKeys),
+    'Deletes fields from a hash', { events: emits('h', 'hdel') }],
+  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields of a hash'],
+  ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a hash has a field'],
+  ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a hash field'],
+  ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby,
+    'Adds an integer to a hash field', { events: emits('h', 'hincrby') }],
+  ['HINCRBYFLOAT key field increment', 4, ADDS, ONE_KEY, hincrbyfloat,
+    'Adds a float to a hash field', { events: emits('h', 'hincrbyfloat') }],
+  ['HRANDFIELD key [count [WITHVALUES]]', -2, READS, ONE_KEY,
+    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields of a hash', { portion: COUNTED_CELLS }],
+  [`HSCAN ${SCAN_SYNTAX} [NOVALUES]`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
+    "Returns a page of a hash's fields and values, and the next cursor", { portion: SCANNED_CELLS }],
+]);
+
+// biome-ignore format: a table
+const EXPIRING_FIELDS_ROWS = commands('hash', SINCE.expiringFields, [
+  ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
+    'Returns the values of hash fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
+]);
+
+export const HASH_COMMANDS = [...COLLECTIONS_ROWS, ...EXPIRING_FIELDS_ROWS];

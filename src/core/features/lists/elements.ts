@@ -1,0 +1,324 @@
+/** The commands of lists that do not block. */
+import { equalRanges } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
+import { SINCE } from '../../capabilities.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import {
+  COUNTED_CELLS,
+  countOption,
+  eachCell,
+  NOT_POSITIVE,
+  ONE_CELL,
+  onKey,
+  RANGE_OF_CELLS,
+  rankRange,
+  readAtLeast,
+  readMultiPop,
+  readSigned,
+} from '../../commands/cells/words.ts';
+import { type Cells, copyOf, type Span } from '../../commands/collection.ts';
+import { type Events, emits, type KeyEvent, keyEvent } from '../../commands/events.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
+import {
+  BLIND,
+  commands,
+  FREES,
+  GROWS,
+  type KeyWords,
+  ONE_KEY,
+  READS,
+  type Run,
+  SHALLOW,
+  TWO_KEYS,
+} from '../../commands/row.ts';
+import { LIST } from '../../commands/value-types.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+
+export const SIDES = ['LEFT', 'RIGHT'] as const;
+export type Side = (typeof SIDES)[number];
+
+/** Pushes the elements after the first. */
+function* pushRest(
+  cells: Cells,
+  side: Side,
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+): Job {
+  for (let word = 3; word < args.count; word++) {
+    if (keys.isDue) yield;
+    cells.insert(side === 'LEFT' ? 0 : cells.count, args.span(word));
+  }
+  out.integer(cells.count);
+}
+
+const push = (side: Side, mustExist: boolean): Run =>
+  onKey(LIST, (cells, args, keys, out) => {
+    if (mustExist && cells.count === 0) return out.integer(0);
+    cells.insert(side === 'LEFT' ? 0 : cells.count, args.span(2));
+    return args.count === 3 ? out.integer(cells.count) : pushRest(cells, side, args, keys, out);
+  });
+
+/** Writes the element at that end, or null, and removes it. */
+export function popOne(cells: Cells, side: Side, out: RespWriter) {
+  if (!cells.seek(side === 'LEFT' ? 0 : cells.count - 1)) return out.null();
+  out.span(cells.value);
+  cells.remove();
+}
+
+/** Writes an array of up to `most` elements from that end, and removes them. */
+export function* popMany(
+  cells: Cells,
+  side: Side,
+  most: number,
+  keys: KeySpace,
+  out: RespWriter,
+): Job {
+  const count = Math.min(most, cells.count);
+  const isDown = side === 'RIGHT';
+  out.array(count);
+  const rank = isDown ? cells.count - 1 : 0;
+  yield* eachCell(cells, keys, { rank, count, isDown }, () => out.span(cells.value));
+  const from = isDown ? cells.count - count : 0;
+  cells.removeRange(from, from + count);
+}
+
+const pop =
+  (side: Side, name: string): Run =>
+  (args, keys, out) => {
+    if (args.count > 3) return out.error(`ERR wrong number of arguments for '${name}' command`);
+    const count = args.count === 3 ? readAtLeast(args, 2, 0) : 1;
+    if (count === null) return out.error(NOT_POSITIVE);
+    const cells = keys.collection(args, 1, LIST)?.cells;
+    if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+    if (args.count === 2) return popOne(cells, side, out);
+    return cells.count === 0 ? out.nullArray() : popMany(cells, side, count, keys, out);
+  };
+
+/** LMPOP, whose `numkeys` is this word. */
+export const popFirstOf = (numkeys: number): Run =>
+  function* (args, keys, out): Job {
+    const options = readMultiPop(args, numkeys, SIDES);
+    if (typeof options === 'string') return out.error(options);
+    for (let word = options.from; word < options.to; word++) {
+      if (keys.isDue) yield;
+      const cells = keys.sourceCollection(args, word, LIST)?.cells;
+      if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+      if (cells.count === 0) continue;
+      out.array(2);
+      out.span(args.span(word));
+      return yield* popMany(cells, SIDES[options.side]!, options.count, keys, out);
+    }
+    out.nullArray();
+  };
+
+/** Moves an element from the list in word 1 to that in word 2. */
+export function moveOne(args: Arguments, keys: KeySpace, out: RespWriter, from: Side, to: Side) {
+  const source = keys.collection(args, 1, LIST)?.cells;
+  if (source === undefined) return out.error(WRONG_TYPE_TEXT);
+  if (source.count === 0) return out.null();
+  const target = keys.collection(args, 2, LIST)?.cells;
+  if (target === undefined) return out.error(WRONG_TYPE_TEXT);
+  source.seek(from === 'LEFT' ? 0 : source.count - 1);
+  out.span(source.value);
+  const element = source === target ? copyOf(source.value) : source.value;
+  if (source === target) source.remove();
+  target.insert(to === 'LEFT' ? 0 : target.count, element);
+  if (source !== target) source.remove();
+}
+
+const lmove: Run = (args, keys, out) => {
+  const from = args.oneOf(3, SIDES);
+  const to = args.oneOf(4, SIDES);
+  if (from === null || to === null) out.error(SYNTAX_ERROR_TEXT);
+  else moveOne(args, keys, out, from, to);
+};
+
+const rpoplpush: Run = (args, keys, out) => moveOne(args, keys, out, 'RIGHT', 'LEFT');
+
+const llen = onKey(LIST, (cells, _, __, out) => out.integer(cells.count));
+
+const seekIndex = (cells: Cells, index: number): boolean =>
+  cells.seek(index < 0 ? cells.count + index : index);
+
+const lindex = onKey(LIST, (cells, args, _, out) => {
+  const index = cells.count === 0 ? 0 : args.integer(2);
+  if (index === null) out.error(NOT_AN_INTEGER_TEXT);
+  else if (seekIndex(cells, index)) out.span(cells.value);
+  else out.null();
+});
+
+const lset = onKey(LIST, (cells, args, _, out) => {
+  if (cells.count === 0) return out.error('ERR no such key');
+  const index = args.integer(2);
+  if (index === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (!seekIndex(cells, index)) return out.error('ERR index out of range');
+  cells.setValue(args.span(3));
+  out.raw('+OK\r\n');
+});
+
+const withRange =
+  (isTrimming: boolean): Run =>
+  (args, keys, out) => {
+    const first = args.integer(2);
+    const last = args.integer(3);
+    if (first === null || last === null) return out.error(NOT_AN_INTEGER_TEXT);
+    const list = keys.collection(args, 1, LIST);
+    if (list === null) return out.error(WRONG_TYPE_TEXT);
+    const { cells } = list;
+    const { from, to } = rankRange(first, last, cells.count);
+    if (!isTrimming) {
+      out.array(to - from);
+      return eachCell(cells, keys, { rank: from, count: to - from }, () => out.span(cells.value));
+    }
+    // As in Redis, it counts as a change even if it removes nothing.
+    if (list.exists) list.touch();
+    cells.removeRange(to, cells.count);
+    cells.removeRange(0, from);
+    return out.raw('+OK\r\n');
+  };
+
+function isAt({ value }: Cells, { source, at, bytes }: Span, keys: KeySpace): boolean {
+  if (value.bytes !== bytes) return false;
+  // Most elements differ in their first bytes, and only long ones cost more than their visit.
+  if (bytes > 256) keys.charge(bytes >>> 2);
+  return equalRanges(value.source, value.at, source, at, bytes);
+}
+
+function* linsert(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const place = args.oneOf(2, ['BEFORE', 'AFTER']);
+  if (place === null) return out.error(SYNTAX_ERROR_TEXT);
+  const cells = keys.collection(args, 1, LIST)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const pivot = args.span(3);
+  for (let has = cells.seek(0), rank = 0; has; has = cells.next(), rank++) {
+    if (isAt(cells, pivot, keys)) {
+      cells.insert(place === 'BEFORE' ? rank : rank + 1, args.span(4));
+      return out.integer(cells.count);
+    }
+    if (keys.isDue) yield;
+  }
+  out.integer(cells.count === 0 ? 0 : -1);
+}
+
+function* lrem(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const wanted = args.integer(2);
+  if (wanted === null) return out.error(NOT_AN_INTEGER_TEXT);
+  const cells = keys.collection(args, 1, LIST)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const element = args.span(3);
+  const isDown = wanted < 0;
+  let removed = 0;
+  let rank = isDown ? cells.count - 1 : 0;
+  for (let has = cells.seek(rank); has; ) {
+    if (isAt(cells, element, keys)) {
+      cells.remove();
+      if (++removed === Math.abs(wanted)) break;
+      has = cells.seek(isDown ? --rank : rank);
+    } else {
+      rank += isDown ? -1 : 1;
+      has = isDown ? cells.previous() : cells.next();
+    }
+    if (keys.isDue) yield;
+  }
+  out.integer(removed);
+}
+
+const ZERO_RANK =
+  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+  'or use negative to start from the end of the list';
+
+/** The options of LPOS, or the text of an error. A count of -1 was not given. */
+function readSearch(args: Arguments): { RANK: number; COUNT: number; MAXLEN: number } | string {
+  const search = { RANK: 1, COUNT: -1, MAXLEN: 0 };
+  for (let word = 3; word < args.count; word += 2) {
+    const option = args.oneOf(word, ['RANK', 'COUNT', 'MAXLEN']);
+    if (option === null || word + 1 === args.count) return SYNTAX_ERROR_TEXT;
+    const value = option === 'RANK' ? readSigned(args, word + 1) : readAtLeast(args, word + 1, 0);
+    if (typeof value !== 'number') return value ?? `ERR ${option} can't be negative`;
+    if (option === 'RANK' && value === 0) return ZERO_RANK;
+    search[option] = value;
+  }
+  return search;
+}
+
+function* lpos(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const search = readSearch(args);
+  if (typeof search === 'string') return out.error(search);
+  const cells = keys.collection(args, 1, LIST)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const element = args.span(2);
+  const isDown = search.RANK < 0;
+  const visits = Math.min(search.MAXLEN || cells.count, cells.count);
+  const most = search.COUNT === 0 ? visits : Math.abs(search.COUNT);
+  const { mark } = out;
+  let skipped = Math.abs(search.RANK) - 1;
+  let found = 0;
+  cells.seek(isDown ? cells.count - 1 : 0);
+  for (let n = 0; n < visits && found < most; n++) {
+    if (isAt(cells, element, keys) && skipped-- <= 0) {
+      out.integer(isDown ? cells.count - 1 - n : n);
+      found++;
+    }
+    if (isDown) cells.previous();
+    else cells.next();
+    if (keys.isDue) yield;
+  }
+  if (search.COUNT >= 0) out.insertHeader(mark, 'array', found);
+  else if (found === 0) out.null();
+}
+
+const AFTER_NUMKEYS: KeyWords = [0, 0, 0, 1];
+const ADDS = GROWS | SHALLOW | BLIND;
+const ELEMENTS = 'key element [element ...]';
+
+const sideEvent = (args: Arguments, word: number, action: string): KeyEvent =>
+  keyEvent('l', `${args.is(word, 'LEFT') ? 'l' : 'r'}${action}`);
+
+export const moveEvents: Events = (args) => [sideEvent(args, 4, 'push'), sideEvent(args, 3, 'pop')];
+
+export const popEvents =
+  (numkeys: number): Events =>
+  (args) => [sideEvent(args, numkeys + args.integer(numkeys)! + 1, 'pop')];
+
+export const namedSide =
+  (numkeys: number) =>
+  (args: Arguments): Side =>
+    args.oneOf(numkeys + args.integer(numkeys)! + 1, SIDES)!;
+
+// biome-ignore format: a table
+export const LIST_COMMANDS = commands('list', SINCE.collections, [
+  [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
+    'Adds elements at the head of a list', { events: emits('l', 'lpush') }],
+  [`RPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', false),
+    'Adds elements at the tail of a list', { events: emits('l', 'rpush') }],
+  [`LPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', true),
+    'Adds elements at the head of a list that exists', { events: emits('l', 'lpush') }],
+  [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true),
+    'Adds elements at the tail of a list that exists', { events: emits('l', 'rpush') }],
+  ['LPOP key [count]', -2, FREES, ONE_KEY, pop('LEFT', 'lpop'),
+    'Removes and returns the first elements of a list', { events: emits('l', 'lpop'), popEnd: () => 'LEFT', portion: COUNTED_CELLS }],
+  ['RPOP key [count]', -2, FREES, ONE_KEY, pop('RIGHT', 'rpop'),
+    'Removes and returns the last elements of a list', { events: emits('l', 'rpop'), popEnd: () => 'RIGHT', portion: COUNTED_CELLS }],
+  ['LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]', -4, FREES, AFTER_NUMKEYS, popFirstOf(1),
+    'Pops elements from the first list that has any', { events: popEvents(1), popEnd: namedSide(1), portion: countOption(1) }],
+  ['LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>', 5, FREES, TWO_KEYS, lmove,
+    'Moves an element from one list to another, and returns it', { events: moveEvents, portion: ONE_CELL, effect: 'moves-element' }],
+  ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush,
+    'The same as LMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL, effect: 'moves-element' }],
+  ['LLEN key', 2, READS | SHALLOW, ONE_KEY, llen, 'Counts the elements of a list'],
+  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index of a list', { portion: ONE_CELL }],
+  ['LSET key index element', 4, ADDS, ONE_KEY, lset,
+    'Replaces the element at an index of a list', { events: emits('l', 'lset') }],
+  ['LRANGE key start stop', 4, READS, ONE_KEY, withRange(false),
+    'Returns a range of elements from a list', { portion: RANGE_OF_CELLS }],
+  ['LTRIM key start stop', 4, FREES | SHALLOW | BLIND, ONE_KEY, withRange(true),
+    'Trims a list to a range of its elements', { events: emits('l', 'ltrim') }],
+  ['LINSERT key <BEFORE | AFTER> pivot element', 5, GROWS, ONE_KEY, linsert,
+    'Inserts an element before or after another in a list', { events: emits('l', 'linsert') }],
+  ['LREM key count element', 4, FREES, ONE_KEY, lrem,
+    'Removes occurrences of an element from a list', { events: emits('l', 'lrem') }],
+  ['LPOS key element [RANK rank] [COUNT count] [MAXLEN length]', -3, READS, ONE_KEY, lpos,
+    'Returns the indexes at which a list has the given element'],
+]);

@@ -1,0 +1,2 @@
+/** What other features and the protocol may use of strings. */
+export { forEachKey } from './values.ts';

@@ -20,7 +20,7 @@ export const EMPTY: Span = spanOf(new Uint8Array(0));
 
 /** The limit on a cell's key, and on its value. */
 export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
-/** A cell's flat bytes are its key, its value and this overhead (quota.ts). */
+/** A cell's flat bytes are its key, its value and this overhead (engine/collections/quota.ts). */
 export const CELL_OVERHEAD_BYTES = 24;
 
 export const ORDER = {
@@ -42,7 +42,7 @@ export const ORDER = {
  */
 export interface Cells {
   readonly count: number;
-  /** The flat bytes of the cells (quota.ts). */
+  /** The flat bytes of the cells (engine/collections/quota.ts). */
   readonly bytes: number;
   /** It lies inside the key's record. */
   readonly isSmall: boolean;

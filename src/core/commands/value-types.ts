@@ -5,7 +5,7 @@ import { type CollectionType, ORDER, TYPE } from './collection.ts';
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
 const PLAIN = { metaBytes: 0, staysEmpty: false };
 
-/** A cell is a field and its value. Deadlines add two sequences (expiring-fields.ts). */
+/** A cell is a field and its value. Deadlines add two sequences (cells/expiring-fields.ts). */
 export const HASH: CollectionType = { code: TYPE.HASH, name: 'hash', orders: [BY_HASH], ...PLAIN };
 export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [POSITION], ...PLAIN };
 /** A cell's key is a member. */

@@ -5,11 +5,9 @@
  * one has no id, and is encoded once for each login.
  */
 
-import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { encodeAuthor, NO_ID } from '../features/audit/record.ts';
 import type { Login } from './logins.ts';
-import type { ProtocolOut } from './requests.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -65,11 +63,3 @@ export const signed = (author: Uint8Array) => ({
   key: author,
   flags: author.length === 0 ? 0 : COMMAND_FLAG.AUTHOR,
 });
-
-/** Gives the last row its author, unless it was refused. */
-export function signLast({ requests, call }: ProtocolOut, login: Login): void {
-  const isCommand = requests.operation[requests.count - 1] !== 0;
-  if (!isCommand || call.server.offeredLevel() < SINCE.auditTrail) return;
-  const author = call.accessControl.authors.unique(login);
-  if (author.length > 0) requests.signLast(author);
-}

@@ -15,6 +15,7 @@ import { copyBytes } from '../../base/copy.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import { WORK } from '../budget/budget.ts';
+import { SINCE } from '../capabilities.ts';
 import {
   COMMAND_FLAG,
   commandSize,
@@ -34,7 +35,7 @@ import type { CallEvent } from './grpc/call.ts';
 import { Deadlines } from './http/deadlines.ts';
 import { MESSAGE_BYTES_MAX } from './http/limits.ts';
 import type { HttpState } from './http/state.ts';
-import { AccessControl } from './logins.ts';
+import { AccessControl, type Login } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
 import { Cursors } from './resp/cursors.ts';
@@ -344,4 +345,12 @@ export class ProtocolOut {
     clearList(this.peerFrames);
     clearList(this.closes);
   }
+}
+
+/** Gives the last row its author, unless it was refused. */
+export function signLast({ requests, call }: ProtocolOut, login: Login): void {
+  const isCommand = requests.operation[requests.count - 1] !== 0;
+  if (!isCommand || call.server.offeredLevel() < SINCE.auditTrail) return;
+  const author = call.accessControl.authors.unique(login);
+  if (author.length > 0) requests.signLast(author);
 }

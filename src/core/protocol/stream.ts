@@ -9,14 +9,13 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { signLast } from './authors.ts';
 import { pushCall } from './call.ts';
 import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { pushAuth, pushChecked } from './native-rights.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
-import type { ProtocolOut } from './requests.ts';
+import { type ProtocolOut, signLast } from './requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from './state.ts';
 import { FRAME_HEADER_BYTES, isCall, REQUEST, ROLE } from './wire.ts';
 

@@ -1,4 +1,4 @@
-/** The commands of sets. set-algebra.ts has those that combine several. */
+/** The commands of sets. algebra.ts has those that combine several. */
 
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';

@@ -1,4 +1,4 @@
-/** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (sort-patterns.ts). */
+/** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (patterns.ts). */
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';

@@ -23,8 +23,7 @@ import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/r
 import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
-import { signLast } from '../authors.ts';
-import { MAY_HOLD, type ProtocolOut, type RequestLane } from '../requests.ts';
+import { MAY_HOLD, type ProtocolOut, type RequestLane, signLast } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';

@@ -8,8 +8,8 @@
  */
 import type { DiskOperation } from '../../src/core/disk.ts';
 import type { DaemonDisk } from '../../src/runtime/disk/contract.ts';
-import { openDisk } from '../../src/runtime/disk/open.ts';
 import { type Choice, chooseImplementation } from '../../src/runtime/native/choice.ts';
+import { openDisk } from '../../src/runtime/native/open.ts';
 import { CannotRun, defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, contest, type Figures, reportOf } from '../driver/contest.ts';
 import { scratchFolder } from '../driver/contestant.ts';

@@ -5,7 +5,8 @@ import https from 'node:https';
 import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Access, basicOf, pemsOf } from '../client/access.ts';
-import { type ClusterLogs, type ClusterView, TOKEN_HEADER } from '../operator/status/types.ts';
+import type { ClusterLogs } from '../operator/dashboard/types.ts';
+import { type ClusterView, TOKEN_HEADER } from '../operator/status/types.ts';
 import { until } from '../runtime/testing/cluster.ts';
 import { closedStageOfAll, PASSWORD } from './testing/closed-stage.ts';
 

@@ -55,7 +55,6 @@ import { type Clock, SYSTEM_CLOCK } from '../runtime/clock.ts';
 import type { DaemonDisk } from '../runtime/disk/contract.ts';
 import { disableCopyOnWrite } from '../runtime/disk/copy-on-write.ts';
 import { DiskErrors } from '../runtime/disk/errors.ts';
-import { openDisk } from '../runtime/disk/open.ts';
 import { SystemEntropy } from '../runtime/entropy.ts';
 import { EtcdFileThreads } from '../runtime/etcd-files/threads.ts';
 import type { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
@@ -75,16 +74,17 @@ import { releaseFreedMemory } from '../runtime/memory/release.ts';
 import { capacityBytes } from '../runtime/memory/rule.ts';
 import type { Choice } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
+import { NativeNet } from '../runtime/native/net.ts';
+import { openDisk, openNet } from '../runtime/native/open.ts';
 import { LINGER_MS } from '../runtime/net/client-sockets.ts';
 import type { DaemonNet } from '../runtime/net/contract.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
 import { LocalConnections } from '../runtime/net/local-connections.ts';
-import { openNet } from '../runtime/net/open.ts';
+import { helpersOf } from '../runtime/net/supervised.ts';
 import type { PeerSecret } from '../runtime/peers/secret.ts';
 import { isPeerHandshake } from '../runtime/peers/tls-call.ts';
 import { openProcessFacts } from '../runtime/process-facts.ts';
 import type { Helper } from '../runtime/supervision/contract.ts';
-import { helpersOf } from '../runtime/supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from '../runtime/supervision/supervisor.ts';
 import { type NodeTls, TLS_FIRST_BYTE } from '../runtime/tls/node-tls.ts';
 import { TurnLoop } from '../runtime/turn-loop.ts';
@@ -344,8 +344,8 @@ export class Daemon {
 
   #openReader(): ReaderPort | null {
     const { disk, hasDirectReads = true } = this.#options;
-    if (!hasDirectReads || disk.addon === null) return null;
-    return this.net.openReader?.(disk.addon, (event) => this.#loop.accept(event)) ?? null;
+    if (!hasDirectReads || disk.addon === null || !(this.net instanceof NativeNet)) return null;
+    return this.net.openReader(disk.addon, (event) => this.#loop.accept(event));
   }
 
   #openWarmUp(collector: Collector): WarmUp {

@@ -4,8 +4,10 @@ import { type Member, until } from '../runtime/testing/cluster.ts';
 import { askHttp, beginHttp } from '../runtime/testing/http.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
 import { STREAMS_MAX } from './dashboard/events.ts';
+import type { ClusterHistory } from './dashboard/types.ts';
 import { REQUESTS_MAX } from './keys/keys.ts';
-import type { ClusterHistory, ClusterView, KeyPage } from './status/types.ts';
+import type { KeyPage } from './keys/types.ts';
+import type { ClusterView } from './status/types.ts';
 
 const stage = stageOfAll(3, { hasUsualPorts: true });
 

@@ -1,6 +1,6 @@
 /** The routes of the dashboard and its API. docs/reference/api.md describes them. */
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { settingsOf } from '../runtime/catalog.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { HttpListener } from '../runtime/net/listeners.ts';
@@ -21,14 +21,14 @@ import { Page } from './dashboard/page.ts';
 import { DoctorRoutes, type DoctorSources } from './doctor/routes.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { groupsView } from './groups/view.ts';
-import { Authorizer, CHANGE_HEADER, type Rule } from './http/access.ts';
+import { Authorizer, CHANGE_HEADER } from './http/access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './http/answer.ts';
 import { type Caller, Callers, type UserSources } from './http/callers.ts';
 import { LocalConnectors, type OpenLocal } from './http/connectors.ts';
 import { Logins } from './http/logins.ts';
 import { Members } from './http/members.ts';
 import { type AnonymousFrom, isMemberOrigin } from './http/origins.ts';
-import type { Transfer } from './http/transfer.ts';
+import type { Exchange, Route } from './http/route.ts';
 import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys/keys.ts';
 import { branches, indexes, range } from './keys/ranges.ts';
 import { Watches } from './keys/watches.ts';
@@ -68,28 +68,6 @@ export interface ApiSources extends StatusSources, UserSources, MemberSources, D
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;
   readonly browsers: BrowserOptions | undefined;
-}
-
-export interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly transfer: Transfer;
-  readonly query: URLSearchParams;
-  /** The query as it was sent, with its `?`. */
-  readonly search: string;
-  /** The part of the path that follows the route's, still percent-encoded. */
-  readonly rest: string;
-}
-
-export interface Route extends Rule {
-  /** With a `*` at its end it matches every path that begins so. */
-  readonly path: string;
-  readonly methods: readonly string[];
-  /** `caller` is null on an open route and for a peer. Returns null if it takes over the response. */
-  readonly answer: (
-    exchange: Exchange,
-    caller: Caller | null,
-  ) => Answer | null | Promise<Answer | null>;
 }
 
 const READING = ['GET', 'HEAD'];

@@ -7,7 +7,9 @@
  * 3. If the node that served the page stops answering, the page follows another node. It returns
  *    when the first one is up again. moving.ts handles members that come and go.
  */
-import { type ClusterHistory, type ClusterView, STEP_MS } from '../../src/operator/status/types.ts';
+
+import { type ClusterHistory, STEP_MS } from '../../src/operator/dashboard/types.ts';
+import type { ClusterView } from '../../src/operator/status/types.ts';
 import { loginHeaders, me, noteRefusal } from './login.ts';
 import { followMembers, isAllowed, moveIfShutOut } from './moving.ts';
 import { sampleBetween } from './samples.ts';

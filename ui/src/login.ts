@@ -1,6 +1,7 @@
 /** The token of the page's login. All tabs share it. The password is never stored. */
-import type { Me } from '../../src/operator/status/types.ts';
+
 import { TOKEN_HEADER } from '../../src/operator/status/types.ts';
+import type { Me } from '../../src/operator/users/types.ts';
 import { SharedValue } from './shared-value.ts';
 
 /** Behind a proxy, several clusters may share an origin. */

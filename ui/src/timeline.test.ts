@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { HISTORY_MS } from '../../src/operator/status/types.ts';
+import { HISTORY_MS } from '../../src/operator/dashboard/types.ts';
 import { gapsIn, partialRate, READS, rate, wholeRate } from './samples.ts';
 import { EMPTY_TIMELINE, inSteps, type Timeline, withHistory } from './timeline.ts';
 

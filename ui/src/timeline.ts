@@ -2,7 +2,7 @@
  * The last 15 minutes, as the page knows them: the nodes' own history, and then what changed from
  * view to view. Times are by the browser's clock.
  */
-import { type ClusterHistory, HISTORY_MS, STEP_MS } from '../../src/operator/status/types.ts';
+import { type ClusterHistory, HISTORY_MS, STEP_MS } from '../../src/operator/dashboard/types.ts';
 import type { Sample } from './samples.ts';
 
 /** An election of group 0. */

@@ -2,7 +2,7 @@
 
 import { EXIT } from '../../base/exit.ts';
 import type { Connector } from '../../client/connector.ts';
-import type { ConsoleOutput } from '../../operator/status/types.ts';
+import type { ConsoleOutput } from '../../operator/console/types.ts';
 import { toByteString } from '../../terminal/quoting.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';

@@ -10,13 +10,13 @@ import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import type { Asked } from '../../operator/changes/ignored-flags.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
-import type { PeerEndpoint } from '../../runtime/net/endpoints.ts';
 import {
   CLIENTS_MAX,
   gossipPortOf,
   httpPortOf,
   type ListenerPorts,
 } from '../../runtime/net/listeners.ts';
+import type { PeerEndpoint } from '../../runtime/peers/endpoints.ts';
 import { dialledWithinMs } from '../../runtime/peers/link.ts';
 import type { ServeFlags } from './flags.ts';
 import { asciiHost } from './peer-list.ts';

@@ -11,10 +11,10 @@ import type { SlowEntry } from '../../core/protocol/resp/activity/slow-log.ts';
 import type { ClientStatus } from '../../core/protocol/resp/server.ts';
 import { hotKeys } from '../../node/cache/hot-keys.ts';
 import type { NodeState } from '../../node/state.ts';
-import type { Route } from '../api.ts';
 import { json } from '../http/answer.ts';
 import { encodeKey } from '../http/key-text.ts';
 import type { Members } from '../http/members.ts';
+import type { Route } from '../http/route.ts';
 import type { ErrorBody } from '../status/types.ts';
 import {
   ACTIVITY_MAX,

@@ -4,9 +4,9 @@
  * A node knows only what it has sent since it started, and not whether the reader stored it.
  */
 import type { NodeState } from '../../node/state.ts';
-import type { Route } from '../api.ts';
 import { json } from '../http/answer.ts';
 import type { Members } from '../http/members.ts';
+import type { Route } from '../http/route.ts';
 import type { ClusterFetches, GroupFetches } from './types.ts';
 
 const OWN_PATH = '/api/v1/peer/fetches';

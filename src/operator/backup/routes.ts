@@ -25,7 +25,6 @@ import { leaderOf, servingReplica } from '../../node/route.ts';
 import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
-import type { Exchange, Route } from '../api.ts';
 import type { BackupNotes } from '../audit/backups.ts';
 import { mayBackUp } from '../http/access.ts';
 import {
@@ -38,6 +37,7 @@ import {
 } from '../http/answer.ts';
 import { addressOf, type Caller } from '../http/callers.ts';
 import type { Members } from '../http/members.ts';
+import type { Exchange, Route } from '../http/route.ts';
 import { Fetches } from './fetches.ts';
 import { streamLog } from './log-stream.ts';
 import {

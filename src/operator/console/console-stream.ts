@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { errorBody, type Headers, STREAM_HEADERS } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
-import type { ConsoleOutput, ConsoleReply } from '../status/types.ts';
+import type { ConsoleOutput, ConsoleReply } from './types.ts';
 
 const CHECK_EVERY_MS = 1000;
 /** An empty line this often keeps the node and proxies from closing a quiet stream. */

@@ -9,13 +9,13 @@ import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { splitCommands } from '../../client/command-text.ts';
 import type { Connector } from '../../client/connector.ts';
-import type { Exchange } from '../api.ts';
 import { type Answer, json, LOGIN_ENDED, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
+import type { Exchange } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
-import type { CommandHelp, ConsoleHelp, ConsoleOutput, ConsoleReply } from '../status/types.ts';
 import { ConsoleStream } from './console-stream.ts';
+import type { CommandHelp, ConsoleHelp, ConsoleOutput, ConsoleReply } from './types.ts';
 
 export const SESSIONS_MAX = 16;
 const RUNNING_MAX = 32;

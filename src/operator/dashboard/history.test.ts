@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { ManualClock } from '../../runtime/testing/manual-clock.ts';
-import { HISTORY_MS, type Latency, STEP_MS } from '../status/types.ts';
+import type { Latency } from '../status/types.ts';
 import { ELECTIONS_MAX, History } from './history.ts';
+import { HISTORY_MS, STEP_MS } from './types.ts';
 
 /** The history of a node that serves one read each millisecond. */
 function open() {

@@ -8,15 +8,15 @@
 import type { Clock } from '../../runtime/clock.ts';
 import type { Members } from '../http/members.ts';
 import { latencyBetween } from '../status/histograms.ts';
+import type { Latency } from '../status/types.ts';
 import {
   type ClusterHistory,
   type Election,
   HISTORY_MS,
   type HistoryStep,
-  type Latency,
   type NodeHistory,
   STEP_MS,
-} from '../status/types.ts';
+} from './types.ts';
 
 export const ELECTIONS_MAX = 100;
 /** Older steps omit the stages, which are most of their size. */

@@ -2,7 +2,8 @@
 import type { RecentLine, RecentLines } from '../../runtime/log/recent-lines.ts';
 import type { Members } from '../http/members.ts';
 import { STARTED_AT } from '../status/status.ts';
-import type { ClusterLogs, ErrorBody, LogPage } from '../status/types.ts';
+import type { ErrorBody } from '../status/types.ts';
+import type { ClusterLogs, LogPage } from './types.ts';
 
 /** Leaves room for the rest of the JSON within an update's 64 kB. */
 const LINES_BYTES_MAX = 48_000;

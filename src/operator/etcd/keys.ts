@@ -8,9 +8,9 @@ import type { Duplex } from 'node:stream';
 import { json as readJson } from 'node:stream/consumers';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
-import type { Exchange } from '../api.ts';
 import { type Answer, json, MISSING, refusal, unavailable } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
+import type { Exchange } from '../http/route.ts';
 import type { EtcdHistory, EtcdKeys, EtcdVersion } from './types.ts';
 
 const PAGE_KEYS = 100;

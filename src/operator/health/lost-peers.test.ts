@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { closeCluster, isSettled, type Member, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { stageOfTest } from '../../runtime/testing/stage.ts';
-import type { ClusterView, LogPage } from '../status/types.ts';
+import type { LogPage } from '../dashboard/types.ts';
+import type { ClusterView } from '../status/types.ts';
 
 const stage = stageOfTest();
 

@@ -23,12 +23,12 @@ import type { Rights } from '../../core/access/rights.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
-import type { Exchange } from '../api.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from '../http/answer.ts';
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
+import type { Exchange } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
-import type { DatabaseCounts, KeyPage } from '../status/types.ts';
 import { SCANNED_TYPES, scanType } from './typed-scan.ts';
+import type { DatabaseCounts, KeyPage } from './types.ts';
 
 /** Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;

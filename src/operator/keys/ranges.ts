@@ -14,7 +14,7 @@ import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { type Answer, json, refusal } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { KeyExchange } from './keys.ts';
-import type { Branches, IndexView, RangeView } from './range-types.ts';
+import type { Branches, IndexView, RangeView } from './types.ts';
 
 const NONE = new Uint8Array(0);
 

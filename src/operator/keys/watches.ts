@@ -18,11 +18,11 @@ import { RespConnection } from '../../client/resp-connection.ts';
 import { isResumable, type WatchStep, watchOn } from '../../client/watch.ts';
 import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
-import type { Exchange } from '../api.ts';
 import { errorBody, refusal, STREAM_HEADERS } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
-import type { WatchChange } from '../status/types.ts';
+import type { Exchange } from '../http/route.ts';
 import { databaseIn } from './keys.ts';
+import type { WatchChange } from './types.ts';
 
 const WATCHES_MAX = 128;
 const BYTES_PER_MS = 1024;

@@ -21,12 +21,12 @@ import type { DaemonLog } from '../../runtime/log/log.ts';
 import { foreignPeers } from '../../runtime/members/foreign-peers.ts';
 import { standingText } from '../../runtime/members/standing.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';
-import type { Exchange, Route } from '../api.ts';
 import { planWithMoves } from '../groups/plan.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../http/answer.ts';
 import { addressOf, type Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
+import type { Exchange, Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import type { MemberPlan, MembersView } from './types.ts';
 import {

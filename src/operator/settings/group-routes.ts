@@ -12,12 +12,12 @@ import type { Settings } from '../../core/types.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
-import type { Route } from '../api.ts';
 import { groupsView } from '../groups/view.ts';
 import { type Answer, errorBody, json } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
+import type { Route } from '../http/route.ts';
 import { sendChanges } from './setting-route.ts';
 
 export const GROUPS_PATH = '/api/v1/groups';

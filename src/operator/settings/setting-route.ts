@@ -8,10 +8,10 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { findSetting, parseSetting } from '../../core/setting-table.ts';
-import type { Route } from '../api.ts';
 import { type Answer, json, LOGIN_ENDED, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
+import type { Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 
 export const BODY_LIMIT: BodyLimit = {

@@ -1,8 +1,7 @@
-/** The JSON of /api/v1, shared with the dashboard. docs/reference/api.md lists the routes. */
+/** The JSON of /api/v1/status and /api/v1/cluster, shared with the dashboard. docs/reference/api.md lists the routes. */
 import type { Role } from '../../core/raft/state.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Stage } from '../../node/metrics/stages.ts';
-import type { RecentLine } from '../../runtime/log/recent-lines.ts';
 import type { GroupsView } from '../groups/types.ts';
 import type { StandbyView } from '../standby/view.ts';
 
@@ -33,36 +32,6 @@ export interface Latency {
 /** What a node did in some period. */
 export interface LatencyChange extends Omit<Latency, 'stages'> {
   readonly stages: Partial<Latency['stages']>;
-}
-
-/** A node keeps this much history, in steps of `STEP_MS`. */
-export const HISTORY_MS = 15 * 60_000;
-export const STEP_MS = 5000;
-
-export interface HistoryStep {
-  /** How long ago it ended. */
-  readonly ageMs: number;
-  readonly spanMs: number;
-  /** Only the steps of the last minute have stages. */
-  readonly latency: LatencyChange;
-}
-
-/** An election of group 0. */
-export interface Election {
-  readonly ageMs: number;
-  readonly term: number;
-  readonly leader: number;
-}
-
-/** Both lists are oldest first. */
-export interface NodeHistory {
-  readonly node: number;
-  readonly steps: readonly HistoryStep[];
-  readonly elections: readonly Election[];
-}
-
-export interface ClusterHistory {
-  readonly nodes: readonly NodeHistory[];
 }
 
 export interface SettingsStatus {
@@ -189,95 +158,5 @@ export interface ClusterView {
   readonly problems: readonly Problem[];
 }
 
-export interface LogPage {
-  readonly node: number;
-  /** Pass it as `after` to get the next lines. */
-  readonly cursor: string;
-  readonly lines: readonly RecentLine[];
-}
-
-export interface ClusterLogs {
-  readonly nodes: readonly (LogPage | { readonly node: number; readonly error: ErrorBody })[];
-}
-
-export interface KeyPage {
-  /** Percent-encoded, in no order. */
-  readonly keys: readonly string[];
-  /** Null: the scan is complete. */
-  readonly cursor: string | null;
-}
-
-/** The data of the event `change` of /api/v1/watch: one revision. */
-export interface WatchChange {
-  readonly cursor: string;
-  readonly group: number;
-  readonly revision: number;
-  readonly events: readonly WatchEvent[];
-}
-
-export interface WatchEvent {
-  readonly kind: 'put' | 'delete' | 'expire' | 'flush';
-  /** Percent-encoded. It is empty for a flush. */
-  readonly key: string;
-  /** Only for a put. A value that is not UTF-8 comes as base64. */
-  readonly type?: string;
-  readonly value?: string;
-  readonly valueBase64?: string;
-}
-
-export interface DatabaseCounts {
-  /** By database. Below feature level 4 there is only database 0. */
-  readonly keys: readonly number[];
-}
-
 /** The dashboard sends the token of its login in this header. */
 export const TOKEN_HEADER = 'x-apex-login';
-
-export interface LoginReply {
-  readonly token: string;
-}
-
-/** A key or a prefix that a user may read. */
-export interface Readable {
-  /** Percent-encoded. */
-  readonly name: string;
-  readonly isPrefix: boolean;
-  /** Null: in every database. */
-  readonly db: number | null;
-}
-
-export interface Me {
-  readonly user: string;
-  readonly proof: 'none' | 'token' | 'password' | 'certificate';
-  readonly isAdmin: boolean;
-  readonly readable: readonly Readable[];
-  /** False: the cluster has only the user `default`, unchanged. */
-  readonly hasUsers: boolean;
-}
-
-export interface CommandHelp {
-  readonly name: string;
-  readonly words: string;
-  readonly does: string;
-  readonly group: string;
-}
-
-export interface ConsoleHelp {
-  readonly commands: readonly CommandHelp[];
-  /** The words that can replace `typed`, the end of the given line. */
-  readonly completions: readonly string[];
-  readonly typed: string;
-}
-
-export interface ConsoleOutput {
-  /** What a terminal would show, without the last line end. */
-  readonly text: string;
-  readonly isError: boolean;
-  readonly remedy: string | null;
-  readonly prompt: string;
-}
-
-export interface ConsoleReply extends ConsoleOutput {
-  /** Pass it with the next line, to continue a MULTI or WATCH. */
-  readonly session: string;
-}

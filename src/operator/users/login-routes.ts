@@ -6,15 +6,15 @@ import { EVERY_DATABASE } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
-import type { Exchange, Route } from '../api.ts';
 import { CHANGE_HEADER, denial } from '../http/access.ts';
 import { type Answer, json, refusal } from '../http/answer.ts';
 import { addressOf, type Callers } from '../http/callers.ts';
 import { encodeKey } from '../http/key-text.ts';
 import { isLogin, LOGINS_PATH, type Logins } from '../http/logins.ts';
 import { CHECK_PATH, type Members } from '../http/members.ts';
+import type { Exchange, Route } from '../http/route.ts';
 import type { BodyLimit, Transfer } from '../http/transfer.ts';
-import type { LoginReply, Me } from '../status/types.ts';
+import type { LoginReply, Me } from './types.ts';
 
 const BODY_LIMIT: BodyLimit = {
   bytesMax: 4096,

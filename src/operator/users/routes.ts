@@ -9,11 +9,11 @@ import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { actsAsAdmin, COMMANDS, mayRun } from '../../core/protocol/resp/table.ts';
 import { offeredLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
-import type { Route } from '../api.ts';
 import { maySeeRefusals } from '../http/access.ts';
 import { type Answer, json, refusal } from '../http/answer.ts';
 import { encodeKey } from '../http/key-text.ts';
 import type { Members } from '../http/members.ts';
+import type { Route } from '../http/route.ts';
 import type { GrantView, Refusals, UserCommands, UserList, UserView } from './types.ts';
 
 const REFUSALS_PATH = '/api/v1/refusals';

@@ -1,4 +1,4 @@
-/** The bodies of /api/v1/users and /api/v1/refusals. Types only. Keys and channels are percent-encoded. */
+/** The bodies of the routes for logins, users and refusals. Types only. Keys and channels are percent-encoded. */
 
 export interface GrantView {
   readonly name: string;
@@ -58,4 +58,26 @@ export interface Refusals {
   readonly refusals: readonly RefusalView[];
   /** The nodes that were asked, and did not answer. */
   readonly silent: readonly number[];
+}
+
+export interface LoginReply {
+  readonly token: string;
+}
+
+/** A key or a prefix that a user may read. */
+export interface Readable {
+  /** Percent-encoded. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+  /** Null: in every database. */
+  readonly db: number | null;
+}
+
+export interface Me {
+  readonly user: string;
+  readonly proof: 'none' | 'token' | 'password' | 'certificate';
+  readonly isAdmin: boolean;
+  readonly readable: readonly Readable[];
+  /** False: the cluster has only the user `default`, unchanged. */
+  readonly hasUsers: boolean;
 }

@@ -12,7 +12,7 @@ import { openDataDirectory } from '../disk/data-directory.ts';
 import { DaemonLog } from '../log/log.ts';
 import { chooseNet, type Implementation } from '../native/choice.ts';
 import { loadAddonWithTls } from '../native/load.ts';
-import { openListenersFor } from '../net/open-listeners.ts';
+import { openListenersFor } from '../native/open.ts';
 import { inquiriesOf } from '../peers/inquiry.ts';
 import { TestAuthority } from '../testing/certificates.ts';
 import {

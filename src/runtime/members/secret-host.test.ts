@@ -17,7 +17,7 @@ import { openDataDirectory } from '../disk/data-directory.ts';
 import { DaemonLog } from '../log/log.ts';
 import { chooseNet, type Implementation } from '../native/choice.ts';
 import { loadAddonWithTls } from '../native/load.ts';
-import { openListenersFor } from '../net/open-listeners.ts';
+import { openListenersFor } from '../native/open.ts';
 import { peerGreeting } from '../peers/greeting.ts';
 import { secretRequestsOf } from '../peers/secret-request.ts';
 import { TestAuthority } from '../testing/certificates.ts';

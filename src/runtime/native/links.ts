@@ -5,7 +5,7 @@
  * when the last one fails.
  */
 import { isIP } from 'node:net';
-import type { PeerEndpoint } from '../net/endpoints.ts';
+import type { PeerEndpoint } from '../peers/endpoints.ts';
 import type { DialLink, LinkEvents, LinkSocket } from '../peers/link.ts';
 import type { NameLookup } from '../peers/name-lookup.ts';
 import type { Handshake } from '../tls/node-tls.ts';

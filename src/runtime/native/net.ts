@@ -98,6 +98,7 @@ export class NativeNet implements DaemonNet {
     return this.#poller.stat(STAT.REFUSED);
   }
 
+  /** The node's tables must use the key lookup of this addon. */
   openReader({ placeOf }: Addon, take: (event: ReaderEvent) => void): NativeReader {
     const deliver = (event: ReaderEvent): void => {
       if (!this.#isClosed) take(event);

@@ -3,17 +3,10 @@
  * Node (plain-net.ts) and the native helper (native/net.ts).
  */
 
-import type { NodeId } from '../../base/units.ts';
 import type { NetEvent, NetPort } from '../../ports/net.ts';
-import type { ReaderEvent, ReaderPort } from '../../ports/reader.ts';
-import type { Addon } from '../native/addon.ts';
-import type { Implementation } from '../native/choice.ts';
-import type { PeerLinks } from '../peers/connections.ts';
-import type { PeerSecret } from '../peers/secret.ts';
+import type { PeerLinks, PeerOptions } from '../peers/connections.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
-import type { NodeTls } from '../tls/node-tls.ts';
 import type { Output, WakeUps } from '../turn-loop.ts';
-import type { PeerEndpoint } from './endpoints.ts';
 
 export interface GossipStatus {
   readonly isUp: boolean;
@@ -23,7 +16,7 @@ export interface GossipStatus {
 }
 
 export interface DaemonNet extends NetPort {
-  readonly implementation: Implementation;
+  readonly implementation: 'native' | 'node';
   /** Its sockets are served by a thread of their own. */
   readonly isThreaded: boolean;
   readonly peers: Pick<
@@ -44,8 +37,6 @@ export interface DaemonNet extends NetPort {
   /** Only the native net has one. */
   readonly output?: Output;
 
-  /** Only the native net has a reader. The tables must use the key lookup of `addon`. */
-  openReader?(addon: Addon, deliver: (event: ReaderEvent) => void): ReaderPort;
   /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
   /** Stops accepting connections. */
@@ -59,19 +50,7 @@ export interface DaemonNet extends NetPort {
   hasUnsentReplies(): boolean;
 }
 
-export interface DaemonNetOptions {
-  readonly self: NodeId;
-  readonly peers: readonly PeerEndpoint[];
+export interface DaemonNetOptions extends PeerOptions {
   readonly deliver: (event: NetEvent) => void;
   readonly wakeUps?: WakeUps;
-  /** A peer's connection carried no frames; it was closed. */
-  readonly reportNoise: (node: NodeId) => void;
-  /** Adapts a link's time limit to the election timeout. Without it, the limits are fixed. */
-  readonly stretch?: (limitMs: number) => number;
-  /** The id of this node's cluster, for the answers to greetings. Null: it has none yet. */
-  readonly cluster?: () => string | null;
-  /** Without it, all connections are plain. */
-  readonly tls?: NodeTls | null;
-  /** Without it, the node has no secret and admits every peer. */
-  readonly secret?: PeerSecret;
 }

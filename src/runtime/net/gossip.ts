@@ -9,9 +9,9 @@
 import type { Socket } from 'node:dgram';
 import { isIP, isIPv4 } from 'node:net';
 import type { NetEvent } from '../../ports/net.ts';
+import { plainBytes } from '../peers/endpoints.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { GossipKeys } from '../tls/gossip-keys.ts';
-import { plainBytes } from './endpoints.ts';
 
 /** Errors about an earlier datagram, such as a closed remote port. The socket still works. */
 const DATAGRAM_ERRORS = new Set([

@@ -16,18 +16,18 @@ import type { NodeId } from '../../base/units.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { plainDial } from '../peers/dial.ts';
+import { plainBytes } from '../peers/endpoints.ts';
 import { type PeerGreeting, readGreeting } from '../peers/greeting.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
-import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
 import { type Handshake, type NodeTls, type Remote, TLS_FIRST_BYTE } from '../tls/node-tls.ts';
 import { refusalFor } from '../tls/refusal.ts';
 import { addressOf, handshakeOf, TlsSockets } from '../tls/sockets.ts';
 import { ClientSockets, destroyAfterLinger } from './client-sockets.ts';
 import type { DaemonNet, DaemonNetOptions } from './contract.ts';
-import { plainBytes } from './endpoints.ts';
 import { Gossip } from './gossip.ts';
 import type { Listeners } from './listeners.ts';
+import { plainNetHelpers } from './supervised.ts';
 
 export const SILENT_MS = 200;
 

@@ -10,8 +10,8 @@
 import type { ErrorCode, Failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { addressText } from '../../client/address.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Admitted, Handshake, NodeTls } from '../tls/node-tls.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 import { AnswerReader, type GreetingAnswer } from './greeting-answer.ts';
 import type { DialLink, LinkSocket } from './link.ts';
 import { CallerProof } from './proof.ts';

@@ -5,12 +5,11 @@ import type { Failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import type { NetEvent } from '../../ports/net.ts';
-import type { DaemonNetOptions } from '../net/contract.ts';
-import type { HttpListener } from '../net/listeners.ts';
 import { GOSSIP_KEY_BYTES, GossipKeys } from '../tls/gossip-keys.ts';
 import type { Admitted, NodeTls } from '../tls/node-tls.ts';
 import { refusalFrame } from '../tls/refusal.ts';
 import { diagnosePeers, type PeerDiagnosis } from './diagnosis.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance, type SecretOffer } from './greeting-answer.ts';
@@ -25,6 +24,27 @@ const CALLED_WITHIN_MS = 4000;
 /** An empty node that calls sends its first frame sooner than this. */
 const SILENT_CALL_MS = 2500;
 const REFUSED: PeerStream = { push: () => {}, isSilent: () => true, closed: () => {} };
+
+export interface PeerOptions {
+  readonly self: NodeId;
+  readonly peers: readonly PeerEndpoint[];
+  /** A peer's connection carried no frames; it was closed. */
+  readonly reportNoise: (node: NodeId) => void;
+  /** Adapts a link's time limit to the election timeout. Without it, the limits are fixed. */
+  readonly stretch?: (limitMs: number) => number;
+  /** The id of this node's cluster, for the answers to greetings. Null: it has none yet. */
+  readonly cluster?: () => string | null;
+  /** Without it, all connections are plain. */
+  readonly tls?: NodeTls | null;
+  /** Without it, the node has no secret and admits every peer. */
+  readonly secret?: PeerSecret;
+}
+
+/** Where this node's own sockets are bound. */
+interface Bound {
+  readonly host: string;
+  readonly ports: { readonly port: number; readonly peerPort: number | null };
+}
 
 export class PeerLinks {
   readonly self: Instance;
@@ -57,7 +77,7 @@ export class PeerLinks {
       secret = new PeerSecret(),
       cluster = () => null,
       stretch = (limitMs) => limitMs,
-    }: DaemonNetOptions & { readonly listeners: HttpListener },
+    }: PeerOptions & { readonly listeners: Bound },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
   ) {

@@ -9,7 +9,6 @@ import { NODE_DEFAULTS } from '../../node/config.ts';
 import { DaemonLog } from '../log/log.ts';
 import { type NativeListeners, openNativeListeners } from '../native/listeners.ts';
 import { loadAddon } from '../native/load.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Listeners } from '../net/listeners.ts';
 import {
   good,
@@ -21,6 +20,7 @@ import {
 } from '../testing/cluster.ts';
 import { freePort } from '../testing/ports.ts';
 import { diagnosePeers, type PeerView } from './diagnosis.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 
 type Opened = Listeners | NativeListeners;
 

@@ -1,7 +1,7 @@
 /** Peer links over plain Node. All links share one name resolver. */
 import net, { type LookupFunction } from 'node:net';
-import { plainBytes } from '../net/endpoints.ts';
 import { handshakeOf, reasonOf, type TlsSockets } from '../tls/sockets.ts';
+import { plainBytes } from './endpoints.ts';
 import type { DialLink, LinkEvents } from './link.ts';
 
 const KEEP_ALIVE_MS = 10_000;

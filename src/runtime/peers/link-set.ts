@@ -9,7 +9,7 @@
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 import type { PeerLink } from './link.ts';
 
 export interface PeerSet {

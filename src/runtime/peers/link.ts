@@ -24,9 +24,9 @@
 import type { Failure } from '../../base/errors.ts';
 import { isLoopback } from '../../client/address.ts';
 import { isExpressFrame, PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Handshake } from '../tls/node-tls.ts';
 import { Attempt, type AttemptEvents, type AttemptOptions } from './attempt.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 import { ExpressLink, type ExpressOptions } from './express.ts';
 import type { GreetingAnswer } from './greeting-answer.ts';
 import type { CallerProof } from './proof.ts';

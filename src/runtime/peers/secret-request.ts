@@ -1,9 +1,9 @@
 /** Asks a peer for the secret, on a connection of its own that greets as an inquiry does. */
 import type { Failure } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { Attempt } from './attempt.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 import { inquiryOptions } from './inquiry.ts';
 import { requestFrame } from './proof-frame.ts';
 import { type SecretRequest, secretNeeded } from './secret.ts';

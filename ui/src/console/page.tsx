@@ -1,12 +1,9 @@
 /** The prompt of `kv client`. The node parses and runs each line. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { openQuoteOf, secretCommandOf, splitCommands } from '../../../src/client/command-text.ts';
-import type {
-  CommandHelp,
-  ConsoleHelp,
-  DatabaseCounts,
-  ErrorBody,
-} from '../../../src/operator/status/types.ts';
+import type { CommandHelp, ConsoleHelp } from '../../../src/operator/console/types.ts';
+import type { DatabaseCounts } from '../../../src/operator/keys/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { plural, visible } from '../format.ts';
 import { Card, Failure, FileButton, Prose, Scroll } from '../parts/basics.tsx';

@@ -1,6 +1,6 @@
 /** The console's lines and its session. They outlive a visit to another page. */
 import { flushOf, secretCommandOf } from '../../../src/client/command-text.ts';
-import type { ConsoleOutput, ConsoleReply } from '../../../src/operator/status/types.ts';
+import type { ConsoleOutput, ConsoleReply } from '../../../src/operator/console/types.ts';
 import { ApiError, call, errorBodyOf } from '../api.ts';
 import { SharedValue } from '../shared-value.ts';
 

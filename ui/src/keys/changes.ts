@@ -6,7 +6,8 @@
  * 3. It reads at a pace that a person can follow. If it falls too far behind, it starts over.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ErrorBody, WatchChange, WatchEvent } from '../../../src/operator/status/types.ts';
+import type { WatchChange, WatchEvent } from '../../../src/operator/keys/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import { ApiError, call, errorBodyOf } from '../api.ts';
 
 const ROWS_MAX = 30;

@@ -1,6 +1,6 @@
 /** The chooser of a database, with the number of keys in each. */
 import { useEffect, useState } from 'preact/hooks';
-import type { DatabaseCounts } from '../../../src/operator/status/types.ts';
+import type { DatabaseCounts } from '../../../src/operator/keys/types.ts';
 import { callJson } from '../api.ts';
 import { plural } from '../format.ts';
 import { Select } from '../parts/basics.tsx';

@@ -3,7 +3,7 @@
 import { Glob } from '../../../src/base/glob.ts';
 import { escapePattern, splitPattern } from '../../../src/core/access/rights.ts';
 import { decodeKey, encodeKey } from '../../../src/operator/http/key-text.ts';
-import type { Branches } from '../../../src/operator/keys/range-types.ts';
+import type { Branches } from '../../../src/operator/keys/types.ts';
 import { printable } from '../../../src/terminal/quoting.ts';
 
 const SHOWN_LENGTH_MAX = 600;

@@ -1,5 +1,5 @@
 /** For a user who may read only some keys: what those are. */
-import type { Readable } from '../../../src/operator/status/types.ts';
+import type { Readable } from '../../../src/operator/users/types.ts';
 import { me } from '../login.ts';
 import { linkWith } from '../route.ts';
 import { useShared } from '../shared-value.ts';

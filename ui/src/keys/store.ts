@@ -1,7 +1,6 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
 import type { Descriptions } from '../../../src/operator/collections/types.ts';
-import type { Branches, RangeView } from '../../../src/operator/keys/range-types.ts';
-import type { KeyPage } from '../../../src/operator/status/types.ts';
+import type { Branches, KeyPage, RangeView } from '../../../src/operator/keys/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 import { canonicalKey } from './names.ts';
 

@@ -1,6 +1,6 @@
 /** The prefixes above and below the current one: from the keys that were found, or from an index. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Branches } from '../../../src/operator/keys/range-types.ts';
+import type { Branches } from '../../../src/operator/keys/types.ts';
 import { compact, count, plural } from '../format.ts';
 import { Card } from '../parts/basics.tsx';
 import { Icon } from '../parts/icon.tsx';

@@ -1,9 +1,9 @@
 /** What fills the store? */
 
 import { DATABASES } from '../../../src/core/types.ts';
-import type { Me } from '../../../src/operator/status/types.ts';
 import { typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
+import type { Me } from '../../../src/operator/users/types.ts';
 import { clock, compact, count, size } from '../format.ts';
 import { KINDS } from '../keys/collections/kinds.ts';
 import { branchesOf, canonicalKey, shownKey } from '../keys/names.ts';

@@ -2,7 +2,8 @@
 import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import type { Stage } from '../../../src/node/metrics/stages.ts';
-import { type Histogram, type LatencyChange, STEP_MS } from '../../../src/operator/status/types.ts';
+import { STEP_MS } from '../../../src/operator/dashboard/types.ts';
+import type { Histogram, LatencyChange } from '../../../src/operator/status/types.ts';
 import { compact, micros, percentile } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Head, NodeSelect, Scroll, Segments, Tile } from '../parts/basics.tsx';

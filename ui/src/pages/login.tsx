@@ -1,6 +1,7 @@
 /** The login form, and the sidebar's line about the user. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ErrorBody, LoginReply, Me } from '../../../src/operator/status/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
+import type { LoginReply, Me } from '../../../src/operator/users/types.ts';
 import { call, callJson, errorBodyOf } from '../api.ts';
 import { live } from '../live.ts';
 import { loginHeaders, me, setToken } from '../login.ts';

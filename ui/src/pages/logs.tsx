@@ -1,6 +1,7 @@
 /** The nodes' last log lines, merged by time. */
 import { useEffect, useState } from 'preact/hooks';
-import type { ClusterLogs, ErrorBody } from '../../../src/operator/status/types.ts';
+import type { ClusterLogs } from '../../../src/operator/dashboard/types.ts';
+import type { ErrorBody } from '../../../src/operator/status/types.ts';
 import {
   type LogLevel,
   RECENT_LINES_MAX,

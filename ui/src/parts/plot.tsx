@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
-import { HISTORY_MS, STEP_MS } from '../../../src/operator/status/types.ts';
+import { HISTORY_MS, STEP_MS } from '../../../src/operator/dashboard/types.ts';
 import { clock, duration } from '../format.ts';
 import type { Sample } from '../samples.ts';
 import { useShared } from '../shared-value.ts';

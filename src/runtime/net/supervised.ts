@@ -13,10 +13,10 @@
 import type { Server } from 'node:net';
 import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { DaemonDisk } from '../disk/contract.ts';
-import type { DaemonNet } from '../net/contract.ts';
-import type { Gossip } from '../net/gossip.ts';
-import { type HttpListener, type Listeners, listen, reopenGossip } from '../net/listeners.ts';
-import type { Helper, HelperName } from './contract.ts';
+import type { Helper, HelperName } from '../supervision/contract.ts';
+import type { DaemonNet } from './contract.ts';
+import type { Gossip } from './gossip.ts';
+import { type HttpListener, type Listeners, listen, reopenGossip } from './listeners.ts';
 
 type Failed = (name: HelperName, error: unknown) => void;
 

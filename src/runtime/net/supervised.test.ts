@@ -2,10 +2,10 @@
 import net from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Clock, SYSTEM_CLOCK } from '../clock.ts';
-import { listen } from '../net/listeners.ts';
 import { isSettled, type Member, putAndGet, until } from '../testing/cluster.ts';
 import { exposition } from '../testing/exposition.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { listen } from './listeners.ts';
 
 const HOST = '127.0.0.1';
 /** A minute of supervision in a third of a second. */

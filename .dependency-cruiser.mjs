@@ -63,6 +63,18 @@ const UPKEEP = nodeFolders(
 /** The folders that only track or record what the others do. */
 const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
 
+/** The folders of src/runtime. Each imports only those before it, even types. */
+export const RUNTIME_ORDER = [
+  ...['log', 'supervision', 'tls', 'disk', 'peers', 'net', 'native', 'memory'],
+  ...['access', 'members', 'apply', 'etcd-files', 'warm-up'],
+];
+/** The same for src/operator. The folders from `http` on have the routes. */
+export const OPERATOR_ORDER = [
+  ...['groups', 'standby', 'health', 'changes', 'status', 'metrics'],
+  ...['http', 'dashboard', 'settings', 'membership', 'users', 'keys', 'collections', 'search'],
+  ...['etcd', 'console', 'audit', 'backup', 'usage', 'activity', 'doctor'],
+];
+
 /** @typedef {import('dependency-cruiser').IForbiddenRuleType} Rule */
 
 /**
@@ -88,6 +100,25 @@ const mustNotImport = (name, comment, from, to) => ({
   from,
   to,
 });
+
+/**
+ * Each folder of src/`top` imports only the folders before it in `order`, which must list them all.
+ * @param {string} top
+ * @param {string[]} order
+ * @returns {Rule[]}
+ */
+const serverFoldersInOrder = (top, order) =>
+  order.map((folder, place) =>
+    mustNotImport(
+      `${top}-folders-in-order`,
+      `A folder of src/${top} imports only the folders before it in ${top.toUpperCase()}_ORDER.`,
+      { path: `^src/${top}/${folder}/`, pathNot: TEST },
+      {
+        path: `^src/${top}/[^/]+/`,
+        pathNot: `^src/${top}/(${order.slice(0, place + 1).join('|')})/`,
+      },
+    ),
+  );
 
 export default {
   forbidden: [
@@ -214,6 +245,20 @@ export default {
       'A machine is tested alone; machines meet in src/node and in the simulator.',
       { path: '^src/core/([^/]+)/.*\\.test\\.ts$' },
       { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', CORE_SHARED] },
+    ),
+    ...serverFoldersInOrder('runtime', RUNTIME_ORDER),
+    mustNotImport(
+      'runtime-shared-files-are-leaves',
+      'All folders of src/runtime may import the files beside them, so these import no folder.',
+      { path: '^src/runtime/[^/]+$', pathNot: TEST },
+      { path: '^src/runtime/[^/]+/' },
+    ),
+    ...serverFoldersInOrder('operator', OPERATOR_ORDER),
+    mustNotImport(
+      'operator-server-is-the-top',
+      'The HTTP server and its list of routes call into the folders of src/operator, never the reverse.',
+      { path: '^src/operator/[^/]+/', pathNot: TEST },
+      { path: '^src/operator/(server|api)\\.ts$' },
     ),
     mustNotImport(
       'runtime-behind-the-root',

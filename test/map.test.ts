@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { NODE_ORDER } from '../.dependency-cruiser.mjs';
+import { NODE_ORDER, OPERATOR_ORDER, RUNTIME_ORDER } from '../.dependency-cruiser.mjs';
 
 const ROOT = join(import.meta.dirname, '..');
 const FILES_MAX = 30;
@@ -50,6 +50,14 @@ test.each(LISTED)('the map has every folder in %s', (parent) => {
 test('the map lists the folders of the node in the order of the import rules', () => {
   const folders = mapped.filter((folder) => /^src\/node\/./.test(folder));
   expect(folders).toEqual(NODE_ORDER.map((name) => `src/node/${name}/`));
+});
+
+test.each([
+  ['src/runtime/', RUNTIME_ORDER],
+  ['src/operator/', OPERATOR_ORDER],
+])('the map lists the folders of %s in the order of the import rules', (top, order) => {
+  const folders = mapped.filter((folder) => folder.startsWith(top) && folder !== top);
+  expect(folders).toEqual(order.map((name) => `${top}${name}/`));
 });
 
 test(`no folder of src has over ${FILES_MAX} source files`, () => {

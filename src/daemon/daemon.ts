@@ -83,12 +83,12 @@ import { LocalConnections } from '../runtime/net/local-connections.ts';
 import { helpersOf } from '../runtime/net/supervised.ts';
 import type { PeerSecret } from '../runtime/peers/secret.ts';
 import { isPeerHandshake } from '../runtime/peers/tls-call.ts';
-import { openProcessFacts } from '../runtime/process-facts.ts';
 import type { Helper } from '../runtime/supervision/contract.ts';
 import { type HelperStatus, Supervisor } from '../runtime/supervision/supervisor.ts';
 import { type NodeTls, TLS_FIRST_BYTE } from '../runtime/tls/node-tls.ts';
 import { TurnLoop } from '../runtime/turn-loop.ts';
 import { OUTCOME_TEXTS, WarmUp } from '../runtime/warm-up/warm-up.ts';
+import { openProcessFacts } from './process-facts.ts';
 
 /** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
 export interface Recorder {

@@ -7,7 +7,7 @@
  *   /metrics          Prometheus' text format
  *   /api/v1/config    the cluster's settings (config-endpoint.ts)
  *
- * api/ has the dashboard and the rest of /api/v1. Under `--tls require` only the first three
+ * api.ts has the dashboard and the rest of /api/v1. Under `--tls require` only the first three
  * answer without TLS, and only they answer without a user.
  */
 

@@ -15,9 +15,9 @@ export type Graph = ReadonlyMap<string, readonly string[]>;
 
 const RELATIVE_IMPORT = /(?:\bfrom |\bimport[ (])'(\.[^']*)'/g;
 
-/** The imports among the product's files in src/core and src/runtime. */
+/** The imports among the product's files in src/core, src/runtime and src/operator. */
 export function readImports(): Graph {
-  const files = ['src/core', 'src/runtime']
+  const files = ['src/core', 'src/runtime', 'src/operator']
     .flatMap(productFiles)
     .filter((file) => !file.includes('/testing/'));
   const known = new Set(files);
@@ -29,12 +29,14 @@ export function readImports(): Graph {
 }
 
 /**
- * The folder directly in src/core, src/core/features or src/runtime that holds a file. The files
- * beside the core's folders count as one folder. Those beside the runtime's count singly, because
+ * The folder directly in src/core, src/core/features, src/runtime or src/operator that holds a file.
+ * The files beside the core's folders count as one folder. The other loose files count singly, because
  * some lie below its folders and others put them together.
  */
 export function folderOf(file: string): string {
-  return /^src\/(core\/(features\/)?([^/]+\/)?|runtime\/[^/]+\/)/.exec(file)?.[0] ?? file;
+  return (
+    /^src\/(core\/(features\/)?([^/]+\/)?|(runtime|operator)\/[^/]+\/)/.exec(file)?.[0] ?? file
+  );
 }
 
 /** The sets of two or more members that all reach each other, largest first (Tarjan's algorithm). */

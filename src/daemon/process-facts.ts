@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
 import type { ProcessFacts } from '../core/process-facts.ts';
-import type { DaemonDisk } from './disk/contract.ts';
+import type { DaemonDisk } from '../runtime/disk/contract.ts';
 
 /** Each node of a process gets a run id of its own. */
 export function openProcessFacts(port: number, disk: DaemonDisk): () => ProcessFacts {

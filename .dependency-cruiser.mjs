@@ -7,9 +7,8 @@
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
-/** The protocol and the store both use the table of commands (ADR 0018), rights and members. */
-const CORE_SHARED =
-  '^src/core/([^/]+\\.ts$|budget/|engine/|features/|apply/|commands/|rdb/|access/|roster/|placement/|etcd/)';
+/** The types and codecs beside the core's folders, which every machine may import. */
+const CORE_SHARED = '^src/core/[^/]+\\.ts$';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
 /** What runs a node in a real process. */
@@ -33,6 +32,18 @@ const FOLDER_ORDER = [
 
 /** @param {string[]} names */
 const folders = (...names) => `^src/(${names.join('|')})/`;
+
+/** @param {string[]} names */
+const coreFolders = (...names) => `^src/core/(${names.join('|')})/`;
+
+/** The folders of src/core below the store: what commands, rights and records are. */
+const VOCABULARY_ORDER = ['budget', 'commands', 'access', 'etcd', 'roster', 'placement', 'rdb'];
+const VOCABULARY = coreFolders(...VOCABULARY_ORDER);
+/** The store and what it stands on, from the lowest floor up. Each imports only those before it, even types. */
+export const STORE_ORDER = [...VOCABULARY_ORDER, 'engine', 'features', 'apply'];
+const STORE = coreFolders(...STORE_ORDER);
+/** The two machines that read commands, and so need more than the shared files. */
+const COMMAND_READERS = coreFolders('protocol', 'switch-over');
 
 /** @param {string[]} names */
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
@@ -139,21 +150,42 @@ export default {
     mayImportOnly('base-is-a-leaf', 'base imports only base.', BASE, [BASE]),
     mayImportOnly(
       'core-shared-imports-base',
-      'Shared core files import only base and each other, never a machine.',
+      'The files beside the folders of the core import only base and each other.',
       CORE_SHARED,
       [BASE, CORE_SHARED],
     ),
-    mayImportOnly(
+    mustNotImport(
       'machines-stand-alone',
-      'A machine imports base, shared core files and itself, never another machine.',
-      '^src/core/([^/]+)/',
-      [BASE, CORE_SHARED, '^src/core/$1/'],
+      'A machine imports base, the shared files of the core and itself, never another machine or the store.',
+      { path: '^src/core/([^/]+)/', pathNot: [TEST, STORE, COMMAND_READERS] },
+      { pathNot: [BASE, CORE_SHARED, '^src/core/$1/'] },
     ),
-    mayImportOnly('ports-are-vocabulary', 'Ports use only the types of base and core.', PORTS, [
+    mustNotImport(
+      'command-readers-see-the-table',
+      'Of the store, these machines import only the table of commands and the public files of features.',
+      { path: COMMAND_READERS, pathNot: [TEST, '/testing/'] },
+      {
+        pathNot: [
+          BASE,
+          CORE_SHARED,
+          '^src/core/$1/',
+          VOCABULARY,
+          coreFolders('features'),
+          '^src/core/apply/table\\.ts$',
+        ],
+      },
+    ),
+    mayImportOnly('store-stands-alone', 'The store imports no other machine.', STORE, [
       BASE,
       CORE_SHARED,
-      PORTS,
+      STORE,
     ]),
+    mayImportOnly(
+      'ports-are-vocabulary',
+      'Ports use the types of base and core, but not those of a machine.',
+      PORTS,
+      [BASE, CORE_SHARED, VOCABULARY, coreFolders('features'), PORTS],
+    ),
     mustNotImport(
       'ports-are-types',
       'Ports are types only.',
@@ -162,9 +194,9 @@ export default {
     ),
     mayImportOnly(
       'lua-stands-alone',
-      'The engine of scripts imports only base and shared core files. Machines get it as a value.',
+      'The engine of scripts imports only base, the shared files of the core and the vocabulary of commands. Machines get it as a value.',
       '^src/lua/',
-      [BASE, CORE_SHARED, '^src/lua/'],
+      [BASE, CORE_SHARED, coreFolders('budget', 'commands'), '^src/lua/'],
     ),
     mayImportOnly(
       'node-is-portable',
@@ -244,7 +276,7 @@ export default {
       'machines-are-tested-alone',
       'A machine is tested alone; machines meet in src/node and in the simulator.',
       { path: '^src/core/([^/]+)/.*\\.test\\.ts$' },
-      { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', CORE_SHARED] },
+      { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', STORE] },
     ),
     ...serverFoldersInOrder('runtime', RUNTIME_ORDER),
     mustNotImport(

@@ -12,15 +12,9 @@ import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';
 import { failOver, NodeFault, Unserved } from '../client/failover.ts';
-import {
-  HTTP_HINT,
-  type HttpResponse,
-  headersOf,
-  httpAddressesIn,
-  httpBegin,
-  readWhole,
-} from '../client/http.ts';
+import { HTTP_HINT, headersOf, httpAddressesIn, httpBegin } from '../client/http.ts';
 import { faultIn } from '../client/http-caller.ts';
+import { type HttpResponse, readWhole } from '../client/http-request.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
 import type { Incompleteness, KeysByApi } from '../core/features/follow/completeness.ts';

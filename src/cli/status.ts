@@ -14,12 +14,12 @@ import { type Address, addressText } from '../client/address.ts';
 import {
   denialIn,
   HTTP_HINT,
-  type HttpResponse,
   httpGet,
   readinessIn,
   readMetric,
   withoutAlias,
 } from '../client/http.ts';
+import type { HttpResponse } from '../client/http-request.ts';
 import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
 import { fillText } from '../operator/health/fill-texts.ts';
 import { newestView, type StandbyView, standbyText } from '../operator/standby/view.ts';

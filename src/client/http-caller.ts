@@ -4,14 +4,8 @@ import { type Fields, fieldsIn } from '../base/json.ts';
 import { type Access, CommandError, isDenial } from './access.ts';
 import { type Address, addressText } from './address.ts';
 import { type CallRules, failOver, NodeFault, Unserved } from './failover.ts';
-import {
-  HTTP_HINT,
-  type HttpResponse,
-  headersOf,
-  httpAddressesIn,
-  httpAsk,
-  type Unanswered,
-} from './http.ts';
+import { HTTP_HINT, headersOf, httpAddressesIn, httpAsk, type Unanswered } from './http.ts';
+import type { HttpResponse } from './http-request.ts';
 import { type KnownNode, KnownNodes } from './known-nodes.ts';
 
 /** Like the status 503, these codes say nothing about what another node would answer. */

@@ -1,7 +1,6 @@
 /** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
 
 import http from 'node:http';
-import https from 'node:https';
 import type { Failure } from '../base/errors.ts';
 import { fieldsIn } from '../base/json.ts';
 import { GATEWAY_SERVER } from '../core/protocol/http/responses.ts';
@@ -18,19 +17,15 @@ import {
 import type { Address } from './address.ts';
 import { addressText } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
+import type { HttpResponse, Outgoing } from './http-request.ts';
+import { readWhole, sendRequest } from './http-request.ts';
 import { reasonOf as socketReasonOf } from './socket-error.ts';
 
 const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;
-const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What to do when no node answers. */
 export const HTTP_HINT = `Start the nodes, or name them with --http HOST:PORT (the client port + ${HTTP_PORT_OFFSET}).`;
-
-export interface HttpResponse {
-  readonly status: number;
-  readonly body: string;
-}
 
 /** Null if the HTTP port would be out of range. */
 export function httpAddressOf({ host, port }: Address): Address | null {
@@ -59,32 +54,24 @@ export const headersOf = (tool: string) => ({
   host: 'localhost',
 });
 
-/** Begins a request on a connection of its own, with TLS and a login as `access` has them. */
-function httpRequest(
-  address: Address | Endpoint,
-  { tls, login }: Access,
-  given: http.RequestOptions & { headers: http.OutgoingHttpHeaders | undefined },
-): http.ClientRequest {
+/** A request on a connection of its own, with TLS and a login as `access` has them. */
+function outgoingOf(address: Address | Endpoint, given: StreamRequest): Outgoing {
+  const { path, access, body, signal, method = body === undefined ? 'GET' : 'POST' } = given;
   const headers = {
     ...('name' in address ? { host: address.name } : {}),
-    ...(login === null ? {} : { authorization: basicOf(login) }),
+    ...(access.login === null ? {} : { authorization: basicOf(access.login) }),
     ...given.headers,
   };
-  const options = { ...given, host: address.host, port: address.port, headers, agent: false };
-  if (tls === null) return http.request(options);
-  const request = https.request({ ...tlsOptionsOf(tls, address), ...options });
-  return request.on('socket', (socket) => {
-    socket.once('secureConnect', () => {
-      SPEAKS_TLS.set(tls, (SPEAKS_TLS.get(tls) ?? new Set<string>()).add(addressText(address)));
-    });
-  });
+  const { host, port } = address;
+  const trust = access.tls && { protocol: 'https:', ...tlsOptionsOf(access.tls, address) };
+  return { ...trust, host, port, method, path, headers, body, signal, agent: false };
 }
 
 /** The addresses that have completed a handshake, by the command's TLS files. */
 const SPEAKS_TLS = new WeakMap<TlsFiles, Set<string>>();
 
 /**
- * Why the handshake of an `httpRequest` failed. Null: the error is not about TLS. A node that dies in a
+ * Why the handshake of a request failed. Null: the error is not about TLS. A node that dies in a
  * handshake looks like one without TLS, so a node that has spoken TLS before only counts as unreachable.
  */
 function handshakeFailureOf(
@@ -106,36 +93,36 @@ export interface StreamRequest extends HttpRequest {
  * Returns the response as soon as its head has come, which is all that `timeoutMs` limits. A failed
  * handshake is returned like a node's refusal, with the code TLS_FAILED.
  */
-export function httpBegin(
+export async function httpBegin(
   address: Address | Endpoint,
   given: StreamRequest,
 ): Promise<http.IncomingMessage | HttpResponse | Unanswered> {
-  const { path, timeoutMs, access, headers, body, signal } = given;
-  const { method = body === undefined ? 'GET' : 'POST' } = given;
-  const request = httpRequest(address, access, { path, method, headers, signal });
-  const timer = setTimeout(() => request.destroy(new Error(silence(timeoutMs))), timeoutMs);
-  return new Promise((resolve) => {
-    let wasSent = false;
-    const failed = (error: Error): void => {
-      clearTimeout(timer);
-      const detail = wasSent ? null : handshakeFailureOf(error, address, access);
-      if (detail === null) resolve({ reason: reasonOf(error, timeoutMs), wasSent });
-      else resolve({ status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) });
-    };
-    request.on('socket', (socket) => {
-      socket.once(access.tls === null ? 'connect' : 'secureConnect', () => {
-        wasSent = true;
-      });
-    });
-    request.on('response', (response) => {
-      clearTimeout(timer);
-      const { server } = response.headers;
-      if (server !== GATEWAY_SERVER) return resolve(response);
-      resolve({ reason: 'this is a client port, not the HTTP port', wasSent: false });
-      request.destroy();
-    });
-    request.on('error', failed).end(body);
+  const { timeoutMs, access } = given;
+  const { tls } = access;
+  let timer: NodeJS.Timeout | undefined;
+  let wasSent = false;
+  const connected = (): void => {
+    wasSent = true;
+    if (tls)
+      SPEAKS_TLS.set(tls, (SPEAKS_TLS.get(tls) ?? new Set<string>()).add(addressText(address)));
+  };
+  const head = sendRequest(outgoingOf(address, given), (request) => {
+    timer = setTimeout(() => request.destroy(new Error(silence(timeoutMs))), timeoutMs);
+    request.on('socket', (socket) => socket.once(tls ? 'secureConnect' : 'connect', connected));
   });
+  try {
+    const response = await head;
+    const { server } = response.headers;
+    if (server !== GATEWAY_SERVER) return response;
+    response.destroy();
+    return { reason: 'this is a client port, not the HTTP port', wasSent: false };
+  } catch (error) {
+    const detail = wasSent ? null : handshakeFailureOf(error as Error, address, access);
+    if (detail === null) return { reason: reasonOf(error as Error, timeoutMs), wasSent };
+    return { status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) };
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 /** The same with the whole response within `timeoutMs`. */
@@ -151,20 +138,6 @@ export async function httpAsk(
     reason: reasonOf(signal.reason ?? error, timeoutMs),
     wasSent: true,
   }));
-}
-
-export async function readWhole(
-  response: http.IncomingMessage,
-  bytesMax = BODY_BYTES_MAX,
-): Promise<HttpResponse> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > bytesMax) throw new Error('the response is too long');
-  }
-  return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
 }
 
 /** Returns the response or an error message. */

@@ -9,7 +9,7 @@ import http, { type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { unescape as decode } from 'node:querystring';
 import type { NodeId } from '../base/units.ts';
-import { readWhole } from '../client/http.ts';
+import { readWhole } from '../client/http-request.ts';
 import { type Answer, COMMON_HEADERS, json, refusal, text } from '../operator/http/answer.ts';
 import { isOtherOrigin, whyNotLocal } from '../operator/http/origins.ts';
 import type { Cluster } from './cluster.ts';

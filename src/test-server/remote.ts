@@ -1,10 +1,8 @@
 /** Sends controls over HTTP to a test server that already runs, perhaps in a container. */
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import http, { type IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { attempt } from '../base/attempt.ts';
 import { type Failure, failure } from '../base/errors.ts';
+import { fetchWhole } from '../client/http-request.ts';
 
 const TIMEOUT_MS = 60_000;
 const STORY_BYTES_MAX = 64 * 1024 * 1024;
@@ -21,11 +19,9 @@ export async function sendControl(
 ): Promise<string | Failure> {
   try {
     const options = { method: 'POST', agent: false, timeout: TIMEOUT_MS };
-    const request = http.request(urlOf(address, words), options).end();
-    request.on('timeout', () => request.destroy(new Error('the request timed out')));
-    const [answer] = (await once(request, 'response')) as [IncomingMessage];
-    request.on('error', (error) => answer.destroy(error));
-    return resultOf(address, answer.statusCode!, await text(answer));
+    const url = urlOf(address, words);
+    const { status, body } = await fetchWhole({ ...options, url }, Number.POSITIVE_INFINITY);
+    return resultOf(address, status, body);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     return noServer(address, code ?? message);

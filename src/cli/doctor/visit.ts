@@ -1,10 +1,7 @@
-/** What a machine learns from the members that it is to join: ports, TLS, clocks and versions. */
-
-import http from 'node:http';
-import https from 'node:https';
 import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import { readWhole } from '../../client/http.ts';
+import type { Outgoing } from '../../client/http-request.ts';
+import { readWhole, sendRequest } from '../../client/http-request.ts';
 import { expecting } from '../../client/trust.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
@@ -17,8 +14,6 @@ import { type NodeTls, PEER_SERVER_NAME } from '../../runtime/tls/node-tls.ts';
 import { VERSION } from '../version.ts';
 import type { Diagnosis } from './findings.ts';
 import { judgeClock } from './rules.ts';
-
-/** `kv member add` needs it. */
 
 export interface Visit {
   readonly node: number;
@@ -130,10 +125,7 @@ async function ask(address: Address, path: string, how: How): Promise<Page | str
   const options = { ...address, path, headers, signal, agent: false };
   try {
     const askedAt = Date.now();
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const request = tls ? https.get({ ...options, ...asPeer(tls) }) : http.get(options);
-      request.on('response', resolve).on('error', reject);
-    });
+    const response = await sendRequest({ ...options, ...(tls && asPeer(tls)) });
     // The header has whole seconds.
     const second = Date.parse(response.headers.date ?? '');
     const { aheadMs, errorMs } = clockOffset([askedAt, Date.now()], [second + 500, second + 500]);
@@ -147,8 +139,9 @@ async function ask(address: Address, path: string, how: How): Promise<Page | str
   }
 }
 
-function asPeer({ certificates: { set } }: NodeTls): https.RequestOptions {
+function asPeer({ certificates: { set } }: NodeTls): Outgoing {
   return {
+    protocol: 'https:',
     ca: [set.ca],
     cert: set.node.cert,
     key: set.node.key,

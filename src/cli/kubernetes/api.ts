@@ -1,11 +1,8 @@
-/** Calls Kubernetes' API from inside a pod, as the pod's service account. */
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fieldsIn } from '../../base/json.ts';
 import { CommandError } from '../../client/access.ts';
-import { type HttpResponse, readWhole } from '../../client/http.ts';
+import { fetchWhole, type HttpResponse } from '../../client/http-request.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TIMEOUT_MS = 15_000;
@@ -74,8 +71,10 @@ export class KubernetesApi {
   async #send(method: Method, path: string, body: object | null): Promise<HttpResponse> {
     const group = path.startsWith('statefulsets/') ? 'apis/apps' : 'api';
     const text = body === null ? '' : JSON.stringify(body);
-    const request = https.request({
+    return await fetchWhole({
       ...this.#server,
+      protocol: 'https:',
+      body: text,
       method,
       path: `/${group}/v1/namespaces/${this.#namespace}/${path}`,
       ca: readFileSync(`${ACCOUNT}/ca.crt`),
@@ -87,8 +86,5 @@ export class KubernetesApi {
         'content-length': Buffer.byteLength(text),
       },
     });
-    const [response] = await once(request.end(text), 'response');
-    request.on('error', (error) => response.destroy(error));
-    return await readWhole(response);
   }
 }

@@ -1,6 +1,6 @@
 /** Whether the nodes that a command was given belong to one cluster. */
 import { fieldsIn } from '../../base/json.ts';
-import type { HttpResponse } from '../../client/http.ts';
+import type { HttpResponse } from '../../client/http-request.ts';
 
 /** The cluster's id in a node's `/health`. Null: the node has none yet, or has not answered. */
 export function clusterIn(health: HttpResponse | string): string | null {

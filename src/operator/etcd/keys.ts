@@ -1,11 +1,5 @@
-/**
- * /api/v1/etcd/keys and /api/v1/etcd/history: the keys of etcd's API, for the dashboard.
- *
- * They call this node's JSON gateway as the caller's user, because it refuses web pages.
- */
-import { type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { json as readJson } from 'node:stream/consumers';
+import { fetchWhole } from '../../client/http-request.ts';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { type Answer, json, MISSING, refusal, unavailable } from '../http/answer.ts';
@@ -41,11 +35,9 @@ const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base6
 async function range(open: Open, body: object): Promise<Reply> {
   const stream = open();
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { method: 'POST', path: '/v3/kv/range', createConnection: () => stream };
-      request(options, resolve).on('error', reject).end(JSON.stringify(body));
-    });
-    return (await readJson(response)) as Reply;
+    const options = { method: 'POST', path: '/v3/kv/range', createConnection: () => stream };
+    const outgoing = { ...options, body: JSON.stringify(body) };
+    return JSON.parse((await fetchWhole(outgoing, Number.POSITIVE_INFINITY)).body);
   } catch {
     return { code: GRPC.UNAVAILABLE, message: 'the node has closed the connection' };
   } finally {

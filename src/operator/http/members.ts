@@ -8,10 +8,11 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import http from 'node:http';
+import type http from 'node:http';
 import https from 'node:https';
+import { attempt } from '../../base/attempt.ts';
 import { fieldsIn } from '../../base/json.ts';
-import { readWhole } from '../../client/http.ts';
+import { readWhole, sendRequest } from '../../client/http-request.ts';
 import { httpPortOf } from '../../runtime/net/listeners.ts';
 import type { NodeTls } from '../../runtime/tls/node-tls.ts';
 import type { NodeAddress } from '../status/types.ts';
@@ -133,13 +134,11 @@ export class Members {
   ): Promise<object | null> {
     if (this.#options.isProven?.(node) === false) return null;
     const signal = AbortSignal.timeout(withinMs);
-    const options = { method: body === null ? 'GET' : 'PUT', headers, signal };
+    const sent = body === null ? { method: 'GET' } : { method: 'PUT', body: JSON.stringify(body) };
     for (const agent of this.#agents.of(node)) {
       const url = `${agent instanceof https.Agent ? 'https' : 'http'}://${host}:${port}${path}`;
-      const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        const request = http.request(url, { ...options, agent }, resolve);
-        request.on('error', reject).end(body === null ? '' : JSON.stringify(body));
-      }).catch(() => null);
+      const outgoing = { ...sent, url, headers, signal, agent };
+      const response = await attempt(() => sendRequest(outgoing).catch(() => null));
       if (response === null) continue;
       const page = await readWhole(response, ANSWER_BYTES_MAX).catch(() => null);
       return page && fieldsIn(page.body);

@@ -55,7 +55,7 @@ const words = (text: string): string[] => text.split(' ');
 /** The categories of Redis' modules. Rules can name them from the capability `json` on. */
 export const MODULE_CATEGORIES: readonly string[] = ['json', 'bloom', 'search'];
 
-/** In Redis' order. */
+/** The names of the ACL categories, in Redis' order. */
 export const CATEGORY_NAMES: readonly string[] = words(
   'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin ' +
     'fast slow blocking dangerous connection transaction scripting backup',
@@ -102,7 +102,7 @@ export const isFast = ({ name }: Named): boolean => FAST.has(name);
 /** `client` for `client|id`. */
 export const parentOf = (name: string): string => name.split('|')[0]!;
 
-/** As COMMAND INFO shows them. */
+/** The command's ACL categories, as COMMAND INFO shows them. */
 export function categoriesOf(command: Named): string[] {
   const { name, flags, group } = command;
   const own = classOf(command);

@@ -54,7 +54,7 @@ export function denialOf(
   return allowsOtherDatabases(rights, command, args) ? null : 'key';
 }
 
-/** The same, with the name that is at fault. */
+/** Like `denialOf`, but it also names the forbidden key or channel. */
 export function explainDenial(
   rights: Rights,
   command: Row,
@@ -146,7 +146,7 @@ const MONITOR: Named = { name: 'monitor', flags: COMMAND.ADMIN, group: 'server' 
 export const mayMonitor = (rights: Rights): boolean =>
   rights.allows(MONITOR) && rights.seesEverything;
 
-/** Redis' error for it. */
+/** The text of Redis' error for a denial. */
 export function denialText(denial: Denial, user: string, command: string): string {
   if (denial === 'command') {
     return `NOPERM User ${user} has no permissions to run the '${command}' command`;

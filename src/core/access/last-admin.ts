@@ -11,7 +11,7 @@ import { accountIn, isAdmin, linesInForce } from './in-force.ts';
 import { nameIn } from './record.ts';
 import type { Account } from './rules.ts';
 
-/** It is replicated. */
+/** Apply replies with this text, so it is replicated behaviour. */
 export const LAST_ADMIN =
   'this change would leave no admin who can log in; first add one with kv user add NAME --admin';
 

@@ -50,7 +50,7 @@ const IN_SCRIPT_BYTES = 128;
 const FIRST_LETTER = { at: '-ERR '.length, code: 'A'.charCodeAt(0) };
 
 export class RefusalLog {
-  /** The oldest first. */
+  /** The entries of the log, the oldest first. */
   readonly entries: RefusalEntry[] = [];
   witness: Witness = { wallMs: () => 0, isInMulti: () => false, describe: () => '' };
   #nextId = 0;
@@ -92,7 +92,7 @@ export class RefusalLog {
     this.add({ reason, context: 'lua', object, user: user.name }, connection);
   }
 
-  /** Rule 1. It removes the entry from the list. */
+  /** Removes and returns the recent entry that equals this refusal, if there is one (rule 1). */
   #take({ reason, context, object, user }: Refused, now: number): RefusalEntry | null {
     const { entries } = this;
     for (let at = entries.length - 1; at >= 0; at--) {
@@ -105,7 +105,7 @@ export class RefusalLog {
     return null;
   }
 
-  /** Rule 2. */
+  /** Starts an entry for the refusal, or uses one about OTHERS if the user has added too many (rule 2). */
   #begin(refused: Refused, now: number): RefusalEntry {
     let recent = 0;
     for (const { user, createdMs } of this.entries) {

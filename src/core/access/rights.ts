@@ -28,7 +28,7 @@ export class Rights {
   readonly exceptions: readonly string[];
   readonly keys: readonly Grant[];
   readonly channels: readonly Grant[];
-  /** Nothing needs a check. */
+  /** These rights allow everything, so no command needs a check. */
   readonly isAll: boolean;
   /** The ACCESS bits that hold for every key. */
   readonly #everywhere: number;
@@ -48,7 +48,7 @@ export class Rights {
     this.isAll = this.has(ALL_COMMANDS) && hasAllNames && this.exceptions.length === 0;
   }
 
-  /** For what is no command, such as an admin's routes. Rules about single commands do not count. */
+  /** Whether the user has all these RIGHT bits, as an admin's routes ask. Rules about single commands do not count. */
   has(classes: number): boolean {
     return (this.#held & classes) === classes;
   }
@@ -59,7 +59,7 @@ export class Rights {
     return this.#verdicts.get(command) ?? this.#keep(command, allowsCommand(this, command));
   }
 
-  /** So must the list. */
+  /** Whether one of the commands is allowed. The list must be a constant, because its verdict is kept. */
   allowsSome(commands: readonly Named[]): boolean {
     return (
       this.#verdicts.get(commands) ??
@@ -84,7 +84,7 @@ export class Rights {
     return missing === 0;
   }
 
-  /** For all keys that start with `prefix`. `database` may be EVERY_DATABASE. */
+  /** Whether the access is allowed to all keys that start with `prefix`. `database` may be EVERY_DATABASE. */
   allowsKeys(access: number, database: number, prefix: string): boolean {
     return (access & ~(this.#everywhere | accessToPrefix(this.keys, database, prefix))) === 0;
   }
@@ -94,7 +94,7 @@ export class Rights {
     return false;
   }
 
-  /** For all channels that start with `prefix`. */
+  /** Whether all channels that start with `prefix` are allowed. */
   allowsChannels(prefix: string): boolean {
     return accessToPrefix(this.channels, EVERY_DATABASE, prefix) !== 0;
   }

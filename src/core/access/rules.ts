@@ -24,9 +24,9 @@ export const RULE_BYTES_MAX = 512;
 /** A user while rules change it. */
 export interface Account extends CommandRules, EtcdRules {
   isEnabled: boolean;
-  /** Any password is right. */
+  /** The user may log in with any password. */
   isOpen: boolean;
-  /** Hashes, the oldest first. */
+  /** The hashes of the user's passwords, the oldest first. */
   passwords: string[];
   keys: Grant[];
   channels: Grant[];

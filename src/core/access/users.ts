@@ -19,7 +19,7 @@ export interface User extends Readonly<EtcdRules> {
   /** The revision that created it. 0: it is older than the record. */
   readonly created: number;
   readonly isEnabled: boolean;
-  /** Any password is right. */
+  /** The user may log in with any password. */
   readonly isOpen: boolean;
   readonly passwords: readonly string[];
   readonly rights: Rights;
@@ -139,7 +139,7 @@ export class Users {
     return this.etcdGuest ?? user;
   }
 
-  /** In the order of their names. */
+  /** All users, in the order of their names. */
   get all(): User[] {
     return [...this.#byName.values()];
   }

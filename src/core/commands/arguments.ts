@@ -18,7 +18,7 @@ export class Arguments {
   count = 0;
   at = new Int32Array(WORDS_FIRST);
   bytes = new Int32Array(WORDS_FIRST);
-  /** By word, for the first few. */
+  /** Reused spans of the first few words, at the index of their word. */
   readonly #spans: { source: Uint8Array; at: number; bytes: number }[] = [];
 
   static of(words: readonly Uint8Array[]): Arguments {
@@ -132,7 +132,7 @@ export const clampSafe = (value: number): number =>
 
 const LATIN1_PIECE = 4096;
 
-/** One character for each byte. */
+/** The bytes as a text with one character for each byte. */
 export function latin1(bytes: Uint8Array): string {
   // Unlike a spread, this needs no iterator.
   if (bytes.length <= LATIN1_PIECE) return Reflect.apply(String.fromCharCode, null, bytes);

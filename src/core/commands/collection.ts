@@ -44,7 +44,7 @@ export interface Cells {
   readonly count: number;
   /** The flat bytes of the cells (engine/collections/quota.ts). */
   readonly bytes: number;
-  /** It lies inside the key's record. */
+  /** Whether the sequence is small enough to lie inside the key's record. */
   readonly isSmall: boolean;
   readonly key: Span;
   readonly value: Span;
@@ -92,11 +92,11 @@ export const TYPE = {
 
 export interface CollectionType {
   readonly code: number;
-  /** As TYPE replies. */
+  /** The type's name, as the command TYPE replies it. */
   readonly name: string;
   /** The ORDER of each of its sequences. At most six. */
   readonly orders: readonly number[];
-  /** At most 256. They start as zeros. */
+  /** The size of a collection's metadata, at most 256 bytes. The metadata starts as zeros. */
   readonly metaBytes: number;
   /** False: the key goes when a command leaves the first sequence empty. */
   readonly staysEmpty: boolean;
@@ -120,7 +120,7 @@ export interface Collection {
   readonly expiring: ExpiringFields | null;
   /** Only for a hash, from feature level 5 on: lets its fields have deadlines. It is no change yet. */
   withDeadlines(): ExpiringFields;
-  /** Counts as a change. */
+  /** Marks the collection as changed, even if no cell changes. */
   touch(): void;
   /** Adds a keyspace notification of a stream to those of the running command. */
   notify(event: string): void;

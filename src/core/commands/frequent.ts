@@ -22,7 +22,7 @@ export function isPlainGetOrSet({ source, at, bytes, count }: Arguments): boolea
 export const mayBeMget = (bytes: Uint8Array, at: number): boolean =>
   (getU32BE(bytes, at) | LOWER_CASE) === MGET;
 
-/** Of SET … EX, SET … PX, SETEX or PSETEX, in milliseconds. 0: the words have another form. */
+/** The time to live in milliseconds that SET … EX, SET … PX, SETEX or PSETEX gives. 0: the words have another form. */
 export function timeToLive({ name }: Command, args: Arguments): number {
   let unitMs = 0;
   if (args.count === 5 && name === 'set')

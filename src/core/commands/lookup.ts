@@ -8,7 +8,7 @@ export interface Entry<Translator> {
   /** The word that selects it, in upper case. */
   readonly word: string;
   readonly code: number;
-  /** The next one in its bucket. */
+  /** The next entry in the same bucket of the index. */
   readonly next: Entry<Translator> | null;
   /** Null for a command such as CLIENT, which only has subcommands. */
   command: Command<Translator> | null;
@@ -16,7 +16,7 @@ export interface Entry<Translator> {
 }
 
 const NAME_BYTES_MAX = 16;
-/** A name of so many letters is its own code. */
+/** A name of at most this many letters is its own code. */
 const CODED_BYTES_MAX = 6;
 const BUCKET_BITS = 10;
 

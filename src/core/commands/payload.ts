@@ -50,7 +50,7 @@ export class LoneWriter {
     return LIST_HEAD_BYTES + commandBytesOf(args);
   }
 
-  /** `view` shows `target`. */
+  /** Writes the payload of one command into `target`. `view` must be a view of the same bytes. */
   write(target: Uint8Array, view: DataView, from: number, args: Arguments): void {
     const { source, at, bytes, count } = args;
     view.setInt32(from, 0);

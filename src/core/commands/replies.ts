@@ -41,7 +41,7 @@ export const NOT_AN_INTEGER = error(NOT_AN_INTEGER_TEXT);
 /** All replies that the store has encoded. */
 export const REPLIES: Reply = (out, rows) => out.copy(rows.source, rows.at, rows.end - rows.at);
 
-/** The next of them. */
+/** The next of the replies that the store has encoded. */
 export const NEXT_REPLY: Reply = (out, rows) => {
   const { at } = rows;
   rows.skipReply();

@@ -21,7 +21,7 @@ export const ABORT_SCRIPT = null;
 export const PAUSE_SCRIPT = 'pause';
 /** Fuel that the script loses. A negative cost adds fuel. */
 export type Cost = number | typeof ABORT_SCRIPT | typeof PAUSE_SCRIPT;
-/** A script never holds more. */
+/** The most fuel that a script can hold. */
 export const FUEL_MAX = 0x7fff_ffff;
 
 export interface Script {
@@ -92,7 +92,7 @@ export function newScriptRun(
 
 /** A script, as its host sees it during a call. */
 export interface RunningScript {
-  /** What it has left. */
+  /** The fuel that the script has left. */
   readonly fuel: number;
   /** Whether the host may answer `PAUSE_SCRIPT`. That depends on the Lua functions that are running. */
   canPause(): boolean;
@@ -102,7 +102,7 @@ export interface RunningScript {
 export interface PausedScript {
   /** Goes on as if the host had answered `cost`. Call it once, when the command's reply is written. */
   resume(cost: number): ScriptOutcome | PausedScript;
-  /** Says that it will not go on. */
+  /** Tells the engine that the script will not be resumed. */
   drop(): void;
 }
 

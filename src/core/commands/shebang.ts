@@ -59,7 +59,7 @@ export function scriptFlags(source: Uint8Array, level = FEATURE_LEVEL_MAX): numb
   return flags;
 }
 
-/** Of a library or a function. */
+/** The limit on the name of a library or a function. */
 export const NAME_BYTES_MAX = 256;
 export const BAD_NAME =
   'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long';

@@ -24,14 +24,14 @@ export interface Announcement {
   readonly tagPatterns: string;
   readonly spreadPrefixes: string;
   readonly keys: number;
-  /** As the quota counts them. */
+  /** The group's bytes, as the quota counts them. */
   readonly bytes: number;
   /** For each database: its keys, and those of them that expire. */
   readonly databases: readonly number[];
   /** The requests that this leader has run since its process started. */
   readonly reads: number;
   readonly writes: number;
-  /** Of the copy to a new replica. 0: there is none. */
+  /** The progress of the copy to a new replica. 0: no copy is running. */
   readonly bytesSent: number;
   readonly bytesTotal: number;
   readonly configuration: Configuration;
@@ -41,9 +41,9 @@ export interface Announcement {
 
 /** What each node tells the others about itself. */
 export interface Presence {
-  /** Empty: it has none. */
+  /** The node's zone, or an empty text if it has none. */
   readonly zone: string;
-  /** 0: it knows no limit. */
+  /** The bytes that the node can hold, or 0 if it knows no limit. */
   readonly capacityBytes: number;
   /** It hears the catalog's leader. A node that can only send is of no use. */
   readonly isConnected: boolean;

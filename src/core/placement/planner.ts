@@ -15,12 +15,12 @@ import type { Move, MoveReason } from './record.ts';
 
 export interface Host {
   readonly id: NodeId;
-  /** Empty: it is alone in its own. */
+  /** The node's zone. A node with an empty one counts as a zone of its own. */
   readonly zone: string;
   /** Only a node that is `up` gets replicas. One that is `away` keeps its own, a `lost` one does not. */
   readonly state: 'up' | 'away' | 'lost';
   readonly isLeaving: boolean;
-  /** 0: no limit. */
+  /** The bytes that the node can hold, or 0 if it has no limit. */
   readonly capacityBytes: number;
 }
 
@@ -31,7 +31,7 @@ export interface Layout {
   readonly hosts: readonly Host[];
   readonly replicas: number;
   readonly homes: Homes;
-  /** By group. */
+  /** The bytes of each group, at the index of its id. */
   readonly bytes: readonly number[];
   /** The groups that have no leader, or are in the middle of a change. */
   readonly busy: readonly number[];

@@ -42,9 +42,9 @@ export type MoveReason = (typeof REASONS)[number];
 
 export interface Move {
   readonly group: GroupId;
-  /** NOBODY: the group only gains a replica. */
+  /** The node that loses its replica, or NOBODY if the group only gains one. */
   readonly from: NodeId;
-  /** NOBODY: the group only loses one. */
+  /** The node that gains a replica, or NOBODY if the group only loses one. */
   readonly to: NodeId;
   readonly reason: MoveReason;
 }

@@ -24,7 +24,7 @@ export type MemberChange =
   | { readonly kind: 'add'; readonly members: readonly Addition[] }
   | { readonly kind: 'remove'; readonly ids: readonly NodeId[] }
   | { readonly kind: 'move'; readonly id: NodeId; readonly address: string }
-  /** A leader ends a removal with it. */
+  /** A leader proposes this change to complete the removal of a member. */
   | { readonly kind: 'forget'; readonly id: NodeId; readonly stores: readonly StoreId[] };
 
 export const CHANGE_WORDS_MAX = 4 + 3 * MEMBERS_MAX;

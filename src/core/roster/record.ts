@@ -43,11 +43,11 @@ export interface MemberRecord {
 
 const ADDRESS = /^(\[[0-9a-fA-F:.]+\]|[\w.-]+):([1-9]\d{0,4})(?:\/([1-9]\d{0,4}))?$/;
 const ADDRESS_BYTES_MAX = 255;
-/** HTTP is 2000 above it. */
+/** The highest client port. A node's HTTP port is 2000 above its client port. */
 const CLIENT_PORT_MAX = 63_535;
 
 export interface MemberAddress {
-  /** Without brackets. */
+  /** The host's name or address. An IPv6 address has no brackets here. */
   readonly host: string;
   readonly port: number;
   readonly peerPort: number;

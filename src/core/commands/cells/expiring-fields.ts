@@ -13,7 +13,7 @@ import { type Cells, EMPTY, type Span } from '../collection.ts';
 
 const DEADLINE_BYTES = 8;
 export const NO_DEADLINE = Number.POSITIVE_INFINITY;
-/** It holds nothing between calls. */
+/** Scratch space for the key of a cell. It holds nothing between calls. */
 const SHORT_KEY = new Uint8Array(256);
 
 /** What a hash's commands use of its fields, with or without deadlines. */
@@ -52,7 +52,7 @@ export class ExpiringFields implements Fields {
   readonly #cells: Cells;
   readonly #deadlines: Cells;
   readonly #queue: Cells;
-  /** Null: not counted yet. */
+  /** The number of expired fields, or null until they have been counted. */
   #expired: number | null = null;
 
   constructor(sequences: readonly Cells[], times: Times) {
@@ -102,7 +102,7 @@ export class ExpiringFields implements Fields {
     return this.#deadlines.find(field) ? deadlineIn(this.#deadlines.value) : NO_DEADLINE;
   }
 
-  /** In Unix milliseconds. Null: never. */
+  /** When the field expires, in Unix milliseconds. Null: it never does. */
   expiresAt(field: Span): number | null {
     const deadline = this.deadlineOf(field);
     return deadline === NO_DEADLINE ? null : Math.max(0, deadline - this.times.clockOffset);

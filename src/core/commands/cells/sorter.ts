@@ -27,7 +27,7 @@ export function compareSpans(left: Span, right: Span): number {
 
 export class Sorter {
   count = 0;
-  /** By row, which is the order of adding. */
+  /** The score of each row. Rows are numbered in the order in which they were added. */
   scores: Float64Array;
   /** After `sort`: the rows by score, and then by member. */
   order = new Int32Array(0);

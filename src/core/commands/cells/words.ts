@@ -83,12 +83,12 @@ export function* eachCell(
   }
 }
 
-/** For commands that search, add or remove another cell for each that they visit, or sort them. */
+/** The same cells at a higher cost: the command sorts them, or finds, adds or removes another cell for each. */
 export const costly = ({ cells }: Portion): Portion => portion(cells, 4 * WORK.KEY);
 export const ALL_CELLS_COSTLY = costly(portion((_, count) => count));
-/** It reads one cell. */
+/** The portion of a command that reads one cell. */
 export const ONE_CELL = portion(() => 1);
-/** It reads a cell for each word. */
+/** The portion of a command that reads a cell for each word after its key. */
 export const CELL_PER_WORD = portion((args) => args.count - 2);
 /** Word 2, if there is one, is the number of cells. It may be negative, for repeats. */
 export const COUNTED_CELLS = portion((args, count) => {

@@ -16,7 +16,7 @@ export function readTimeout(args: Arguments, word: number): number | string {
   return ms > MS_MAX ? OUT_OF_RANGE : Number(ms);
 }
 
-/** Rounds up. */
+/** Converts a word with seconds to milliseconds, and rounds up. Null: the word is no number. */
 function secondsInMs(args: Arguments, word: number): bigint | null {
   const whole = args.bigint(word);
   if (whole !== null) return whole * 1000n;

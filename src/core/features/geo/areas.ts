@@ -36,7 +36,7 @@ const radiansEast = (from: Position, to: Position): number =>
 export const metersBetween = (from: Position, to: Position): number =>
   meters(radiansEast(from, to), from.latitude, to.latitude);
 
-/** In degrees. They may lie beyond the map. */
+/** The edges of an area, in degrees. They may lie beyond the map. */
 export interface Bounds {
   west: number;
   east: number;
@@ -45,14 +45,14 @@ export interface Bounds {
 }
 
 export interface Area {
-  /** Distances count from it. */
+  /** The point from which distances are measured. */
   readonly center: Position;
   readonly bounds: Bounds;
   /** The distance to its farthest point. */
   readonly reachMeters: number;
-  /** That of one call of `distanceIfInside`. */
+  /** The work of one call of `distanceIfInside`. */
   readonly work: number;
-  /** In meters, or OUTSIDE. */
+  /** The position's distance from the center in meters, or OUTSIDE. */
   distanceIfInside(position: Position): number;
 }
 

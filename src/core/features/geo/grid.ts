@@ -14,7 +14,7 @@ const GRID_SIZE = 1 << GRID_BITS;
 const TWO_32 = 0x1_0000_0000;
 const TWO_63 = 0x8000_0000_0000_0000;
 
-/** In degrees. */
+/** A longitude and a latitude, in degrees. */
 export class Position {
   longitude = 0;
   latitude = 0;

@@ -56,7 +56,7 @@ function* geoadd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   out.integer(counted);
 }
 
-/** `write` gets null for a missing member. */
+/** A command that replies with one item for each member that it names. `write` gets null for a missing one. */
 const eachMember = (write: (out: RespWriter, position: Position | null, keys: KeySpace) => void) =>
   onKey(ZSET, function* (cells, args, keys, out): Job {
     out.array(args.count - 2);

@@ -36,7 +36,7 @@ export class Query {
   hasDistances = false;
   hasHashes = false;
   hasPositions = false;
-  /** 0: no limit. */
+  /** The value of the option COUNT, or 0 for no limit. */
   count = 0;
   /** The first `count` members will do, in place of the nearest. */
   takesAny = false;
@@ -47,11 +47,11 @@ export class Query {
   #origin: Origin | null = null;
   #shape: Shape | null = null;
   #center = new Position();
-  /** In the unit. A circle has its radius here. */
+  /** The width of the box, or the radius of the circle, in the query's unit. */
   #width = 0;
   #height = 0;
   #polygon: Polygon | null = null;
-  /** The next one to read. */
+  /** The position of the next word to read. */
   #word: number;
   readonly #form: Form;
   readonly #args: Arguments;

@@ -46,7 +46,7 @@ class Matches {
     this.#keys = keys;
   }
 
-  /** How many of them the result has. */
+  /** How many of the found members the result has. */
   get count(): number {
     return Math.min(this.sorter.count, this.#query.count || this.sorter.count);
   }

@@ -151,10 +151,10 @@ const SET_OPTIONS: Groups = [
 ];
 
 interface Options {
-  /** By group. */
+  /** The option that was given from each of the `Groups`, or null. */
   readonly chosen: readonly (string | null)[];
   readonly time: Time | null;
-  /** The word of the first field. */
+  /** The position of the word with the first field. */
   readonly first: number;
 }
 

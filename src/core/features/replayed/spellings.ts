@@ -69,7 +69,7 @@ function limitAt(args: Arguments): number {
   return 0;
 }
 
-/** Of several times the last counts. A server makes only that one absolute, so they no longer match. */
+/** Finds a time option that a later one overrides, or returns 0. A server makes only the last one absolute. */
 function earlierTimeAt(args: Arguments, from: number): number {
   let earlier = 0;
   for (let word = Math.max(2, from); word < args.count && !args.is(word, 'FIELDS'); word++) {

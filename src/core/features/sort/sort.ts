@@ -30,7 +30,7 @@ const SPREAD_KEY = 'ERR a pattern of SORT names a key that spread-prefixes place
 const NOT_NUMBERS = "ERR One or more scores can't be converted into double";
 /** Redis refuses smaller weights. Valkey takes them, so a group that follows must too. */
 const NORMAL_MIN = 2.2250738585072014e-308;
-/** So many would not fit into any reply. */
+/** More elements than this would not fit into any reply. */
 const ELEMENTS_MAX = 2 ** 24;
 /** Options are read in blocks, for the reason that LOOP_BLOCK_BYTES gives in base/copy.ts. */
 const BLOCK_WORDS = 256;
@@ -40,7 +40,7 @@ interface Options {
   isAlpha: boolean;
   isDown: boolean;
   offset: number;
-  /** Negative: no limit. */
+  /** The count of the option LIMIT. A negative one means no limit. */
   limit: number;
   /** The word of BY's pattern, or 0. */
   by: number;
@@ -157,7 +157,7 @@ function elementsOf(args: Arguments, keys: KeySpace): Elements | null {
 /** Gives the element with a rank. */
 type Order = (rank: number) => Span;
 
-/** By the elements, or by the numbers that a pattern gives for them. Null: one is no number. */
+/** Sorts by the elements, or by the numbers that a pattern gives for them. Null: one is no number. */
 function* sorted(
   { cells, current }: Elements,
   isAlpha: boolean,
@@ -179,7 +179,7 @@ function* sorted(
   return (rank) => sorter.memberOf(sorter.order[rank]!);
 }
 
-/** By the texts that a pattern gives. Missing ones come first. Equal ones keep their order, also with DESC. */
+/** Sorts by the texts that a pattern gives. Missing ones come first. Equal ones keep their order, also with DESC. */
 function* sortedByTexts(
   { cells, current }: Elements,
   isDown: boolean,

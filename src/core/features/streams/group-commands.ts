@@ -27,7 +27,7 @@ import { lastIdOf } from './stream.ts';
 
 export const AFTER_SUBCOMMAND: KeyWords = [2, 2, 1];
 
-/** Errors repeat so much of a name. */
+/** An error repeats at most this many bytes of a name. */
 const NAME_BYTES_MAX = 1024;
 const NO_STREAM =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use ' +
@@ -39,7 +39,7 @@ export const quotedName = (args: Arguments, word: number): string =>
 export const noGroup = (args: Arguments, key: number, group: number): string =>
   `NOGROUP No such key '${quotedName(args, key)}' or consumer group '${quotedName(args, group)}'`;
 
-/** For a subcommand whose key exists. */
+/** The error of a subcommand whose key exists, but whose group does not. */
 export const noSuchGroup = (args: Arguments): string =>
   `NOGROUP No such consumer group '${quotedName(args, 3)}' for key name '${quotedName(args, 2)}'`;
 

@@ -150,7 +150,7 @@ export class Group {
     groupsOf(this.stream).put(this.name, value);
   }
 
-  /** Its cost is logarithmic. */
+  /** Removes the group with its consumers and pending entries, at a logarithmic cost. */
   destroy(): void {
     for (const cells of [this.consumers, this.pending, this.owned]) {
       const { from, to } = this.ranksIn(cells);
@@ -243,7 +243,7 @@ export class Group {
     return this.pending.find(keyOf([this.#number], id)) ? this.currentDelivery() : null;
   }
 
-  /** That of the current cell of `pending`. */
+  /** The delivery that the current cell of `pending` records. */
   currentDelivery(): Delivery {
     const { source, at } = this.pending.value;
     const count = getI64(source, at + 2 * U48);

@@ -18,7 +18,7 @@ import { ID_WORK, INVALID_ID, readId } from './ids.ts';
 import { type Message, Producers } from './producers.ts';
 import { entryKey } from './stream.ts';
 
-/** Building the keys of one message. */
+/** The work of building the keys of one message. */
 export const MESSAGE_WORK = 16 * WORK.KEY;
 export const LONG_NAME = 'ERR a producer ID or an idempotent ID cannot be longer than 4096 bytes';
 const FIRST_RESTORED = 6;

@@ -107,7 +107,7 @@ export const ID_WORK = 1024;
 
 export const readId = (args: Arguments, word: number): Id | null => parseId(idText(args, word), 0n);
 
-/** It takes `-` and `+` too. */
+/** Like `readId`, but it also takes `-` and `+`. */
 export function readAnyId(args: Arguments, word: number, sequence: bigint): Id | null {
   const text = idText(args, word);
   return text === '-' ? 0n : text === '+' ? ID_MAX : parseId(text, sequence);

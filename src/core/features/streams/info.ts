@@ -79,7 +79,7 @@ function* eachGroup(
   }
 }
 
-/** Like `eachGroup`. */
+/** Like `eachGroup`, but it writes a map for each consumer of one group. */
 function* eachConsumer(
   { keys, out }: Report,
   group: Group,

@@ -34,7 +34,7 @@ export class Progress {
     group.lastId = id;
   }
 
-  /** Null: it is unknown. */
+  /** How many entries the group has not read yet. Null: that is unknown. */
   lagOf(group: Group): bigint | null {
     if (this.#added === 0n || this.#length === 0n) return 0n;
     const { lastId, entriesRead } = group;

@@ -44,7 +44,7 @@ export interface ReadRequest {
   blockMs: number;
   /** The idle time from which it claims pending entries. -1: no CLAIM. */
   claimMs: number;
-  /** 0: no limit. */
+  /** The value of the option COUNT, or 0 for no limit. */
   count: number;
   /** The word of the group's name, which the consumer's follows. 0: none. */
   group: number;

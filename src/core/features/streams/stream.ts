@@ -26,7 +26,7 @@ export const lastIdOf = ({ meta }: Collection): Id => idInView(meta, META.LAST_I
 export const deletedIdOf = ({ meta }: Collection): Id => idInView(meta, META.DELETED_ID);
 export const addedOf = ({ meta }: Collection): bigint => meta.getBigInt64(META.ADDED);
 
-/** 0 for an empty stream. */
+/** The id of the first entry, or 0 for an empty stream. */
 export const firstIdOf = ({ cells }: Collection): Id => (cells.seek(0) ? idIn(cells.key) : 0n);
 /** That of the last entry that is still there, or 0. */
 export const topIdOf = ({ cells }: Collection): Id =>

@@ -19,7 +19,7 @@ export class Trimming {
   /** MAXLEN as a number, or MINID as an id. */
   threshold: number | Id | null = null;
   isApproximate = false;
-  /** 0: none. */
+  /** The value of the option LIMIT, or 0 for no limit. */
   limit: number | null = null;
   policy: Policy | null = null;
 

@@ -10,7 +10,7 @@ const BLOCK_BITS = 8 * LOOP_BLOCK_BYTES;
 const wordsOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
   new DataView(buffer, byteOffset, length);
 
-/** 0 beyond the end. */
+/** The bit at an offset. Bits beyond the end are 0. */
 export const bitAt = (bytes: Uint8Array, offset: number): number =>
   ((bytes[offset >>> 3] ?? 0) >>> (7 - (offset & 7))) & 1;
 

@@ -122,7 +122,7 @@ class Union {
   }
 }
 
-/** Of `first` and the keys from word 2 on, or the text of an error. */
+/** The union of `first` and the keys from word 2 on, or the text of an error. */
 function* unionOf(args: Arguments, keys: KeySpace, first: Sketch) {
   const union = new Union();
   keys.spend(WORK.STEP * REGISTERS);

@@ -20,7 +20,7 @@ import { EXPIRY } from '../../transaction.ts';
 /** Integers or floats. A result may lie outside [lowest, highest], and then cannot be stored. */
 interface Arithmetic<Value> {
   readonly event: string;
-  /** The ends of error texts. */
+  /** How the error texts about an invalid number and about an overflow end. */
   readonly invalid: string;
   readonly overflow: string;
   readonly lowest: Value;

@@ -30,7 +30,7 @@ interface Request {
   readonly inputs: Input[];
   aggregate: Aggregate;
   hasScores: boolean;
-  /** 0: none. */
+  /** The value of the option LIMIT, or 0 for no limit. */
   limit: number;
 }
 
@@ -96,7 +96,7 @@ function aggregated(aggregate: Aggregate, total: number, score: number): number 
 const bySize = (inputs: readonly Input[]): Input[] =>
   inputs.toSorted((left, right) => left.cells.count - right.cells.count);
 
-/** `take` returns whether it wants more. */
+/** Passes each member that all inputs have to `take`, which returns whether it wants more. */
 function* intersect(
   { inputs, aggregate }: Request,
   keys: KeySpace,

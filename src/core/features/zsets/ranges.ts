@@ -43,7 +43,7 @@ interface Options {
   isReversed: boolean;
   hasScores: boolean;
   offset: number;
-  /** Negative: no limit. */
+  /** The count of the option LIMIT. A negative one means no limit. */
   limit: number;
 }
 

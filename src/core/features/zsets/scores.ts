@@ -14,7 +14,7 @@ export const SCORE_BYTES = 8;
 const FRACTION_WORK = 4 * WORK.KEY;
 const DIGIT_WORK = 16 * WORK.STEP;
 const SIGN = 0x8000_0000;
-/** It holds nothing between calls. */
+/** Scratch space for the bits of a score. It holds nothing between calls. */
 const BITS = new DataView(new ArrayBuffer(SCORE_BYTES));
 
 /** Writes bytes that sort like the scores. Zero loses its sign. */

@@ -1,12 +1,12 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
 
+import { dataTypeNamed } from '../core/apply/data-types.ts';
 import { CELL_OVERHEAD_BYTES, TYPE } from '../core/commands/collection.ts';
-import { COLLECTION_TYPES } from '../core/commands/value-types.ts';
+import { nameOfType } from '../core/commands/value-types.ts';
 import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
 import { countOfTyped, quotaOfTyped, TYPED } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { newRecordView, type RecordView, readRecord } from '../core/engine/table/record.ts';
-import { itemsIn } from '../core/features/bloom/filter.ts';
 import { keyRing } from '../core/router/ring.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
@@ -19,7 +19,7 @@ import { continuedRunsOf, groupsOf, logsIn, stateIn } from './timeline.ts';
 export interface KeyState {
   readonly type: string;
   readonly revision: number;
-  /** A string's value, the number of a collection's elements, or the bytes of a JSON document. */
+  /** A string's value, the number of a collection's elements, or the bytes of a value of a whole type. */
   readonly value: Buffer | number;
   readonly expiresAt: number | null;
   /** It is a lease or belongs to one, so a restore leaves it out. */
@@ -157,10 +157,11 @@ function recordOf(state: StoreState, database: number | null, key: Uint8Array): 
 }
 
 function sizeOfTyped(bytes: Uint8Array, at: number): number {
-  if (bytes[at] === TYPE.JSON) return quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES;
-  if (bytes[at] !== TYPE.BLOOM) return countOfTyped(bytes, at);
-  // A filter's cells are blocks of bits, whose number tells a user nothing.
-  return itemsIn(new DataView(bytes.buffer, bytes.byteOffset + at + TYPED.META));
+  const [type, cells] = [dataTypeNamed(nameOfType(bytes[at]!)), countOfTyped(bytes, at)];
+  if (type === null) return cells;
+  if (type.form === 'chunked')
+    return type.countIn(new DataView(bytes.buffer, bytes.byteOffset + at + TYPED.META));
+  return type.shape.metaBytes + quotaOfTyped(bytes, at) - CELL_OVERHEAD_BYTES * cells;
 }
 
 /** The key's lease is among `others`, if it has one. Collections open only between entries. */
@@ -173,7 +174,7 @@ function stateOf(
   if (record === null) return null;
   const { bytes, valueAt, valueBytes, isTyped, revision } = record;
   return {
-    type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
+    type: nameOfType(isTyped ? bytes[valueAt]! : TYPE.STRING),
     revision,
     value: isTyped
       ? sizeOfTyped(bytes, valueAt)

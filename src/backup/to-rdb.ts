@@ -5,17 +5,18 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
+import { dataTypeNamed } from '../core/apply/data-types.ts';
+import { DATA_TYPES } from '../core/apply/features.ts';
 import type { Job } from '../core/budget/job.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { Collection } from '../core/commands/collection.ts';
-import { hasRedis8State, storedValueOf } from '../core/features/dump/stored-value.ts';
+import type { DataType } from '../core/features/data-type.ts';
+import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
 import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
 import { commandsOfCatalog } from '../core/features/search/definitions/catalog.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
-import { typeName } from '../core/rdb/type-names.ts';
 import type { Value } from '../core/rdb/writer.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import { countText } from '../terminal/progress.ts';
@@ -33,9 +34,6 @@ import { valueWith } from './held-pops.ts';
 import { demandComplete, standbyTextOf } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
-const NEEDS_JSON =
-  'note: the file has JSON documents. Only Redis 8, or a server with a JSON module, can load it';
-const NO_FILTERS = 'left out, because the Bloom filters of Redis have another hash function';
 const NO_INDEXES = 'left out; an export as JSON lines has it';
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
 const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
@@ -53,7 +51,8 @@ export class RdbExport {
   readonly #taking: Taking;
   readonly #wants: KeyFilter | null;
   readonly #pauses = new Pauses();
-  #documents = 0;
+  /** The types of features that the file has so far. */
+  readonly #types = new Set<DataType>();
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
   readonly #isForRedis8: boolean;
@@ -147,10 +146,9 @@ export class RdbExport {
     let value: Value =
       stored instanceof Uint8Array
         ? { type: 'string', value: stored }
-        : storedValueOf(stored, state);
-    if (value.type === BLOOM_TYPE)
-      return this.#list(database, printable(name), typeName(BLOOM_TYPE), NO_FILTERS);
-    if (value.type === JSON_TYPE && this.#documents++ === 0) this.#taking.progress.say(NEEDS_JSON);
+        : storedValueOf(stored, state, DATA_TYPES);
+    const type = dataTypeNamed(value.type);
+    if (type !== null && !this.#takes(type, item)) return;
     if (returned !== null) value = valueWith(returned, { value, collection: stored as Collection });
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');
@@ -160,6 +158,23 @@ export class RdbExport {
       this.#list(database, printable(name), 'stream', 'Valkey 9.1 and Redis 8.8 cannot read it');
     }
     this.exported++;
+  }
+
+  /** Whether Redis has the type. If not, the key is listed as left out. */
+  #takes(type: DataType, { database, key }: Item): boolean {
+    if (type.form === 'whole' && type.inRedis !== undefined) {
+      if (!this.#types.has(type)) this.#taking.progress.say(`note: ${type.inRedis.exportNote}`);
+      this.#types.add(type);
+      return true;
+    }
+    const cause = type.form === 'chunked' ? type.lookalike?.whyNotExported : undefined;
+    this.#list(
+      database,
+      printable(key),
+      type.title,
+      `left out, because ${cause ?? 'Redis has no such type'}`,
+    );
+    return false;
   }
 
   #list(database: number, ...cells: string[]): void {

@@ -18,8 +18,7 @@ import { Source } from '../backup/source.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { JSON_TYPE } from '../core/rdb/parts.ts';
-import { typeName } from '../core/rdb/type-names.ts';
+import { typeName, wholeTypeNamed } from '../core/apply/data-types.ts';
 import { formOf, type OutputForm, printFailure } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
@@ -311,7 +310,7 @@ function changeText({ time, event, state }: KeyEvent): string {
   const { type, value, expiresAt, isLeased } = state;
   const shown =
     typeof value === 'number'
-      ? countText(value, type === JSON_TYPE ? 'byte' : 'element')
+      ? countText(value, wholeTypeNamed(type) === null ? 'element' : 'byte')
       : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
         (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
   const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];

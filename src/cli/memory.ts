@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import type { Failure } from '../base/errors.ts';
 import { encodeUtf8 } from '../base/text.ts';
-import { typeName } from '../core/rdb/type-names.ts';
+import { typeName } from '../core/apply/data-types.ts';
 import { decodeKey, encodeKey } from '../operator/http/key-text.ts';
 import { type Branch, typesOf } from '../operator/usage/sums.ts';
 import { percentText, queryOf, rowsOf, type Survey, surveys } from '../operator/usage/survey.ts';

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import type { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { parseAddresses } from '../client/address.ts';
 import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
-import { typeName } from '../core/rdb/type-names.ts';
+import { typeName } from '../core/apply/data-types.ts';
 import { exitOnClosedStdout, note, writeStdout } from '../terminal/output.ts';
 import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';

@@ -1,8 +1,8 @@
 /** The commands that build a collection from its parts. */
 
 import type { Word } from '../../clients/js/apex_kv.mjs';
-import { FIRST_ITERATOR } from '../core/features/bloom/chunks.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
+import { chunkedTypeNamed, wholeTypeNamed } from '../core/apply/data-types.ts';
+import { FIRST_ITERATOR } from '../core/features/data-type.ts';
 import {
   idNumber,
   type Part,
@@ -24,14 +24,16 @@ const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as con
 export class CollectionCommands {
   #head: StreamHead | null = null;
   #hasEntries = false;
-  /** For the next chunk of a Bloom filter. Only the first must have a certain one. */
+  /** The iterator for the next chunk of a chunked type. Only that of the first chunk matters. */
   #iterator = FIRST_ITERATOR;
   readonly #released: PendingEntry[] = [];
 
   *of(part: Exclude<Part, { type: 'string' }>): Generator<Template> {
     if (part.type === 'stream') return yield* this.#ofStream(part);
-    if (part.type === JSON_TYPE) return yield ['JSON.SET', KEY, '$', part.value];
-    if (part.type === BLOOM_TYPE) return yield ['BF.LOADCHUNK', KEY, this.#iterator++, part.chunk];
+    if ('value' in part) return yield wholeTypeNamed(part.type)!.writeCommand(KEY, part.value);
+    if ('chunk' in part) {
+      return yield [chunkedTypeNamed(part.type)!.loadCommand, KEY, this.#iterator++, part.chunk];
+    }
     const { type, elements } = part;
     const width = type === 'hash' || type === 'zset' ? 2 : 1;
     let words: Uint8Array[] = [];

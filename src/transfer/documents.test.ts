@@ -11,9 +11,9 @@ import { kv } from '../cli/testing/file-commands.ts';
 import { Replica } from '../core/apply/testing/fixture.ts';
 import { reply } from '../core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../core/commands/arguments.ts';
+import { JSON_COPIES } from '../core/features/json/copies.ts';
 import { encodeCommands } from '../core/protocol/resp/client.ts';
 import { keyRing } from '../core/router/ring.ts';
-import { comparableText } from './documents.ts';
 
 const SMALL = '{"b":2.0,"1":9007199254740993,"é":[null]}';
 const KEYS = [
@@ -119,6 +119,6 @@ test('a comparison ignores the order of members, but not that of elements or the
     '{"a":[2,1],"b":1}',
     '{"a":[1,2],"b":1.0}',
   ];
-  const [first, ...others] = texts.map((text) => comparableText(latin1Bytes(text)));
+  const [first, ...others] = texts.map((text) => JSON_COPIES.comparable!(latin1Bytes(text)));
   expect(others.map((text) => text === first)).toEqual([true, false, false]);
 });

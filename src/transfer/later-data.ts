@@ -1,7 +1,7 @@
 /** The data that a cluster holds only from a recent feature level on. A tool looks for it before it writes. */
 import { EXIT } from '../base/exit.ts';
+import { DATA_TYPES } from '../core/apply/features.ts';
 import { SINCE } from '../core/capabilities.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import { TransferFailure } from './failure.ts';
 import { adviceAt, type Named } from './switch-over/advice.ts';
 
@@ -11,14 +11,12 @@ export interface LaterData {
   readonly level: number;
 }
 
-export const JSON_DOCUMENTS: LaterData = { name: 'JSON documents', level: SINCE.json };
 export const SEARCH_INDEXES: LaterData = { name: 'search indexes', level: SINCE.search };
 
 /** The types that a cluster may lack although it has collections. */
-export const LATER_TYPES: ReadonlyMap<string, LaterData> = new Map([
-  [JSON_TYPE, JSON_DOCUMENTS],
-  [BLOOM_TYPE, { name: 'Bloom filters', level: SINCE.bloomFilters }],
-]);
+export const LATER_TYPES: ReadonlyMap<string, LaterData> = new Map(
+  DATA_TYPES.map(({ shape, title, level }) => [shape.name, { name: `${title}s`, level }]),
+);
 
 /** A cluster at this level can hold all of the data above. */
 export const LEVEL_FOR_ALL_DATA = Math.max(

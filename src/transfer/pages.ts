@@ -1,10 +1,11 @@
 /** Reads one collection from a server in Redis' protocol, page by page. */
 
 import { codeOf } from '../client/refusals.ts';
+import { chunkedTypeNamed } from '../core/apply/data-types.ts';
+import type { ChunkedType } from '../core/features/data-type.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
-import { BLOOM_TYPE, isDefaultWindow } from '../core/rdb/parts.ts';
+import { isDefaultWindow } from '../core/rdb/parts.ts';
 import type { Commands } from './connection.ts';
-import { filterParts } from './filters.ts';
 import {
   idNumber,
   idText,
@@ -66,12 +67,24 @@ export class Pages {
   /** Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. */
   of(type: PagedType): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
-    if (type === BLOOM_TYPE) return this.#filter();
-    return type === 'list' ? this.#list() : this.#scan(type);
+    if (type === 'list') return this.#list();
+    const chunked = chunkedTypeNamed(type);
+    return chunked === null ? this.#scan(type as keyof typeof SCANS) : this.#chunks(chunked);
   }
 
-  async *#filter(): AsyncGenerator<Part> {
-    if (!(yield* filterParts(this.#key, (words) => this.#ask(() => words)))) throw new KeyChanged();
+  async *#chunks(type: ChunkedType): AsyncGenerator<Part> {
+    let last: Uint8Array | null = null;
+    for (let iterator = '0'; ; ) {
+      const [next, bytes] = (await this.#ask(() => [type.scanCommand, this.#key, iterator])).items;
+      iterator = textOf(next!)!;
+      if (iterator === '0') return;
+      const chunk = bytes!.value!;
+      const isOfSameValue: boolean =
+        type.isChunk(chunk) && (last === null || type.continues(last, chunk));
+      if (!isOfSameValue) throw new KeyChanged();
+      last = chunk;
+      yield { type: type.shape.name, chunk };
+    }
   }
 
   async *#list(): AsyncGenerator<Part> {

@@ -1,9 +1,10 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
 
+import { wholeTypeNamed } from '../core/apply/data-types.ts';
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
-import { BLOOM_TYPE, JSON_TYPE, type Produced, type Window } from '../core/rdb/parts.ts';
+import type { WholeType } from '../core/features/data-type.ts';
+import type { ModuleType, Produced, Window } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
-import { whyNoDocument } from './documents.ts';
 
 type Bytes = Uint8Array;
 
@@ -11,19 +12,19 @@ export type KeyType = Part['type'];
 
 export type Part =
   | { readonly type: 'string'; readonly value: Bytes }
-  /** A JSON document has one part, with its text. */
-  | { readonly type: typeof JSON_TYPE; readonly value: Bytes }
+  /** A value of a whole type has one part (core/features/data-type.ts). */
+  | { readonly type: ModuleType; readonly value: Bytes }
   | { readonly type: 'list' | 'set'; readonly elements: readonly Bytes[] }
   | HashPart
   /** The elements of a sorted set alternate: a member, then its score as text. */
   | { readonly type: 'zset'; readonly elements: readonly Bytes[] }
   | StreamPart
-  /** The chunk is one of BF.SCANDUMP, and has been checked. */
-  | { readonly type: typeof BLOOM_TYPE; readonly chunk: Bytes };
+  /** A part of a chunked type. Its chunk has been checked. */
+  | { readonly type: ModuleType; readonly chunk: Bytes };
 
 /** Whether a key of this type has one part with a `value`, and never pages. */
-export const isOneValue = (type: string): type is 'string' | typeof JSON_TYPE =>
-  type === 'string' || type === JSON_TYPE;
+export const isOneValue = (type: string): boolean =>
+  type === 'string' || wholeTypeNamed(type) !== null;
 
 export interface HashPart {
   readonly type: 'hash';
@@ -120,13 +121,17 @@ export const bytesIn = (words: readonly { readonly length: number }[]): number =
 /** The store adds at most this to each field and value of an entry. */
 const ENTRY_WORD_BYTES = 5;
 
+/** Returns why a cluster refuses these bytes as a value of the type, or null. */
+export const whyNoValue = (type: WholeType, bytes: Bytes): string | null =>
+  bytes.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : type.whyInvalid(bytes);
+
 /** Returns which limit the key or the part exceeds, or null if a cluster can hold both. */
 export function whyTooLarge(key: Bytes, part: Part): string | null {
   if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   if (part.type === 'string')
     return part.value.length > VALUE_BYTES_MAX ? 'value over 8 MiB' : null;
-  if (part.type === JSON_TYPE) return whyNoDocument(part.value);
-  if (part.type === BLOOM_TYPE) return null;
+  if ('value' in part) return whyNoValue(wholeTypeNamed(part.type)!, part.value);
+  if ('chunk' in part) return null;
   if (part.type === 'stream') {
     const isLarge = ({ fields }: StreamEntry): boolean =>
       bytesIn(fields) + ENTRY_WORD_BYTES * fields.length > VALUE_BYTES_MAX;

@@ -4,13 +4,13 @@
  * The result is no snapshot. A string or a small collection is read at one moment, but a large one in pages.
  */
 
+import { chunkedTypeNamed, lookalikeNamed } from '../core/apply/data-types.ts';
+import { DATA_TYPES } from '../core/apply/features.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../core/rdb/parts.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Commands } from './connection.ts';
 import { FieldTimes } from './field-times.ts';
-import { FOREIGN_FILTER, isFilterType, isOwnFilter } from './filters.ts';
 import {
   hasChanged,
   isKeyRefused,
@@ -92,18 +92,23 @@ const LENGTHS: ReadonlyMap<string, string> = new Map([
   ['set', 'SCARD'],
   ['zset', 'ZCARD'],
   ['stream', 'XLEN'],
-  // A document or a filter counts as one element.
-  [JSON_TYPE, 'EXISTS'],
-  [BLOOM_TYPE, 'EXISTS'],
+  // A value of a type that a feature adds counts as one element.
+  ...DATA_TYPES.map(({ shape }) => [shape.name, 'EXISTS'] as const),
 ]);
 
-const READS: Record<Exclude<KeyType, 'stream' | typeof BLOOM_TYPE>, (key: Uint8Array) => Word[]> = {
+/** The command that reads a whole key, for each type that has one. */
+const READS: Readonly<Record<string, (key: Uint8Array) => Word[]>> = {
   string: (key) => ['GET', key],
   hash: (key) => ['HGETALL', key],
   list: (key) => ['LRANGE', key, '0', '-1'],
   set: (key) => ['SMEMBERS', key],
   zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
-  [JSON_TYPE]: (key) => ['JSON.GET', key],
+  ...Object.fromEntries(
+    DATA_TYPES.filter((type) => type.form === 'whole').map(({ shape, readCommand }) => [
+      shape.name,
+      (key: Uint8Array) => [readCommand, key],
+    ]),
+  ),
 };
 
 export class KeyReader {
@@ -209,17 +214,19 @@ export class KeyReader {
     if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
     if (type === 'string') return length.kind === '-' ? CHANGED : 'value over 8 MiB';
     if (type === 'lease') return 'a lease ends with its holder';
-    const foreign = isFilterType(type) ? await this.#whyForeign(key, type) : null;
+    const foreign = await this.#whyForeign(key, type);
     if (foreign !== null) return foreign;
     return LENGTHS.has(type) ? await this.#options.whyNoCollections() : 'type of a module';
   }
 
-  /** Redis gives its filters the same type as a cluster does, so only their first chunk tells them apart. */
-  async #whyForeign(key: Uint8Array, type: string): Promise<string | null> {
-    if (type !== BLOOM_TYPE) return FOREIGN_FILTER;
-    const [reply] = await this.#server.send([['BF.SCANDUMP', key, '0']]);
-    if (reply!.kind === '-') return hasChanged(reply!) ? CHANGED : 'BF.SCANDUMP was refused';
-    return isOwnFilter(reply!) ? null : FOREIGN_FILTER;
+  /** A lookalike in Redis may have the name of a cluster's type. Then only its first chunk tells them apart. */
+  async #whyForeign(key: Uint8Array, name: string): Promise<string | null> {
+    const [foreign, type] = [lookalikeNamed(name)?.whyNotImported ?? null, chunkedTypeNamed(name)];
+    if (foreign === null || type === null) return foreign;
+    const [reply] = await this.#server.send([[type.scanCommand, key, '0']]);
+    if (reply!.kind === '-')
+      return hasChanged(reply!) ? CHANGED : `${type.scanCommand} was refused`;
+    return type.isChunk(reply!.items[1]?.value ?? new Uint8Array(0)) ? null : foreign;
   }
 
   /** Some hosted servers refuse MEMORY. */
@@ -246,7 +253,7 @@ export class KeyReader {
   async #fill(batch: Batch, keys: readonly Found[]): Promise<Batch> {
     const simple = keys.filter(({ type }) => type in READS);
     const commands = simple.flatMap(({ key, type }) => [
-      READS[type as keyof typeof READS](key),
+      READS[type]!(key),
       ...this.#askingExpiry(key),
     ]);
     const replies = await this.#ask(commands);

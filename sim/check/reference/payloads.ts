@@ -3,8 +3,8 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import { complete, type Job } from '../../../src/core/budget/job.ts';
 import { UNMETERED } from '../../../src/core/budget/meter.ts';
 import { refusalIn } from '../../../src/core/budget/refusal.ts';
+import { READERS } from '../../../src/core/features/json/rdb.ts';
 import { ENCODING, expect } from '../../../src/core/rdb/format.ts';
-import { moduleReaderOf } from '../../../src/core/rdb/modules.ts';
 import { RdbOutput } from '../../../src/core/rdb/output.ts';
 import type { Part, ValueType } from '../../../src/core/rdb/parts.ts';
 import { inputOf, openPayload } from '../../../src/core/rdb/payload.ts';
@@ -46,7 +46,7 @@ export function partsOf(
     const encoding = yield* input.byte();
     const isModule = encoding === ENCODING.MODULE;
     const reader = isModule
-      ? moduleReaderOf(yield* input.u64())
+      ? (READERS.get(yield* input.u64()) ?? null)
       : readerOf(encoding, payload!.version);
     expect(reader !== null, 'its encoding is unknown');
     found.type = reader.type;

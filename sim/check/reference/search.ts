@@ -9,6 +9,7 @@
 
 import { UNMETERED } from '../../../src/core/budget/meter.ts';
 import { spanOf } from '../../../src/core/commands/collection.ts';
+import { JSON_TYPE } from '../../../src/core/features/json/document.ts';
 import {
   readSearchCatalog,
   type SearchCatalog,
@@ -16,7 +17,6 @@ import {
 import type { Definition } from '../../../src/core/features/search/definitions/definition.ts';
 import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
 import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
-import { JSON_TYPE } from '../../../src/core/rdb/parts.ts';
 import { bytesOf } from './commands.ts';
 import { COMPLETE } from './indexes.ts';
 import {

@@ -3,6 +3,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { escapePattern } from '../../core/access/rights.ts';
+import { dataTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/engine/state.ts';
@@ -11,6 +12,7 @@ import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
+import { LATER_TYPES } from '../../transfer/later-data.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
 import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
@@ -18,7 +20,7 @@ import { BackupError, expecting } from '../failure.ts';
 import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
-import { laterTypeAmong, refuseLaterData } from '../later-data.ts';
+import { refuseLaterData } from '../later-data.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
@@ -108,10 +110,16 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
 
-/** A user without the right `admin` cannot ask for the level. Both types came with the same one. */
+/** A user without the right `admin` cannot ask for the level, so this asks for a command of each type. */
 async function demandLevel(target: Target, items: Iterable<Item>): Promise<void> {
-  const later = laterTypeAmong(items, 0);
-  if (later !== null && !(await target.hasCommand('JSON.SET'))) refuseLaterData(later);
+  const names = new Set<string>();
+  for (const { value } of items) if (!(value instanceof Uint8Array)) names.add(value.type.name);
+  for (const name of names) {
+    const type = dataTypeNamed(name);
+    if (type === null) continue;
+    const command = type.form === 'whole' ? type.readCommand : type.scanCommand;
+    if (!(await target.hasCommand(command))) refuseLaterData(LATER_TYPES.get(name)!);
+  }
 }
 
 /** Looks at all groups before the first write. It checks the feature level, and stops at queues. */

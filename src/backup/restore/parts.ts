@@ -2,9 +2,8 @@
 
 import { formatDouble } from '../../base/double.ts';
 import { I64_MAX } from '../../base/text.ts';
+import { dataTypeNamed } from '../../core/apply/data-types.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
-import { chunksOf } from '../../core/features/bloom/chunks.ts';
-import { textOf } from '../../core/features/json/document.ts';
 import { Group, groupsOf, NOBODY, UNKNOWN } from '../../core/features/streams/groups.ts';
 import { formatId, type Id, idIn } from '../../core/features/streams/ids.ts';
 import { Producers } from '../../core/features/streams/producers.ts';
@@ -15,7 +14,6 @@ import {
   wordsOfEntry,
 } from '../../core/features/streams/stream.ts';
 import { scoreIn } from '../../core/features/zsets/scores.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { type Digest, digestOf } from '../../transfer/follow/digests.ts';
 import type {
   HashPart,
@@ -62,11 +60,11 @@ export function* partsOf(
   now = Number.NEGATIVE_INFINITY,
 ): Generator<Exclude<Part, { type: 'string' }>> {
   if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
-  if (collection.type.code === TYPE.JSON) {
-    return yield { type: JSON_TYPE, value: viewOf(textOf(collection)) };
-  }
-  if (collection.type.code === TYPE.BLOOM) {
-    for (const chunk of chunksOf(collection)) yield { type: BLOOM_TYPE, chunk };
+  const added = dataTypeNamed(collection.type.name);
+  if (added?.form === 'whole')
+    return yield { type: added.shape.name, value: added.bytesOf(collection) };
+  if (added !== null) {
+    for (const chunk of added.chunksOf(collection)) yield { type: added.shape.name, chunk };
     return;
   }
   if (collection.expiring !== null) return yield* expiringParts(collection, now);

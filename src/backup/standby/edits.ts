@@ -1,13 +1,13 @@
 /** The commands that take a large collection from an earlier state to its present one. */
 
 import { formatDouble } from '../../base/double.ts';
+import { chunkedTypeNamed, dataTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Collection, spanOf, TYPE, viewOf } from '../../core/commands/collection.ts';
-import type { Chunk } from '../../core/features/bloom/chunks.ts';
+import { type ChunkedType, FIRST_ITERATOR } from '../../core/features/data-type.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { scoreIn } from '../../core/features/zsets/scores.ts';
-import { filterEdits, filterImageOf } from './filter-edits.ts';
-import { changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
+import { type CellChange, changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
 import { type StreamImage, streamEdits, streamImageOf } from './stream-edits.ts';
 
 const SPLICE_ELEMENTS = 500;
@@ -19,19 +19,21 @@ export interface Image {
   /** The leaves with the deadlines of a hash's fields. */
   readonly deadlines: readonly Leaf[];
   readonly stream: StreamImage | null;
-  readonly filter: Chunk | null;
+  /** For a chunked type: a chunk without cells, which has the value's metadata. */
+  readonly head: Uint8Array | null;
 }
 
-/** Returns null for a small collection or a JSON document, which is rewritten whole after each change. */
+/** Returns null for a small collection or a value of a whole type, which is rewritten after each change. */
 export function imageOf(collection: Collection): Image | null {
   const { type, cells, sequences, expiring } = collection;
-  if (type.code === TYPE.JSON || sequences.every(({ isSmall }) => isSmall)) return null;
+  const added = dataTypeNamed(type.name);
+  if (added?.form === 'whole' || sequences.every(({ isSmall }) => isSmall)) return null;
   return {
     type: type.code,
     cells: leavesOf(cells),
     deadlines: expiring === null ? [] : leavesOf(sequences[1]!),
     stream: type.code === TYPE.STREAM ? streamImageOf(collection) : null,
-    filter: type.code === TYPE.BLOOM ? filterImageOf(collection) : null,
+    head: added?.chunksWith(collection, [])[0] ?? null,
   };
 }
 
@@ -51,9 +53,28 @@ export function editsOf(
   if (after.type === TYPE.STREAM) {
     return streamEdits({ key, stream: collection, changes }, before.stream!, after.stream!);
   }
-  if (after.type === TYPE.BLOOM) return filterEdits(key, collection, before.filter!, changes);
+  const chunked = chunkedTypeNamed(collection.type.name);
+  if (chunked !== null) {
+    return chunked.continues(before.head!, after.head!)
+      ? chunkEdits(key, collection, chunked, changes)
+      : null;
+  }
   const renewed = changedCells(before.deadlines, after.deadlines);
   return memberEdits(key, collection, new Set([...changes.keys(), ...renewed.keys()]));
+}
+
+/** Returns null if a cell is gone, because a chunk can only add cells or replace them. */
+function chunkEdits(
+  key: Uint8Array,
+  collection: Collection,
+  type: ChunkedType,
+  changes: ReadonlyMap<string, CellChange>,
+): Words[] | null {
+  if ([...changes.values()].includes('removed')) return null;
+  const cellKeys = Array.from(changes.keys(), (name) => spanOf(latin1Bytes(name)));
+  return type
+    .chunksWith(collection, cellKeys)
+    .map((chunk) => [type.loadCommand, key, FIRST_ITERATOR + 1, chunk]);
 }
 
 function* memberEdits(key: Uint8Array, collection: Collection, names: Iterable<string>) {

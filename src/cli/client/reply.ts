@@ -4,7 +4,7 @@ import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import type { Outcome } from '../../base/error-rows/row.ts';
 import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
+import { typeName } from '../../core/apply/data-types.ts';
 import type { RawReply, Row } from './connect.ts';
 
 export const ABSENT_TEXT = '(nil)';

@@ -22,7 +22,8 @@ export const RIGHT = {
 export const ALL_COMMANDS = RIGHT.BACKUP - 1;
 
 /** What rules need to know of a row. */
-export type Named = Pick<Command<unknown>, 'name' | 'flags' | 'group'>;
+export type Named = Pick<Command<unknown>, 'name' | 'flags' | 'group'> &
+  Partial<Pick<Command<unknown>, 'isFast' | 'keyFlags'>>;
 
 /** The command's RIGHT bit. 0: it is *open*, so a user may run it unless a rule names it. */
 export function classOf({ flags, group }: Named): number {
@@ -52,7 +53,7 @@ export const OPEN_CATEGORIES: readonly string[] = ['connection', 'transaction'];
 
 const words = (text: string): string[] => text.split(' ');
 
-/** The categories of Redis' modules. Rules can name them from the capability `json` on. */
+/** The categories of Redis' modules. Stored rules may name them from the capability `json` on, so none can go. */
 export const MODULE_CATEGORIES: readonly string[] = ['json', 'bloom', 'search'];
 
 /** The names of the ACL categories, in Redis' order. */
@@ -91,13 +92,13 @@ const FAST: ReadonlySet<string> = new Set(
       'smismember spop smove zadd zincrby zrem zcard zscore zmscore zrank zrevrank zcount ' +
       'zlexcount zpopmin zpopmax bzpopmin bzpopmax xadd xdel xlen xsetid xack xclaim xautoclaim ' +
       'digest increx xdelex xackdel xnack xcfgset xidmprecord ' +
-      'bf.reserve bf.add bf.madd bf.insert bf.exists bf.mexists bf.card bf.info bf.debug ' +
       'publish spublish multi discard watch unwatch ping echo hello auth select quit reset ' +
       'time role lastsave lolwut asking readonly readwrite',
   ),
 );
 
-export const isFast = ({ name }: Named): boolean => FAST.has(name);
+export const isFast = (command: Named): boolean =>
+  command.isFast === true || FAST.has(command.name);
 
 /** `client` for `client|id`. */
 export const parentOf = (name: string): string => name.split('|')[0]!;

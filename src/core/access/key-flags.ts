@@ -25,7 +25,7 @@ const EXCEPTIONS: readonly (readonly [names: string, first: string, others?: str
   ['del unlink delifeq', 'RM delete'],
   ['setnx msetnx', 'OW insert'],
   ['setex psetex mset msetex restore restore-asking', REPLACE],
-  ['append hsetnx hsetex linsert lpush lpushx rpush rpushx sadd pfadd bf.reserve bf.add bf.madd bf.insert xgroup|create xgroup|createconsumer', 'RW insert'],
+  ['append hsetnx hsetex linsert lpush lpushx rpush rpushx sadd pfadd xgroup|create xgroup|createconsumer', 'RW insert'],
   ['expire expireat pexpire pexpireat persist setrange hset hmset hexpire hexpireat hpexpire hpexpireat ' +
     'hpersist lset zadd geoadd xadd xack xclaim xsetid xgroup|setid xnack xcfgset xidmprecord xidmprestore', 'RW update'],
   ['hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xtrim xautoclaim ' +
@@ -65,9 +65,9 @@ const BY_OPTIONS: ReadonlyMap<string, (args: Arguments) => string> = new Map([
 ]);
 
 /** Without `args`, it returns the most that the command may do. */
-export function keyFlagsOf({ name, flags }: Named, args: Arguments | null): KeyFlags {
+export function keyFlagsOf({ name, flags, keyFlags }: Named, args: Arguments | null): KeyFlags {
   const writing = (flags & COMMAND.FREES) === 0 ? CHANGE : TAKE;
-  let own = (flags & COMMAND.WRITES) === 0 ? READ : writing;
+  let own = keyFlags ?? ((flags & COMMAND.WRITES) === 0 ? READ : writing);
   const byOptions = BY_OPTIONS.get(name);
   if (byOptions !== undefined) own = args === null ? `${own} variable_flags` : byOptions(args);
   return BY_NAME.get(name) ?? [own, own];

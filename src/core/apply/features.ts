@@ -1,10 +1,12 @@
 /** The store's features. To add one, name it here. */
 
+import { addCollectionType } from '../commands/value-types.ts';
 import { AUDIT_FEATURE } from '../features/audit/feature.ts';
 import { BLOCKING_FEATURE } from '../features/blocking/feature.ts';
 import { BLOOM_FEATURE } from '../features/bloom/feature.ts';
 import { CLUSTER_FEATURE } from '../features/cluster/feature.ts';
-import { DUMP_FEATURE } from '../features/dump/feature.ts';
+import type { DataType } from '../features/data-type.ts';
+import { dumpFeature } from '../features/dump/feature.ts';
 import { ETCD_FEATURE } from '../features/etcd/feature.ts';
 import { EVICTION_FEATURE } from '../features/eviction/feature.ts';
 import type { Feature } from '../features/feature.ts';
@@ -31,7 +33,7 @@ import { ZSETS_FEATURE } from '../features/zsets/feature.ts';
 export const FEATURES: readonly Feature[] = [
   STRINGS_FEATURE,
   KEYS_FEATURE,
-  DUMP_FEATURE,
+  dumpFeature(() => DATA_TYPES),
   HASHES_FEATURE,
   LISTS_FEATURE,
   BLOCKING_FEATURE,
@@ -56,3 +58,7 @@ export const FEATURES: readonly Feature[] = [
   EVICTION_FEATURE,
   SCRIPTS_FEATURE,
 ];
+
+export const DATA_TYPES: readonly DataType[] = FEATURES.flatMap(({ types = [] }) => types);
+
+for (const { shape } of DATA_TYPES) addCollectionType(shape);

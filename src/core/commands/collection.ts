@@ -77,7 +77,7 @@ export interface Cells {
   removeRange(from: number, to: number): void;
 }
 
-/** The first byte of a typed record's value. A string has none, and counts as 0. */
+/** The first byte of a typed record's value. A string has none, and counts as 0. Features add higher codes. */
 export const TYPE = {
   STRING: 0,
   HASH: 1,
@@ -86,8 +86,6 @@ export const TYPE = {
   ZSET: 4,
   STREAM: 5,
   LEASE: 6,
-  JSON: 7,
-  BLOOM: 8,
 } as const;
 
 export interface CollectionType {

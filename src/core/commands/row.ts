@@ -204,6 +204,10 @@ export interface CursorOptions {
 
 /** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
 export interface Traits {
+  /** Redis lists the command as fast. access/categories.ts names Redis' own commands that it lists so. */
+  readonly isFast: boolean;
+  /** Redis' flags for its keys, if they follow neither from its row nor from access/key-flags.ts. */
+  readonly keyFlags: string | null;
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   readonly events: Events | null;
   /**
@@ -372,6 +376,8 @@ const DEFAULT_TRAITS: Traits = {
   keysBeforePatterns: null,
   beforeRedis8: null,
   isUse: false,
+  isFast: false,
+  keyFlags: null,
   touches: false,
   findsMaster: false,
   passesPause: false,
@@ -394,8 +400,6 @@ const COST_OF_GROUP: Partial<Record<string, Traits['cost']>> = {
   'sorted-set': 'cells',
   stream: 'cells',
   geo: 'cells',
-  bloom: 'cells',
-  json: 'documents',
   scripting: 'script',
 };
 
@@ -432,7 +436,8 @@ type Row<Action> = readonly [
   traits?: Partial<Traits>,
 ];
 
-function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]: Row<unknown>) {
+function fieldsOf(group: string, row: Row<unknown>, shared: Partial<Traits> = {}) {
+  const [usage, arity, flags, keys, , summary, traits] = row;
   const [name, ...syntax] = usage.split(' ');
   const cost = COST_OF_GROUP[group] ?? 'values';
   const isUse = (flags & READS) !== 0;
@@ -446,6 +451,7 @@ function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]:
     ...DEFAULT_TRAITS,
     cost,
     isUse,
+    ...shared,
     ...traits,
   };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
@@ -459,13 +465,14 @@ export const translated = <Translator = Translate>(
 ): readonly Command<Translator>[] =>
   rows.map((row) => ({ ...fieldsOf(group, row), level, translate: row[4], run: null }));
 
-/** Rows whose action is a `Run`. */
+/** Rows whose action is a `Run`. `shared` has the traits that all of them have. */
 export const commands = (
   group: string,
   level: number,
   rows: readonly Row<Run>[],
+  shared?: Partial<Traits>,
 ): readonly Command[] =>
-  rows.map((row) => ({ ...fieldsOf(group, row), level, translate: null, run: row[4] }));
+  rows.map((row) => ({ ...fieldsOf(group, row, shared), level, translate: null, run: row[4] }));
 
 export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (flags & flag) !== 0;
 

@@ -1,5 +1,6 @@
 /** The shape of each type. It is part of the stored format. */
-import { BLOOM_TYPE, JSON_TYPE } from '../rdb/parts.ts';
+
+import { assert } from '../../base/assert.ts';
 import { type CollectionType, ORDER, TYPE } from './collection.ts';
 
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
@@ -40,32 +41,24 @@ export const LEASE: CollectionType = {
   staysEmpty: true,
 };
 
-/** json/document.ts has its only cell. */
-export const JSON_DOCUMENT: CollectionType = {
-  code: TYPE.JSON,
-  name: JSON_TYPE,
-  orders: [POSITION],
-  ...PLAIN,
-};
+const BY_CODE: (CollectionType | null)[] = [null, HASH, LIST, SET, ZSET, STREAM, LEASE];
 
-/** bloom/filter.ts has the cells. */
-export const BLOOM: CollectionType = {
-  code: TYPE.BLOOM,
-  name: BLOOM_TYPE,
-  orders: [BYTES],
-  metaBytes: 28,
-  staysEmpty: true,
-};
+/**
+ * The shape of each type, by its code. It is null for a string, and for a code that this build lacks.
+ * It is complete only once all modules have loaded, so derive no constant from it.
+ */
+export const COLLECTION_TYPES: readonly (CollectionType | null)[] = BY_CODE;
 
-/** By code. */
-export const COLLECTION_TYPES = [
-  null,
-  HASH,
-  LIST,
-  SET,
-  ZSET,
-  STREAM,
-  LEASE,
-  JSON_DOCUMENT,
-  BLOOM,
-] as const;
+/**
+ * The list of features calls this for each of their types, while it loads. The shapes are no value of
+ * a store, because the engine measures and frees records in places that have nothing but their bytes.
+ */
+export function addCollectionType(type: CollectionType): void {
+  const isFree = type.code > TYPE.LEASE && type.code <= 0xff && !BY_CODE[type.code];
+  assert(isFree, 'internal', `the code of the type ${type.name} is not free`);
+  while (BY_CODE.length < type.code) BY_CODE.push(null);
+  BY_CODE[type.code] = type;
+}
+
+/** Returns what TYPE replies for a key of the type with this code. */
+export const nameOfType = (code: number): string => COLLECTION_TYPES[code]?.name ?? 'string';

@@ -4,8 +4,11 @@
  */
 
 import type { Command } from '../commands/row.ts';
+import type { DataType } from './data-type.ts';
 
 export interface Feature {
   /** Its rows of the table of commands. */
   readonly commands: readonly Command[];
+  /** The data types that it adds, each with its way into a copy. */
+  readonly types?: readonly DataType[];
 }

@@ -5,10 +5,10 @@ import type { Job } from '../budget/job.ts';
 import { CRC_BYTES } from './crc64.ts';
 import { ENCODING, expect, isKnownVersion, OPCODE, VERSION } from './format.ts';
 import type { RdbInput } from './input.ts';
-import { moduleNameOf, moduleReaderOf, skipModuleItems } from './modules.ts';
+import { moduleNameOf, skipModuleItems } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import type { Part } from './parts.ts';
-import { readerOf } from './values.ts';
+import { readerOf, type ValueReader } from './values.ts';
 import { encodingOf, type Value, writeValue } from './writer.ts';
 
 export const HEADER_BYTES = 9;
@@ -58,9 +58,15 @@ export const SLOT_WAS_MOVING = 'it was saved while a slot was moving to its serv
 
 /**
  * Nothing has been read of `input`. The events before any damage may be wrong too.
+ * A value of a module whose id is not in `moduleReaders` is reported as unread.
  * The preamble of an append-only file ends with its checksum, whatever follows.
  */
-export function* readFile(input: RdbInput, sink: FileSink, isPreamble = false): Job {
+export function* readFile(
+  input: RdbInput,
+  sink: FileSink,
+  moduleReaders: ReadonlyMap<bigint, ValueReader>,
+  isPreamble: boolean,
+): Job {
   input.beginChecksum();
   const version = versionIn(yield* input.bytes(HEADER_BYTES));
   expect(version !== null, 'it is no RDB file');
@@ -78,7 +84,7 @@ export function* readFile(input: RdbInput, sink: FileSink, isPreamble = false): 
     else {
       const start = { kind: 'key', ...key, name: yield* input.string() } as const;
       const id = first === ENCODING.MODULE ? yield* input.u64() : null;
-      const reader = id === null ? readerOf(first, version) : moduleReaderOf(id);
+      const reader = id === null ? readerOf(first, version) : (moduleReaders.get(id) ?? null);
       if (reader === null) {
         yield* id === null ? skipArray(input, first, version) : skipModuleItems(input);
         sink({ ...start, type: id === null ? 'array' : moduleNameOf(id), isUnread: true });

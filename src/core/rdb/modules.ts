@@ -4,11 +4,10 @@
  */
 
 import type { Job } from '../budget/job.ts';
-import { jsonOfCbor } from './cbor.ts';
-import { expect } from './format.ts';
+import { ENCODING, expect } from './format.ts';
 import { type RdbInput, TOO_LONG } from './input.ts';
 import type { RdbOutput } from './output.ts';
-import { BLOOM_TYPE, JSON_TYPE } from './parts.ts';
+import type { ModuleType, Part } from './parts.ts';
 import type { ValueReader } from './values.ts';
 
 export const MODULE_ITEM = {
@@ -49,67 +48,55 @@ export function* skipModuleItems(input: RdbInput): Job<number> {
   return count;
 }
 
-/** In this version, a JSON value is one string with the document's text. */
-const JSON_ID = moduleIdOf(JSON_TYPE, 3);
+/** A payload of a module's type has its encoding, the mark of a long number, and the 8 bytes of an id. */
+const PAYLOAD_ID = { AT: 2, END: 10 } as const;
 
-function jsonReader(textOf: (stored: Uint8Array) => Uint8Array): ValueReader {
-  return {
-    type: JSON_TYPE,
-    *read(input, sink) {
-      expect((yield* input.length()) === MODULE_ITEM.STRING, 'a JSON value has no text');
-      const stored = yield* input.string();
-      const value = stored === TOO_LONG ? stored : textOf(stored);
-      expect((yield* input.length()) === MODULE_ITEM.END, 'items follow the text of a JSON value');
-      sink(value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value });
-    },
-  };
+/** Returns null if the payload is not of a module's type. */
+export function moduleIdIn(payload: Uint8Array): bigint | null {
+  if (payload[0] !== ENCODING.MODULE || payload.length < PAYLOAD_ID.END) return null;
+  return new DataView(payload.buffer, payload.byteOffset).getBigUint64(PAYLOAD_ID.AT);
 }
 
-const JSON_READER = jsonReader((text) => text);
+const partOf = (value: Uint8Array): Part =>
+  value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value };
 
-/** Redis 8.8 writes this version, whose string is CBOR. */
-export const CBOR_JSON_ID = moduleIdOf(JSON_TYPE, 4);
+/** Reads what follows the id of a value with exactly one string. `title` names the value in messages. */
+export const oneStringReader = (
+  type: ModuleType,
+  title: string,
+  convert = (stored: Uint8Array): Uint8Array => stored,
+): ValueReader => ({
+  type,
+  *read(input, sink) {
+    expect((yield* input.length()) === MODULE_ITEM.STRING, `a ${title} has no text`);
+    const stored = yield* input.string();
+    const value = stored === TOO_LONG ? stored : convert(stored);
+    expect((yield* input.length()) === MODULE_ITEM.END, `items follow the text of a ${title}`);
+    sink(partOf(value));
+  },
+});
 
-const READERS: ReadonlyMap<bigint, ValueReader> = new Map([
-  [JSON_ID, JSON_READER],
-  [CBOR_JSON_ID, jsonReader(jsonOfCbor)],
-]);
-
-/** It reads what follows the id. Null: the type, or this version of it, does not exist here. */
-export const moduleReaderOf = (id: bigint): ValueReader | null => READERS.get(id) ?? null;
-
-export function* writeJsonValue(output: RdbOutput, text: Uint8Array): Job {
-  output.u64(JSON_ID);
-  output.length(MODULE_ITEM.STRING);
-  yield* output.string(text);
-  output.length(MODULE_ITEM.END);
-}
-
-/** Redis knows no type of this name, so it refuses a filter whose bits it would misread. */
-const FILTER_ID = moduleIdOf('apexbloom', 1);
-
-/** Each item is a chunk (features/bloom/chunks.ts). */
-const FILTER_READER: ValueReader = {
-  type: BLOOM_TYPE,
+/** Like `oneStringReader`, for a value with any number of strings. */
+export const stringsReader = (type: ModuleType, title: string): ValueReader => ({
+  type,
   *read(input, sink) {
     for (let kind = yield* input.length(); kind !== MODULE_ITEM.END; kind = yield* input.length()) {
-      expect(kind === MODULE_ITEM.STRING, 'a Bloom filter has an item that is no chunk');
-      const value = yield* input.string();
-      sink(value === TOO_LONG ? { kind: 'gap' } : { kind: 'element', value });
+      expect(kind === MODULE_ITEM.STRING, `a ${title} has an item that is no string`);
+      sink(partOf(yield* input.string()));
       if (input.meter.isDue) yield;
     }
   },
-};
+});
 
-/** Like `moduleReaderOf`, for a payload. Files are for Redis, so they never have our filters. A payload may not be in CBOR. */
-export const payloadReaderOf = (id: bigint): ValueReader | null =>
-  id === FILTER_ID ? FILTER_READER : id === JSON_ID ? JSON_READER : null;
-
-export function* writeFilterValue(output: RdbOutput, chunks: Iterable<Uint8Array>): Job {
-  output.u64(FILTER_ID);
-  for (const chunk of chunks) {
+export function* writeModuleValue(
+  output: RdbOutput,
+  id: bigint,
+  strings: Iterable<Uint8Array>,
+): Job {
+  output.u64(id);
+  for (const bytes of strings) {
     output.length(MODULE_ITEM.STRING);
-    yield* output.string(chunk);
+    yield* output.string(bytes);
   }
   output.length(MODULE_ITEM.END);
 }

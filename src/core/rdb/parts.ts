@@ -1,24 +1,17 @@
 /** A value of any encoding, as the small parts in which it is read and written. */
 
-/** What TYPE replies for a JSON document. */
-export const JSON_TYPE = 'ReJSON-RL';
-/** What TYPE replies for a Bloom filter. */
-export const BLOOM_TYPE = 'MBbloom--';
+/**
+ * What TYPE replies for a type that a feature adds (features/data-type.ts). As in Redis' modules, it has
+ * nine characters. One of them is a hyphen, by which the compiler tells it from the other types.
+ */
+export type ModuleType = `${string}-${string}`;
 
-export type ValueType =
-  | 'string'
-  | 'list'
-  | 'set'
-  | 'zset'
-  | 'hash'
-  | 'stream'
-  | typeof JSON_TYPE
-  | typeof BLOOM_TYPE;
+export type ValueType = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream' | ModuleType;
 
 /** A stream's id: 64 bits of milliseconds, then 64 of a sequence number. */
 export type StreamId = bigint;
 
-/** A string's whole value, the text of a JSON document, a chunk of a Bloom filter, an element of a list, or a member of a set. */
+/** A string's whole value, an element of a list, a member of a set, or one string of a module's value. */
 export interface Element {
   readonly kind: 'element';
   readonly value: Uint8Array;

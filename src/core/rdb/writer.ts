@@ -7,22 +7,21 @@ import { equalBytes, putU32BE } from '../../base/bytes.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import { ENCODING, VERSION } from './format.ts';
-import { writeFilterValue, writeJsonValue } from './modules.ts';
+import { writeModuleValue } from './modules.ts';
 import type { RdbOutput } from './output.ts';
 import { Listpack } from './packed.ts';
-import {
-  BLOOM_TYPE,
-  type Consumer,
-  type Counters,
-  type Entry,
-  type Field,
-  type Group,
-  JSON_TYPE,
-  type Pending,
-  type Produced,
-  type Scored,
-  type StreamId,
-  type Window,
+import type {
+  Consumer,
+  Counters,
+  Entry,
+  Field,
+  Group,
+  ModuleType,
+  Pending,
+  Produced,
+  Scored,
+  StreamId,
+  Window,
 } from './parts.ts';
 import { ENTRY_FLAG, ID_BYTES } from './streams.ts';
 
@@ -62,8 +61,7 @@ export interface Stream extends Omit<Counters, 'kind'> {
 
 export type Value =
   | { readonly type: 'string'; readonly value: Uint8Array }
-  | { readonly type: typeof JSON_TYPE; readonly value: Uint8Array }
-  | { readonly type: typeof BLOOM_TYPE; readonly chunks: Iterable<Uint8Array> }
+  | { readonly type: ModuleType; readonly id: bigint; readonly strings: Iterable<Uint8Array> }
   | ({ readonly type: 'list' | 'set' } & Counted<Uint8Array>)
   | ({ readonly type: 'zset' } & Counted<Omit<Scored, 'kind'>>)
   /** A null is not counted. It is a chance to pause while the source passes over expired fields. */
@@ -83,8 +81,6 @@ const ENCODINGS = {
   zset: ENCODING.ZSET,
   hash: ENCODING.HASH,
   stream: ENCODING.STREAM_3,
-  [JSON_TYPE]: ENCODING.MODULE,
-  [BLOOM_TYPE]: ENCODING.MODULE,
 } as const;
 
 const hasTimes = (value: Value): boolean => value.type === 'hash' && value.hasTimes;
@@ -93,6 +89,7 @@ const needsRedis8 = (value: Value): boolean =>
   value.type === 'stream' && value.idempotence !== undefined;
 
 export function encodingOf(value: Value): number {
+  if ('id' in value) return ENCODING.MODULE;
   if (needsRedis8(value)) return ENCODING.STREAM_5;
   return hasTimes(value) ? ENCODING.HASH_TIMES : ENCODINGS[value.type];
 }
@@ -106,8 +103,7 @@ export function encodingOf(value: Value): number {
 export function* writeValue(output: RdbOutput, value: Value, version: number): Job<boolean> {
   if (value.type === 'stream') return yield* writeStream(output, value, version === VERSION.COMMON);
   if (value.type === 'string') yield* output.string(value.value);
-  else if (value.type === JSON_TYPE) yield* writeJsonValue(output, value.value);
-  else if (value.type === BLOOM_TYPE) yield* writeFilterValue(output, value.chunks);
+  else if ('id' in value) yield* writeModuleValue(output, value.id, value.strings);
   else yield* writeItems(output, value, version);
   return !hasTimes(value);
 }

@@ -1,7 +1,8 @@
 /** What the watchers of the same keys share: where their changes are, and the encoded events. */
+
+import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { COLLECTION_TYPES } from '../../core/commands/value-types.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import { CHANGE } from '../../core/engine/change-lane.ts';
 import { type HistoryReader, NO_VALUE_BYTES } from '../../core/engine/history.ts';
@@ -17,9 +18,10 @@ const BATCH_WORK_SHARE = 8;
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-/** By CHANGE, and by TYPE. */
+/** The start of an event's reply, by its CHANGE. */
 const HEADS = ['', 'put', 'delete', 'expire', 'flush'].map((kind) => `*5\r\n${bulk(kind)}`);
-const TYPES = COLLECTION_TYPES.map((type) => bulk(type?.name ?? 'string'));
+/** The name of each type as a reply, by its code. */
+const TYPES = STORED_TYPE_NAMES.map(bulk);
 
 /** The events of one group between two positions of the history. */
 export interface Batch {

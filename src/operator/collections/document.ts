@@ -3,8 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
 import { spanOf } from '../../core/commands/collection.ts';
-import { compactText } from '../../core/features/json/parse.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { compactText, JSON_TYPE } from '../../core/features/json/public.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../http/answer.ts';
 import { bytesParameter } from '../http/key-text.ts';
 import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys/keys.ts';

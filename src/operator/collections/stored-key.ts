@@ -5,17 +5,20 @@ import {
   type RawReply,
   type Word,
 } from '../../../clients/js/apex_kv.mjs';
+import { DATA_TYPES } from '../../core/apply/features.ts';
 import { encodeKey } from '../http/key-text.ts';
-import type { KeyFacts } from './types.ts';
+import type { KeyFacts, KeyType } from './types.ts';
 
-const LENGTHS = {
+/** The words before the key of the command that returns the size of each type. */
+const LENGTHS: Readonly<Record<string, readonly string[]>> = {
   hash: ['HLEN'],
   list: ['LLEN'],
   set: ['SCARD'],
   zset: ['ZCARD'],
   stream: ['XLEN'],
-  'ReJSON-RL': ['JSON.DEBUG', 'MEMORY'],
-  'MBbloom--': ['BF.CARD'],
+  ...Object.fromEntries(
+    DATA_TYPES.map(({ shape, sizeCommand = ['MEMORY', 'USAGE'] }) => [shape.name, sizeCommand]),
+  ),
 };
 
 const LEASE_VALUE_BYTES = 256;
@@ -38,9 +41,9 @@ export class StoredKey {
     const [length, ttl] = (await this.#client.transaction([], reads, { db: this.#db })).results;
     if (length!.status === 'NOT_FOUND') return null;
     if (length!.type === 'lease') return await this.#leaseFacts(ttl!.revision);
-    const type = length!.type as keyof typeof LENGTHS | undefined;
+    const type = length!.type as KeyType | undefined;
     const size = Number(
-      type === undefined ? length!.value : await this.call([...LENGTHS[type], key]),
+      type === undefined ? length!.value : await this.call([...LENGTHS[type]!, key]),
     );
     const ttlMs = Number(ttl!.value);
     return {

@@ -1,8 +1,9 @@
 /** The JSON of /api/v1/describe and /api/v1/elements. docs/reference/api.md lists the routes. */
+import type { ModuleType } from '../../core/rdb/parts.ts';
 
 export const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];
-export type KeyType = 'string' | CollectionType | 'ReJSON-RL' | 'MBbloom--';
+export type KeyType = 'string' | CollectionType | ModuleType;
 
 /** Whether a key of this type has elements that /api/v1/elements lists. */
 export const isCollection = (type: string): type is CollectionType =>
@@ -12,7 +13,7 @@ export const DESCRIBED_KEYS_MAX = 100;
 
 export interface KeyFacts {
   readonly type: KeyType | 'lease';
-  /** The bytes of a string or a JSON document, a collection's elements, a Bloom filter's items, or a lease's attached keys. */
+  /** A string's bytes, a collection's elements, a lease's attached keys, or the reply to another type's `sizeCommand`. */
   readonly size: number;
   /** Null: it does not expire. */
   readonly ttlMs: number | null;

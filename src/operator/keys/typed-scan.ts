@@ -3,6 +3,7 @@
 import { Glob } from '../../base/glob.ts';
 import type { Connector } from '../../client/connector.ts';
 import { escapePattern, splitPattern } from '../../core/access/rights.ts';
+import { DATA_TYPES } from '../../core/apply/features.ts';
 
 export const SCANNED_TYPES: readonly string[] = [
   'string',
@@ -11,8 +12,7 @@ export const SCANNED_TYPES: readonly string[] = [
   'set',
   'zset',
   'stream',
-  'ReJSON-RL',
-  'MBbloom--',
+  ...DATA_TYPES.map(({ shape }) => shape.name),
 ];
 
 interface Filter {

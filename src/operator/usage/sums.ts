@@ -80,7 +80,7 @@ const figuresOf = ({ bytes, type, isLasting }: LargeKey) => ({
 });
 
 function rounded(row: PrefixUsage): PrefixUsage {
-  const types = Object.entries(row.typeBytes).map(([type, bytes]) => [type, Math.round(bytes)]);
+  const types = Object.entries(row.typeBytes).map(([type, bytes]) => [type, Math.round(bytes!)]);
   return {
     ...row,
     keys: Math.round(row.keys),

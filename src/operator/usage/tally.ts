@@ -9,8 +9,9 @@
  *    Keys come in the order of their hashes, so a large prefix is found early and misses little.
  * 3. A key without a counter still counts for its shorter prefixes.
  */
+
+import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { TYPE } from '../../core/commands/collection.ts';
-import { COLLECTION_TYPES } from '../../core/commands/value-types.ts';
 import {
   endOfHash,
   HAS_FIELD_DEADLINES,
@@ -38,7 +39,7 @@ export const COUNTERS_MAX = 4096;
 /** With the longest names, an answer stays below what a node reads from a peer. */
 export const ROWS_MAX = 250;
 const [COLON, SLASH] = [0x3a, 0x2f];
-const TYPE_NAMES = COLLECTION_TYPES.map((type) => (type?.name ?? 'string') as KeyType);
+const TYPE_NAMES = STORED_TYPE_NAMES as readonly KeyType[];
 
 /** Its figures leave out the keys that a longer prefix has counted, until `addUp`. */
 interface Counter {

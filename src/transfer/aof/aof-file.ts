@@ -1,7 +1,7 @@
 /** One append-only file: perhaps a snapshot in RDB's format, and then commands. */
 
 import type { FileHandle } from 'node:fs/promises';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
+import { dataTypeOfGroup } from '../../core/apply/data-types.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { Content } from '../files/content.ts';
 import { FileFault } from '../files/records.ts';
@@ -9,7 +9,7 @@ import { CommandStream } from '../follow/command-stream.ts';
 import type { CommandSink } from '../follow/sink.ts';
 import { loadSnapshot } from '../follow/snapshot.ts';
 import { StreamFault, type Unit } from '../follow/units.ts';
-import { JSON_DOCUMENTS, type LaterData, SEARCH_INDEXES } from '../later-data.ts';
+import { LATER_TYPES, type LaterData, SEARCH_INDEXES } from '../later-data.ts';
 import { RdbRecords } from '../rdb/from-rdb.ts';
 import { RdbFile } from '../rdb/rdb-file.ts';
 import { demandKeys } from '../safety/second-check.ts';
@@ -62,7 +62,8 @@ export class AofFile {
       for (const { changes } of units) {
         this.commands += changes.length;
         for (const { command } of changes) {
-          if (command.group === 'json') this.laterData.add(JSON_DOCUMENTS);
+          const type = dataTypeOfGroup(command.group);
+          if (type !== null) this.laterData.add(LATER_TYPES.get(type.shape.name)!);
           else if (command.group === 'search') this.laterData.add(SEARCH_INDEXES);
         }
       }
@@ -94,7 +95,8 @@ export class AofFile {
     const pass = { label: 'checking', note: () => {}, wants: null, isLast: true };
     for await (const { part, end } of records.records(pass)) {
       if (end === 'last') this.keys++;
-      if (part.type === JSON_TYPE) this.laterData.add(JSON_DOCUMENTS);
+      const later = LATER_TYPES.get(part.type);
+      if (later !== undefined) this.laterData.add(later);
     }
     this.#start = snapshot.end;
     if (records.skipped === 0) return;

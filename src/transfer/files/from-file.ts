@@ -1,8 +1,8 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 
 import { Glob } from '../../base/glob.ts';
+import { typeName } from '../../core/apply/data-types.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
 import {

@@ -1,11 +1,10 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
 
+import { dataTypeNamed, typeName } from '../../core/apply/data-types.ts';
+import { DATA_TYPES } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { readChunk } from '../../core/features/bloom/chunks.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
-import { whyNoDocument } from '../documents.ts';
-import { isOneValue, type KeyType, type Part } from '../parts.ts';
+import type { DataType } from '../../core/features/data-type.ts';
+import { isOneValue, type KeyType, type Part, whyNoValue } from '../parts.ts';
 import { type Declaration, whyInvalid } from '../search-indexes.ts';
 import { StreamLines } from './json-stream.ts';
 import {
@@ -40,8 +39,7 @@ const TYPES: readonly KeyType[] = [
   'set',
   'zset',
   'stream',
-  JSON_TYPE,
-  BLOOM_TYPE,
+  ...DATA_TYPES.map(({ shape }) => shape.name),
 ];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
@@ -150,10 +148,6 @@ class LineParser {
     switch (type) {
       case 'string':
         return { type, value: stringOf(value) };
-      case JSON_TYPE:
-        return { type, value: documentOf(value) };
-      case BLOOM_TYPE:
-        return { type, chunk: chunkOf(value) };
       case 'hash':
         return hashOf(value, what, this.#note);
       case 'zset': {
@@ -164,8 +158,11 @@ class LineParser {
         ]);
         return { type, elements };
       }
-      default:
+      case 'list':
+      case 'set':
         return { type, elements: listOf(value, what).map((each) => bytesOf(each, 'an element')) };
+      default:
+        return addedPartOf(dataTypeNamed(type)!, value);
     }
   }
 }
@@ -217,7 +214,8 @@ function jsonOf(text: string): Json {
 
 function typeOf(text: string): KeyType {
   const name = text.trim().toLowerCase() || 'string';
-  const type = name === 'json' ? JSON_TYPE : TYPES.find((each) => each.toLowerCase() === name);
+  const aliased = DATA_TYPES.find((each) => each.form === 'whole' && each.asText?.alias === name);
+  const type = aliased?.shape.name ?? TYPES.find((each) => each.toLowerCase() === name);
   if (type !== undefined) return type;
   throw new FileFault(`the type ${shown(text)} is not one of ${TYPES.join(', ')}`);
 }
@@ -230,23 +228,19 @@ function stringOf(value: Json): Uint8Array {
   );
 }
 
-/** A document is quoted, because tools that read the line would round its numbers and sort its names. */
-function documentOf(value: Json): Uint8Array {
-  if (typeof value !== 'string') {
-    throw new FileFault(
-      "a JSON document must be quoted. Convert it with: jq -c '.value |= tojson'",
-    );
+/** Returns a part of a type that a feature adds. */
+function addedPartOf(type: DataType, json: Json): Part {
+  const { shape, title } = type;
+  const rules = type.form === 'whole' ? type.asText : undefined;
+  if (rules !== undefined && typeof json !== 'string') throw new FileFault(rules.unquoted);
+  const bytes = bytesOf(json, 'the value');
+  if (type.form === 'chunked') {
+    if (type.isChunk(bytes)) return { type: shape.name, chunk: bytes };
+    throw new FileFault(`the value of a ${title} must be what \`kv export\` has written`);
   }
-  const text = bytesOf(value, 'the value');
-  const fault = whyNoDocument(text);
-  if (fault === null) return text;
-  throw new FileFault(`the document cannot be stored: ${fault}`);
-}
-
-function chunkOf(value: Json): Uint8Array {
-  const chunk = bytesOf(value, 'the value');
-  if (readChunk(chunk) !== null) return chunk;
-  throw new FileFault('the value of a Bloom filter must be what `kv export` has written');
+  const fault = whyNoValue(type, bytes);
+  if (fault === null) return { type: shape.name, value: bytes };
+  throw new FileFault(`${rules?.invalid ?? `the ${title} cannot be stored`}: ${fault}`);
 }
 
 function scoreOf(json: Json): Uint8Array {

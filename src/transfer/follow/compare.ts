@@ -8,9 +8,9 @@
 
 import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../client/refusals.ts';
+import { typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';

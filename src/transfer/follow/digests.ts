@@ -1,10 +1,8 @@
 /** Short forms of keys, which are equal if a client cannot tell the keys apart. */
 
 import { hash } from 'node:crypto';
+import { chunkedTypeNamed, wholeTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { blocksIn, CHUNK_HEAD_BYTES } from '../../core/features/bloom/chunks.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
-import { comparableText } from '../documents.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part, StreamPart } from '../parts.ts';
 import { type Batch, CHANGED, type Expiry, type KeyReader } from '../reader.ts';
@@ -103,8 +101,9 @@ class Sum {
 
   add(part: Part): void {
     if (part.type === 'string') this.#item(...withoutCache(part.value));
-    else if (part.type === JSON_TYPE) this.#item(comparableText(part.value));
-    else if (part.type === BLOOM_TYPE) this.#addChunk(part.chunk);
+    else if ('value' in part)
+      this.#item(wholeTypeNamed(part.type)!.comparable?.(part.value) ?? part.value);
+    else if ('chunk' in part) this.#addChunk(part.type, part.chunk);
     else if (part.type === 'stream') this.#addStream(part);
     else if (part.type === 'list') for (const it of part.elements) this.#item(this.#rank++, it);
     else if (part.type === 'set') for (const member of part.elements) this.#item(member);
@@ -121,9 +120,10 @@ class Sum {
     return this.#sum.toString(36);
   }
 
-  #addChunk(chunk: Uint8Array): void {
-    if (this.#rank++ === 0) this.#item(chunk.subarray(0, CHUNK_HEAD_BYTES));
-    for (const block of blocksIn(chunk)) this.#item(block);
+  #addChunk(type: string, chunk: Uint8Array): void {
+    const { head, cells } = chunkedTypeNamed(type)!.contentOf(chunk);
+    if (this.#rank++ === 0) this.#item(head);
+    for (const cell of cells) this.#item(cell);
   }
 
   /** A stream's digest leaves out idle times and counters, which Redis does not replicate exactly. */

@@ -3,9 +3,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { framed } from '../../../sim/check/reference/payloads.ts';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
+import { CBOR_ID } from '../../core/features/json/rdb.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
-import { CBOR_JSON_ID } from '../../core/rdb/modules.ts';
 import { restoreWarnings } from '../../operator/standby/warnings.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
@@ -136,7 +136,7 @@ test("a RESTORE of a JSON document in Redis 8.8's form is followed, unless it is
   const restoring = (cbor: string) => {
     const payload = framed(14, (output) => {
       output.byte(ENCODING.MODULE);
-      output.u64(CBOR_JSON_ID);
+      output.u64(CBOR_ID);
       output.bytes(Buffer.from([5, cbor.length / 2, ...Buffer.from(cbor, 'hex'), 0]));
     });
     return encodeCommands([['RESTORE', 'j', '4000000000000', payload, 'REPLACE', 'ABSTTL']]);

@@ -3,6 +3,7 @@
  * a stream from its master, and an append-only file holds one.
  */
 
+import { dataTypeOfGroup } from '../../core/apply/data-types.ts';
 import { hasLongKey, storeCommand } from '../../core/apply/table.ts';
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
@@ -17,10 +18,13 @@ import {
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../../terminal/quoting.ts';
-import { FOREIGN_FILTER } from '../filters.ts';
 import { whyInvalid } from '../search-indexes.ts';
-import { withDocumentAsText } from './json-payload.ts';
-import { isModuleCommand, removalOf, restoresModuleKey } from './module-data.ts';
+import {
+  isModuleCommand,
+  removalOf,
+  restoresModuleKey,
+  withReadablePayload,
+} from './module-data.ts';
 import { asPublicSearchCommand, textsOf } from './search-commands.ts';
 
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
@@ -214,9 +218,9 @@ export class UnitReader {
       args = asPublicSearchCommand(args) ?? args;
       if (args !== this.#args) command = storeCommand(args);
     }
-    // A Bloom filter would have other false positives here, or would lack the earlier items.
-    if (command?.group === 'bloom')
-      this.#skip(args, `${commandText(args)} is for ${FOREIGN_FILTER}`);
+    const type = command && dataTypeOfGroup(command.group);
+    const lookalike = type?.form === 'chunked' ? type.lookalike : undefined;
+    if (lookalike) this.#skip(args, `${commandText(args)} is for ${lookalike.whyNotImported}`);
     else if (command !== null && restoresModuleKey({ command, args })) {
       this.#skip(args, `${commandText(args)} brings a key of a module`);
       const removal = removalOf(args, 1, this.#database);
@@ -256,7 +260,7 @@ export class UnitReader {
     if (database < 0 || database >= DATABASES) {
       throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);
     }
-    const runs = isRestore(command) ? withDocumentAsText(args) : asReplicaRuns(args, command);
+    const runs = isRestore(command) ? withReadablePayload(args) : asReplicaRuns(args, command);
     if (typeof runs === 'string') throw this.#fault(`${commandText(args)} is refused: ${runs}`);
     return { args: runs, command, database };
   }

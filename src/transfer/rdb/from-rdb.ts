@@ -1,19 +1,17 @@
 /** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
 
 import { readRefusal } from '../../client/refusals.ts';
+import { lookalikeNamed, typeName, wholeTypeNamed } from '../../core/apply/data-types.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import type { ReadRecord } from '../files/records.ts';
-import { FOREIGN_FILTER, isFilterType } from '../filters.ts';
 import { isModuleType } from '../follow/module-data.ts';
 import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
@@ -143,8 +141,10 @@ export class RdbRecords implements RecordSource {
 }
 
 function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | null {
-  if (isUnread && type === JSON_TYPE) return 'another format of the JSON module';
-  if (isFilterType(type)) return FOREIGN_FILTER;
+  const ofModule = isUnread
+    ? (wholeTypeNamed(type)?.inRedis?.otherVersion ?? lookalikeNamed(type)?.whyNotImported)
+    : undefined;
+  if (ofModule !== undefined) return ofModule;
   if (isUnread) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
   if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   return database < DATABASES ? null : 'database over 15';

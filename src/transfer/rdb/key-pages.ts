@@ -57,11 +57,11 @@ export class KeyPages {
   }
 
   #plainPage(): Part {
-    const type = this.start.type as Exclude<Part, { head: unknown } | { chunk: unknown }>['type'];
+    const { type } = this.start;
     const elements = this.#elements;
     if (this.#times.some((ms) => ms !== null))
       return { type: 'hash', elements, expiresAt: this.#times };
-    return isOneValue(type) ? { type, value: elements[0]! } : { type, elements };
+    return (isOneValue(type) ? { type, value: elements[0]! } : { type, elements }) as Part;
   }
 
   #streamPage({ head, pending }: Tail, isLast: boolean): Part {

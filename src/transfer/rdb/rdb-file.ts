@@ -1,5 +1,6 @@
 /** An RDB file, plain or gzipped, that can be read several times and by several readers at once. */
 import type { FileHandle } from 'node:fs/promises';
+import { TYPES_IN_REDIS } from '../../core/apply/data-types.ts';
 import { refusalIn } from '../../core/budget/refusal.ts';
 import {
   COMMANDS_FOLLOW,
@@ -18,6 +19,7 @@ import { Pauses } from './pauses.ts';
 /** A longer string is passed over. It is a container, or more than a cluster can hold. */
 const STRING_BYTES_MAX = 32 * 1024 * 1024;
 const NAME_BYTES_SHOWN = 60;
+const MODULE_READERS = new Map(TYPES_IN_REDIS.flatMap(({ readers }) => [...readers]));
 
 export interface Batch {
   readonly events: readonly FileEvent[];
@@ -76,6 +78,7 @@ export class RdbFile {
             key = 'name' in event ? event.name : null;
           events.push(event);
         },
+        MODULE_READERS,
         this.#isPreamble,
       ),
     );

@@ -3,10 +3,10 @@
 import { EXIT } from '../../base/exit.ts';
 import { addressText } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
+import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import { neededMemoryText } from '../../runtime/memory/rule.ts';
@@ -35,7 +35,7 @@ const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!])
 const OF_OPERATORS =
   /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|_ft\..*|ft\.(_.*|aliaslist)|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
 /** The modules that are built into Redis and Valkey, or whose keys and commands a cluster has. */
-const BUILT_IN_MODULES = ['lua', 'vectorset', 'ReJSON', 'json'];
+const BUILT_IN_MODULES = ['lua', 'vectorset', ...TYPES_IN_REDIS.flatMap(({ modules }) => modules)];
 
 export class RedisCheck {
   /** Keys, modules and commands that would not work after a move. */

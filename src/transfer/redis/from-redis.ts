@@ -1,8 +1,8 @@
 /** Copies the keys of a running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
+import { typeName } from '../../core/apply/data-types.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { notesOn } from '../failure.ts';

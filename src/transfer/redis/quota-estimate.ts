@@ -1,31 +1,19 @@
 /** Estimates what a key's value counts towards the quota of a new cluster, from the value's parts. */
 
+import { chunkedTypeNamed, dataTypeNamed } from '../../core/apply/data-types.ts';
 import { CELL_OVERHEAD_BYTES, type CollectionType } from '../../core/commands/collection.ts';
-import {
-  BLOOM,
-  HASH,
-  JSON_DOCUMENT,
-  LIST,
-  SET,
-  STREAM,
-  ZSET,
-} from '../../core/commands/value-types.ts';
+import { HASH, LIST, SET, STREAM, ZSET } from '../../core/commands/value-types.ts';
 import { SMALL, SMALL_HASH } from '../../core/engine/collections/open-collection.ts';
 import { cellOverheadOf, discountOf } from '../../core/engine/collections/quota.ts';
-import { blocksIn } from '../../core/features/bloom/chunks.ts';
 import { SCORE_BYTES } from '../../core/features/zsets/scores.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../core/rdb/parts.ts';
 import { bytesIn, type HashPart, type Part, type StreamPart } from '../parts.ts';
 
-const TYPES = {
+const TYPES: Readonly<Record<string, CollectionType>> = {
   hash: HASH,
   list: LIST,
   set: SET,
   zset: ZSET,
   stream: STREAM,
-  string: null,
-  [JSON_TYPE]: JSON_DOCUMENT,
-  [BLOOM_TYPE]: BLOOM,
 };
 /** The cells are in docs/internals/formats/collections.md. A pending entry has two of them. */
 const STREAM_BYTES = { ENTRY: 17, WORD: 1, PENDING: 70 };
@@ -38,11 +26,12 @@ export class QuotaEstimate {
   readonly #sequences = STREAM.orders.map(() => ({ cells: 0, bytes: 0 }));
 
   add(part: Part): void {
-    this.#type = TYPES[part.type];
+    this.#type = TYPES[part.type] ?? dataTypeNamed(part.type)?.shape ?? null;
     if (part.type === 'string') this.#count(0, 0, part.value.length);
-    else if (part.type === JSON_TYPE) this.#count(0, 1, part.value.length);
-    else if (part.type === BLOOM_TYPE) {
-      for (const { length } of blocksIn(part.chunk)) this.#count(0, 1, length);
+    else if ('value' in part) this.#count(0, 1, part.value.length);
+    else if ('chunk' in part) {
+      const { cells } = chunkedTypeNamed(part.type)!.contentOf(part.chunk);
+      for (const { length } of cells) this.#count(0, 1, length);
     } else if (part.type === 'stream') this.#addStream(part);
     else if (part.type === 'hash') this.#addHash(part);
     else if (part.type === 'zset') {

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { KeyFacts } from '../../../src/operator/collections/types.ts';
 import { compact, duration, NONE, size } from '../format.ts';
-import { KINDS, sizeText } from './collections/kinds.ts';
+import { kindOf, sizeText } from './collections/kinds.ts';
 import { describe } from './store.ts';
 
 /** A request may have 1 MiB, and a key 192 KiB as text. */
@@ -47,11 +47,11 @@ export function Facts({ facts }: { facts: KeyFacts | null | undefined }) {
   const left = ttlMs === null ? null : duration(ttlMs);
   return (
     <div class="key-facts">
-      <small class={`type ${KINDS[type].colour}`} title={KINDS[type].title}>
+      <small class={`type ${kindOf(type).colour}`} title={kindOf(type).title}>
         {type === 'ReJSON-RL' ? 'json' : type === 'MBbloom--' ? 'bloom' : type}
       </small>
       <small title={sizeText(facts)}>
-        {KINDS[type].one === 'byte' ? size(facts.size) : compact(facts.size)}
+        {kindOf(type).one === 'byte' ? size(facts.size) : compact(facts.size)}
       </small>
       <small title={left === null ? 'Never expires' : `Expires in ${left}`}>
         {left?.split(' ', 2).join(' ') ?? NONE}

@@ -1,10 +1,10 @@
 /** The latest changes of the chosen prefix. */
-import { typeName } from '../../../src/core/rdb/type-names.ts';
 import { printable } from '../../../src/terminal/quoting.ts';
 import { clock, plural } from '../format.ts';
 import { Card, Failure, Head, Scroll } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';
 import { type ChangeRow, type Listener, useChanges } from './changes.ts';
+import { typeName } from './collections/kinds.ts';
 import { shownKey } from './names.ts';
 
 const VALUE_CHARACTERS_MAX = 200;

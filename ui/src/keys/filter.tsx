@@ -6,7 +6,7 @@ import { errorBodyOf } from '../api.ts';
 import { duration } from '../format.ts';
 import { Empty, Failure } from '../parts/basics.tsx';
 import { replaceQuery } from '../route.ts';
-import { KINDS, sizeText } from './collections/kinds.ts';
+import { kindOf, sizeText } from './collections/kinds.ts';
 import { DeleteButton } from './controls.tsx';
 import { shownKey } from './names.ts';
 import { describe, type Place, removeUnchanged } from './store.ts';
@@ -30,7 +30,7 @@ export function Filter(props: { place: Place; onChange: (key: string, exists: bo
   return (
     <>
       <small role="status">
-        {KINDS[facts.type].title} · {sizeText(facts)}
+        {kindOf(facts.type).title} · {sizeText(facts)}
         {facts.ttlMs !== null && ` · expires in ${duration(facts.ttlMs)}`}
       </small>
       <p class="hint">

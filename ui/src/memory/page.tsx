@@ -5,7 +5,7 @@ import { typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
 import type { Me } from '../../../src/operator/users/types.ts';
 import { clock, compact, count, size } from '../format.ts';
-import { KINDS } from '../keys/collections/kinds.ts';
+import { kindOf } from '../keys/collections/kinds.ts';
 import { branchesOf, canonicalKey, shownKey } from '../keys/names.ts';
 import { ReadableKeys, useReadable } from '../keys/readable.tsx';
 import { me } from '../login.ts';
@@ -118,7 +118,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
   const about = covered === 1 ? '' : '≈ ';
   const types = typesOf({ ...total, db: 0, prefix: '' }).map(
     ([type, bytes]) =>
-      [colourOf(type), `${KINDS[type].title} ${percentText(bytes, total.bytes)}`] as const,
+      [colourOf(type), `${kindOf(type).title} ${percentText(bytes, total.bytes)}`] as const,
   );
   return (
     <>
@@ -133,7 +133,7 @@ function Findings({ survey, stored }: { survey: Survey; stored: number }) {
           {size(total.lastingBytes)} stay until deleted
         </Tile>
         <Tile title="Largest key" value={size(largest[0]!.bytes)}>
-          {covered === 1 ? `a ${KINDS[largest[0]!.type].title.toLowerCase()}` : 'in the sample'}
+          {covered === 1 ? `a ${kindOf(largest[0]!.type).title.toLowerCase()}` : 'in the sample'}
         </Tile>
       </div>
       <Card title="By prefix and type" aside={<small>Choose a prefix to look inside</small>}>

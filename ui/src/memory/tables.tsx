@@ -1,9 +1,8 @@
 /** The prefixes and the largest keys, as `kv memory` lists them. */
-import { typeName } from '../../../src/core/rdb/type-names.ts';
 import { typesOf } from '../../../src/operator/usage/sums.ts';
 import { percentText, rowsOf, type Survey } from '../../../src/operator/usage/survey.ts';
 import { compact, size } from '../format.ts';
-import { KINDS } from '../keys/collections/kinds.ts';
+import { kindOf, typeName } from '../keys/collections/kinds.ts';
 import { KeyLink } from '../keys/key-link.tsx';
 import { shownKey } from '../keys/names.ts';
 import { Card, Head, Scroll } from '../parts/basics.tsx';
@@ -70,7 +69,7 @@ export function LargestKeys({ survey: { largest, covered } }: { survey: Survey }
                   <KeyLink to={key} />
                 </th>
                 <td>{size(key.bytes)}</td>
-                <td>{KINDS[key.type].title}</td>
+                <td>{kindOf(key.type).title}</td>
                 <td>{key.isLasting ? 'no' : 'yes'}</td>
               </tr>
             ))}

@@ -5,7 +5,7 @@ import { type Branch, plus, typesOf } from '../../../src/operator/usage/sums.ts'
 import { percentText, type Survey } from '../../../src/operator/usage/survey.ts';
 import type { PrefixUsage } from '../../../src/operator/usage/types.ts';
 import { plural, size } from '../format.ts';
-import { KINDS } from '../keys/collections/kinds.ts';
+import { kindOf } from '../keys/collections/kinds.ts';
 import { shownKey } from '../keys/names.ts';
 import { linkTo } from '../route.ts';
 import { type Rectangle, squarify } from './layout.ts';
@@ -16,7 +16,7 @@ const LABEL = { WIDTH_MIN: 44, HEIGHT_MIN: 24, TWO_LINES: 44 } as const;
 
 /** The list of keys leaves strings grey, but here they often fill the picture. */
 export const colourOf = (type: KeyType): string =>
-  ({ string: 'series-1', lease: 'series-6' })[type as string] ?? KINDS[type].colour;
+  ({ string: 'series-1', lease: 'series-6' })[type as string] ?? kindOf(type).colour;
 
 export const zoomLink = ({ db, prefix }: PrefixUsage): string =>
   linkTo('memory', { db: `${db}`, prefix });

@@ -8,8 +8,10 @@ import { UNMETERED } from '../../../../src/core/budget/meter.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
+import { JSON_TYPE } from '../../../../src/core/features/json/document.ts';
 import { compactText } from '../../../../src/core/features/json/parse.ts';
-import { JSON_TYPE, type Part, type ValueType } from '../../../../src/core/rdb/parts.ts';
+import { moduleIdOf } from '../../../../src/core/rdb/modules.ts';
+import type { Part, ValueType } from '../../../../src/core/rdb/parts.ts';
 import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
@@ -93,9 +95,11 @@ function hashValueOf(draft: Draft, key: string): Value {
 
 function collectionAt(draft: Draft, key: string, type: string): Value {
   if (type === 'hash') return hashValueOf(draft, key);
-  if (type === BLOOM_TYPE) return { type, chunks: chunksAt(draft, key) };
+  if (type === BLOOM_TYPE)
+    return { type, id: moduleIdOf('apexbloom', 1), strings: chunksAt(draft, key) };
   if (type === 'stream') return streamValueOf(streamAt(draft, key)!);
-  if (type === JSON_TYPE) return { type, value: bytesOf(documentAt(draft, key)!) };
+  if (type === JSON_TYPE)
+    return { type, id: moduleIdOf(type, 3), strings: [bytesOf(documentAt(draft, key)!)] };
   if (type === 'set') return { type, ...counted(setAt(draft, key).keys.map(bytesOf)) };
   if (type === 'list') {
     return { type, ...counted((run(draft, 'LRANGE', key, '0', '-1') as string[]).map(bytesOf)) };

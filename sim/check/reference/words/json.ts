@@ -11,8 +11,8 @@ import { type Span, spanOf, viewOf } from '../../../../src/core/commands/collect
 import type { KeySpace } from '../../../../src/core/commands/key-space.ts';
 import { COMMAND, type Command, hasFlag } from '../../../../src/core/commands/row.ts';
 import { RespWriter } from '../../../../src/core/commands/writer.ts';
+import { JSON_TYPE } from '../../../../src/core/features/json/document.ts';
 import { JSON_COMMANDS } from '../../../../src/core/features/json/table.ts';
-import { JSON_TYPE } from '../../../../src/core/rdb/parts.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { type Model, typeOf } from '../key-space.ts';

@@ -1,5 +1,6 @@
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
-import { JSON_TYPE } from '../../../../src/core/rdb/parts.ts';
+import { JSON_TYPE } from '../../../../src/core/features/json/document.ts';
+import { TEXT_ID } from '../../../../src/core/features/json/rdb.ts';
 import { bytesOf } from '../../../check/reference/commands.ts';
 import { payloadOf } from '../../../check/reference/payloads.ts';
 import type { TypeCalls } from './index.ts';
@@ -9,7 +10,7 @@ const DOCUMENT = '{"n":1,"s":"x","t":true,"l":[1,2.50,"x"],"o":{"n":2.0,"l":[],"
 const LONG_STRINGS = [4_100, 17_000].map((bytes) => `"${'e'.repeat(bytes)}"`);
 
 const payloadOfText = (text: string): string =>
-  latin1(payloadOf({ type: JSON_TYPE, value: bytesOf(text) }));
+  latin1(payloadOf({ type: JSON_TYPE, id: TEXT_ID, strings: [bytesOf(text)] }));
 
 /** What RESTORE gets for a JSON key. */
 export const JSON_PAYLOADS: readonly string[] = [DOCUMENT, '[ 1e1 ]', '[1,'].map(payloadOfText);

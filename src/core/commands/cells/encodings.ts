@@ -33,7 +33,7 @@ function isCompact(cells: Cells, cellsMax: number): boolean {
 export function encodingOf({ type, cells, expiring }: Collection, level: number): string {
   if (type.code === TYPE.STREAM || type.code === TYPE.LEASE) return type.name;
   // Redis calls the values of all its modules raw.
-  if (type.code >= TYPE.JSON) return 'raw';
+  if (type.code > TYPE.LEASE) return 'raw';
   if (type.code === TYPE.LIST) {
     const bytes = cells.bytes - CELL_OVERHEAD_BYTES * cells.count;
     return bytes + 2 * cells.count <= LISTPACK_LIST_BYTES_MAX ? 'listpack' : 'quicklist';

@@ -1,15 +1,13 @@
 /** The commands of a transaction that read one key. Each pushes one row. */
 import { asciiBytes } from '../../../base/text.ts';
 import { TYPE } from '../../commands/collection.ts';
-import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { nameOfType } from '../../commands/value-types.ts';
 import { TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
 import type { TxRows } from './rows.ts';
-
-const TYPE_NAMES = COLLECTION_TYPES.map((type) => asciiBytes(type?.name ?? ''));
 
 export function readKey(context: TxContext, key: DraftKey): void {
   const { command, draft, rows, now } = context;
@@ -46,7 +44,7 @@ export function readKey(context: TxContext, key: DraftKey): void {
 /** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
 export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
   if (type === TYPE.STRING) return false;
-  const name = TYPE_NAMES[type]!;
+  const name = asciiBytes(nameOfType(type));
   rows.push(STATUS.WRONG_TYPE, revision);
   rows.append(name, 0, name.length);
   return true;

@@ -12,9 +12,9 @@ import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Meter } from '../../budget/meter.ts';
 import { type Collection, viewOf } from '../../commands/collection.ts';
-import { BLOOM } from '../../commands/value-types.ts';
 import {
   BLOCK_KEY_BYTES,
+  BLOOM,
   blockKey,
   blockOfPlace,
   describe,
@@ -32,9 +32,6 @@ export const KEYED_BLOCK_BYTES = BLOCK_KEY_BYTES + BLOCK_BYTES;
 export const CHUNK_BLOCKS_MAX = 512;
 
 const LAYER_COUNTING_WORK = 4 * WORK.STEP;
-
-/** The iterator of the first chunk. Any other is the place after its last block, plus this. */
-export const FIRST_ITERATOR = 1;
 
 /** A chunk that has been checked. */
 export interface Chunk {

@@ -11,9 +11,24 @@ import { getU16BE, getU32BE, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { Murmur } from '../../../base/hashing/murmur.ts';
 import { WORK } from '../../budget/budget.ts';
-import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
+import {
+  type Cells,
+  type Collection,
+  ORDER,
+  type Span,
+  spanOf,
+} from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import type { StoredShape } from '../data-type.ts';
 import { BLOCK_BITS, BLOCK_BYTES, HASHES_PER_BLOCK, Layers, type Shape } from './layers.ts';
+
+export const BLOOM: StoredShape = {
+  code: 8,
+  name: 'MBbloom--',
+  orders: [ORDER.BYTES],
+  metaBytes: 28,
+  staysEmpty: true,
+};
 
 /** Offsets in the metadata. It is little-endian, and all fields but the last are doubles. */
 const META = { RATE: 0, CAPACITY: 8, ITEMS: 16, EXPANSION: 24 } as const;

@@ -6,9 +6,8 @@ import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';
-import { BLOOM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { add, describe, layersIn, mayHave } from './filter.ts';
+import { add, BLOOM, describe, layersIn, mayHave } from './filter.ts';
 import { CAPACITY_MAX, EXPANSION_MAX, LAYERS_MAX, type Shape } from './layers.ts';
 
 export const NOT_FOUND = 'ERR not found';

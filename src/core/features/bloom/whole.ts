@@ -6,13 +6,14 @@ import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import type { Run } from '../../commands/row.ts';
-import { BLOOM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { chunkFrom, FIRST_ITERATOR, headChunkOf, loadChunk, readChunk } from './chunks.ts';
-import { describe, itemsIn, layersIn } from './filter.ts';
+import { FIRST_ITERATOR } from '../data-type.ts';
+import { chunkFrom, headChunkOf, loadChunk, readChunk } from './chunks.ts';
+import { BLOOM, describe, itemsIn, layersIn } from './filter.ts';
 import { NOT_FOUND } from './items.ts';
 import { BLOCK_BITS, BLOCK_BYTES, isSameShape, LAYERS_MAX, type Layer } from './layers.ts';
 
+/** A chunk's iterator is the place after its last block, plus FIRST_ITERATOR. */
 const ITERATOR_MAX = FIRST_ITERATOR + LAYERS_MAX * 2 ** 32;
 const BAD_ITERATOR = 'ERR invalid iterator';
 const BAD_CHUNK =

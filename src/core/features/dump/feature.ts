@@ -1,6 +1,8 @@
+import type { DataType } from '../data-type.ts';
 import type { Feature } from '../feature.ts';
-import { DUMP_COMMANDS } from './table.ts';
+import { dumpCommands } from './table.ts';
 
-export const DUMP_FEATURE: Feature = {
-  commands: DUMP_COMMANDS,
-};
+/** `types` returns the data types of all features. It is called only when a command runs. */
+export const dumpFeature = (types: () => readonly DataType[]): Feature => ({
+  commands: dumpCommands(types),
+});

@@ -3,11 +3,9 @@
 import { Arguments } from '../../commands/arguments.ts';
 import { type Collection, EMPTY, spanOf, TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import { BLOOM, HASH, LIST, SET, STREAM, ZSET } from '../../commands/value-types.ts';
+import { HASH, LIST, SET, STREAM, ZSET } from '../../commands/value-types.ts';
 import { expect } from '../../rdb/format.ts';
-import { BLOOM_TYPE, type Field, type Part, type Sink } from '../../rdb/parts.ts';
-import { loadChunk, readChunk } from '../bloom/chunks.ts';
-import { isSameShape, type Shape } from '../bloom/layers.ts';
+import type { Field, Part, Sink } from '../../rdb/parts.ts';
 import {
   encodeFields,
   entryKey,
@@ -21,14 +19,8 @@ import {
 } from '../streams/public.ts';
 import { addMember } from '../zsets/public.ts';
 
-const TYPES = {
-  list: LIST,
-  set: SET,
-  zset: ZSET,
-  hash: HASH,
-  stream: STREAM,
-  [BLOOM_TYPE]: BLOOM,
-} as const;
+const TYPES = { list: LIST, set: SET, zset: ZSET, hash: HASH, stream: STREAM } as const;
+export type FilledType = keyof typeof TYPES;
 const TWICE = 'a name occurs twice';
 
 export class Filling {
@@ -38,10 +30,8 @@ export class Filling {
   #group: Group | null = null;
   /** The owner of its latest pending entry. */
   #owner: { readonly name: Uint8Array; readonly number: number } | null = null;
-  /** The shape in a Bloom filter's first chunk. */
-  #shape: Shape | null = null;
 
-  constructor(keys: KeySpace, type: keyof typeof TYPES) {
+  constructor(keys: KeySpace, type: FilledType) {
     this.#keys = keys;
     this.collection = keys.fresh(TYPES[type]);
   }
@@ -51,21 +41,12 @@ export class Filling {
     const { cells } = collection;
     if (part.kind === 'element') {
       if (collection.type.code === TYPE.LIST) cells.insert(cells.count, spanOf(part.value));
-      else if (collection.type.code === TYPE.BLOOM) this.#addChunk(part.value);
       else expect(cells.add(spanOf(part.value), EMPTY), TWICE);
     } else if (part.kind === 'scored') {
       expect(addMember(collection, spanOf(part.member), part.score), TWICE);
     } else if (part.kind === 'field') this.#addField(part);
     else this.#addToStream(part);
   };
-
-  #addChunk(bytes: Uint8Array): void {
-    const chunk = readChunk(bytes, this.#keys);
-    expect(chunk !== null, 'a Bloom filter has a damaged chunk');
-    this.#shape ??= chunk.layers;
-    expect(isSameShape(this.#shape, chunk.layers), 'the chunks are of several Bloom filters');
-    loadChunk(this.collection, chunk);
-  }
 
   #addField({ name, value, expiresAtMs }: Field): void {
     const keys = this.#keys;

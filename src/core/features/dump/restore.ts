@@ -12,23 +12,21 @@ import { type Meter, meterOf } from '../../budget/meter.ts';
 import { refusalIn } from '../../budget/refusal.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
-import { CELL_PART_BYTES_MAX, type Collection, spanOf } from '../../commands/collection.ts';
+import { CELL_PART_BYTES_MAX, type Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { PAIR_BYTES_MAX } from '../../commands/pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
-import { JSON_DOCUMENT } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { ENCODING, expect } from '../../rdb/format.ts';
 import type { RdbInput } from '../../rdb/input.ts';
-import { payloadReaderOf } from '../../rdb/modules.ts';
-import { byteLengthOf, JSON_TYPE, type Part, type Sink, type ValueType } from '../../rdb/parts.ts';
+import { oneStringReader, stringsReader } from '../../rdb/modules.ts';
+import { byteLengthOf, type Part, type Sink } from '../../rdb/parts.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
 import { readerOf, type ValueReader } from '../../rdb/values.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import { storeText } from '../json/document.ts';
-import { compactText } from '../json/parse.ts';
+import type { ChunkedType, DataType, WholeType } from '../data-type.ts';
 import { entryBytesOf } from '../streams/public.ts';
-import { Filling } from './filling.ts';
+import { type FilledType, Filling } from './filling.ts';
 
 const BAD_FORMAT = 'ERR Bad data format';
 const TOO_LARGE =
@@ -62,7 +60,12 @@ function readOptions(args: Arguments) {
   return options;
 }
 
-export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+export function* restore(
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  types: readonly DataType[],
+): Job {
   const options = readOptions(args);
   if (typeof options === 'string') return out.error(options);
   const key = keys.anyKey(args, 1);
@@ -70,7 +73,7 @@ export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job 
   const time = args.integer(2);
   if (time === null) return out.error(NOT_AN_INTEGER_TEXT);
   if (time < 0) return out.error('ERR Invalid TTL value, must be >= 0');
-  const value = yield* decode(args.view(3), keys);
+  const value = yield* decode(args.view(3), keys, types);
   if (typeof value === 'string') return out.error(value);
   const ms = options.isAbsolute ? time - keys.clockMs : time;
   if (time > 0 && ms <= 0 && !keys.isFollowing) keys.remove(key);
@@ -82,56 +85,87 @@ export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job 
   out.raw('+OK\r\n');
 }
 
-/** A string's value, a fresh collection, or the text of an error. */
-function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection | string> {
+/** A payload, and what decides how it is read. */
+interface Source {
+  readonly payload: Payload;
+  readonly meter: Meter;
+  readonly level: number;
+  readonly types: readonly DataType[];
+}
+
+/** Returns a string's value, a fresh collection, or the text of an error. */
+function* decode(
+  bytes: Uint8Array,
+  keys: KeySpace,
+  types: readonly DataType[],
+): Job<Uint8Array | Collection | string> {
   const meter = meterOf(keys);
   const payload = yield* openPayload(bytes, meter);
   if (payload === null) return WRONG_FRAME_TEXT;
-  const type = yield* typeIn(payload, meter, keys.level);
-  if (type === null) return BAD_FORMAT;
+  const source = { payload, meter, level: keys.level, types };
+  const name = yield* typeIn(source);
+  if (name === null) return BAD_FORMAT;
   const size = new Size();
-  const damage = yield* refusalIn(read(payload, meter, size.add, keys.level));
+  const damage = yield* refusalIn(read(source, size.add));
   if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
   if (size.last === null) return BAD_FORMAT;
-  if (type === 'string' || type === JSON_TYPE) {
+  const type = types.find(({ shape }) => shape.name === name);
+  if (name === 'string' || type?.form === 'whole') {
     if (size.last.kind !== 'element') return BAD_FORMAT;
-    return type === 'string' ? size.last.value : yield* documentOf(size.last.value, keys);
+    return type?.form === 'whole'
+      ? yield* wholeValueOf(type, size.last.value, keys)
+      : size.last.value;
   }
-  const { add, collection } = new Filling(keys, type);
-  return (yield* refusalIn(read(payload, meter, add, keys.level))) === null
-    ? collection
-    : BAD_FORMAT;
+  const { add, collection } = type
+    ? chunkFilling(type, keys)
+    : new Filling(keys, name as FilledType);
+  return (yield* refusalIn(read(source, add))) === null ? collection : BAD_FORMAT;
 }
 
-/** Null: the value's type does not exist at this feature level. */
-function* typeIn(payload: Payload, meter: Meter, level: number): Job<ValueType | null> {
-  const found = { type: null as ValueType | null };
+/** Returns the name of the value's type, or null if that type does not exist at this feature level. */
+function* typeIn(source: Source): Job<string | null> {
+  const found = { type: null as string | null };
   function* look(): Job {
-    found.type = (yield* openValue(inputOf(payload, meter, 0), payload, level))?.type ?? null;
+    found.type = (yield* openValue(inputOf(source.payload, source.meter, 0), source))?.type ?? null;
   }
   yield* refusalIn(look());
   return found.type;
 }
 
 /** Reads what precedes the parts of the value. */
-function* openValue(input: RdbInput, { version }: Payload, level: number): Job<ValueReader | null> {
+function* openValue(input: RdbInput, { payload, level, types }: Source): Job<ValueReader | null> {
   const encoding = yield* input.byte();
-  if (encoding !== ENCODING.MODULE) return readerOf(encoding, version);
-  return level >= SINCE.json ? payloadReaderOf(yield* input.u64()) : null;
+  if (encoding !== ENCODING.MODULE) return readerOf(encoding, payload.version);
+  // The levels before the first such type do not count the work of reading an id.
+  if (level < SINCE.json) return null;
+  const id = yield* input.u64();
+  const type = types.find((it) => it.payloadId === id && level >= it.level);
+  if (type === undefined) return null;
+  return (type.form === 'whole' ? oneStringReader : stringsReader)(type.shape.name, type.title);
 }
 
-function* documentOf(json: Uint8Array, keys: KeySpace): Job<Collection | string> {
-  const text = yield* compactText(spanOf(json), meterOf(keys));
-  if (typeof text === 'string') return `${BAD_FORMAT}: ${text.slice('ERR '.length)}`;
-  const document = keys.fresh(JSON_DOCUMENT);
-  storeText(document, text, keys);
-  return document;
+function* wholeValueOf(
+  type: WholeType,
+  bytes: Uint8Array,
+  keys: KeySpace,
+): Job<Collection | string> {
+  const started = type.restore(bytes, keys);
+  const value = typeof started === 'object' && 'next' in started ? yield* started : started;
+  return typeof value === 'string' ? `${BAD_FORMAT}: ${value}` : value;
 }
 
-function* read(payload: Payload, meter: Meter, sink: Sink, level: number): Job {
-  const input = inputOf(payload, meter, CONTAINER_BYTES_MAX);
-  input.isBeforeRedis8 = level < SINCE.redis8;
-  const reader = (yield* openValue(input, payload, level))!;
+function chunkFilling(type: ChunkedType, keys: KeySpace) {
+  const collection = keys.fresh(type.shape);
+  const load = type.loader(collection, keys);
+  const add: Sink = (part) =>
+    expect(part.kind === 'element' && load(part.value), 'a chunk is invalid');
+  return { add, collection };
+}
+
+function* read(source: Source, sink: Sink): Job {
+  const input = inputOf(source.payload, source.meter, CONTAINER_BYTES_MAX);
+  input.isBeforeRedis8 = source.level < SINCE.redis8;
+  const reader = (yield* openValue(input, source))!;
   if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
   yield* reader.read(input, sink);
   expect(yield* input.isAtEnd(), 'bytes follow the value');

@@ -3,10 +3,8 @@
 import type { Job } from '../../budget/job.ts';
 import type { Meter } from '../../budget/meter.ts';
 import { type Cells, type Collection, TYPE, viewOf } from '../../commands/collection.ts';
-import { BLOOM_TYPE, JSON_TYPE } from '../../rdb/parts.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
-import { chunksOf } from '../bloom/chunks.ts';
-import { textOf } from '../json/document.ts';
+import { type DataType, piecesOf } from '../data-type.ts';
 import {
   addedOf,
   deletedIdOf,
@@ -62,15 +60,21 @@ export function* hasRedis8State(collection: Collection, meter: Meter): Job<boole
  */
 type Redis8State = 'none' | 'kept' | 'dropped';
 
-/** Not for a lease. */
-export function storedValueOf(collection: Collection, state: Redis8State): Value {
+/** The collection is no lease. `types` are those that the features add. */
+export function storedValueOf(
+  collection: Collection,
+  state: Redis8State,
+  types: readonly DataType[],
+): Value {
   const { cells, type } = collection;
   if (type.code === TYPE.LIST) return { type: 'list', ...each(cells, () => viewOf(cells.value)) };
   if (type.code === TYPE.SET) return { type: 'set', ...each(cells, () => viewOf(cells.key)) };
   if (type.code === TYPE.STREAM) return streamOf(collection, state);
-  if (type.code === TYPE.JSON) return { type: JSON_TYPE, value: viewOf(textOf(collection)) };
-  if (type.code === TYPE.BLOOM) return { type: BLOOM_TYPE, chunks: chunksOf(collection) };
   if (type.code === TYPE.HASH) return hashOf(collection);
+  const added = types.find(({ shape }) => shape === type);
+  if (added !== undefined) {
+    return { type: added.shape.name, id: added.payloadId, strings: piecesOf(added, collection) };
+  }
   const ordered = orderedOf(collection);
   const read = () => ({ member: viewOf(memberOf(ordered)), score: scoreIn(ordered.key) });
   return { type: 'zset', ...each(ordered, read) };

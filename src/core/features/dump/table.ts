@@ -19,16 +19,18 @@ import {
   ONE_KEY,
   READS,
   type Reach,
+  type Run,
   type Traits,
 } from '../../commands/row.ts';
 import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { replyWithPayload } from '../../rdb/payload.ts';
 import { type Value, writeBody } from '../../rdb/writer.ts';
+import type { DataType } from '../data-type.ts';
 import { restore } from './restore.ts';
 import { hasRedis8State, storedValueOf } from './stored-value.ts';
 
-function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+function* dump(args: Arguments, keys: KeySpace, out: RespWriter, types: readonly DataType[]): Job {
   const type = keys.typeOf(args, 1) ?? TYPE.STRING;
   if (type === TYPE.LEASE) return out.error(WRONG_TYPE_TEXT);
   let value: Value;
@@ -39,7 +41,7 @@ function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   } else {
     const collection = keys.collection(args, 1, COLLECTION_TYPES[type]!)!;
     const hasState = keys.level >= SINCE.redis8 && (yield* hasRedis8State(collection, keys));
-    value = storedValueOf(collection, hasState ? 'kept' : 'none');
+    value = storedValueOf(collection, hasState ? 'kept' : 'none', types);
   }
   yield* replyWithPayload(out, meterOf(keys), (output) => writeBody(output, value));
 }
@@ -51,9 +53,13 @@ const RESTORED = [{ ...keyEvent('g', 'restore', true), isAlwaysNew: true }];
 const RESTORING: Partial<Traits> = { events: () => RESTORED, reach: expanded };
 const SYNTAX = 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]';
 
-// biome-ignore format: a table
-export const DUMP_COMMANDS = commands('generic', SINCE.dumps, [
-  ['DUMP key', 2, READS, ONE_KEY, dump, "Returns a key's value in Redis' binary format", { cost: 'copy' }],
-  [`RESTORE ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'Creates a key from what DUMP has returned', RESTORING],
-  [`RESTORE-ASKING ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'The same as RESTORE', RESTORING],
-]);
+export function dumpCommands(types: () => readonly DataType[]) {
+  const dumping: Run = (args, keys, out) => dump(args, keys, out, types());
+  const restoring: Run = (args, keys, out) => restore(args, keys, out, types());
+  // biome-ignore format: a table
+  return commands('generic', SINCE.dumps, [
+    ['DUMP key', 2, READS, ONE_KEY, dumping, "Returns a key's value in Redis' binary format", { cost: 'copy' }],
+    [`RESTORE ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restoring, 'Creates a key from what DUMP has returned', RESTORING],
+    [`RESTORE-ASKING ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restoring, 'The same as RESTORE', RESTORING],
+  ]);
+}

@@ -1,6 +1,19 @@
 /** A JSON key is a collection with one cell, whose value is the document's compact text (ADR 0118). */
-import type { Collection, Span } from '../../commands/collection.ts';
+
+import { type Collection, ORDER, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import type { StoredShape } from '../data-type.ts';
+
+/** What TYPE replies for a JSON document. */
+export const JSON_TYPE = 'ReJSON-RL';
+
+export const JSON_DOCUMENT: StoredShape = {
+  code: 7,
+  name: JSON_TYPE,
+  orders: [ORDER.POSITION],
+  metaBytes: 0,
+  staysEmpty: false,
+};
 
 /** The document must exist. Its text is valid until the document changes or its request ends. */
 export function textOf({ cells }: Collection): Span {

@@ -66,4 +66,4 @@ export const JSON_COMMANDS = commands('json', SINCE.json, [
   ['JSON.ARRPOP key [path [index]]', -2, FREES, ONE_KEY, arrpop,
     'Removes and returns an element of the arrays at a path', event('arrpop')],
   ['JSON.ARRTRIM key path start stop', 5, FREES, ONE_KEY, arrtrim, 'Keeps only a range of the arrays at a path', event('arrtrim')],
-]);
+], { cost: 'documents' });

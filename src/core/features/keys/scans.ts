@@ -32,11 +32,10 @@ import {
   type Translation,
   translated,
 } from '../../commands/row.ts';
-import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { COLLECTION_TYPES, nameOfType } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../../transaction.ts';
 
-const TYPE_WORDS = COLLECTION_TYPES.map((type) => (type?.name ?? 'string').toUpperCase());
 const SCAN_KEYS_DEFAULT = 10;
 /** A page gets past two keys whose hashes have the same upper 53 bits. */
 const SCAN_KEYS_MIN = 2;
@@ -114,7 +113,10 @@ const scan: Translate = (call) => {
     if (word + 1 === args.count) return SYNTAX_ERROR;
     if (args.is(word, 'COUNT')) count = args.integer(word + 1);
     else if (args.is(word, 'MATCH')) pattern = args.view(word + 1);
-    else if (args.is(word, 'TYPE')) type = TYPE_WORDS.findIndex((it) => args.is(word + 1, it));
+    else if (args.is(word, 'TYPE'))
+      type = COLLECTION_TYPES.findIndex((_, code) =>
+        args.is(word + 1, nameOfType(code).toUpperCase()),
+      );
     else return SYNTAX_ERROR;
     if (count === null) return NOT_AN_INTEGER;
     if (count < 1) return SYNTAX_ERROR;

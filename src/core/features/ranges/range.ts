@@ -8,7 +8,7 @@ import type { Arguments } from '../../commands/arguments.ts';
 import { TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
-import { COLLECTION_TYPES } from '../../commands/value-types.ts';
+import { nameOfType } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { COMPLETE, type Declared, indexFor } from './declared.ts';
@@ -80,7 +80,7 @@ function writeKey(out: RespWriter, key: OrderedKey, hasValues: boolean): number 
   if (value === null) out.null();
   else out.span(value);
   out.integer(key.revision);
-  out.string(COLLECTION_TYPES[key.type]?.name ?? 'string');
+  out.string(nameOfType(key.type));
   return key.name.bytes + (value?.bytes ?? 0);
 }
 

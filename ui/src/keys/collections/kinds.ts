@@ -15,5 +15,15 @@ export const KINDS = {
   lease: { title: 'Lease', colour: 'series-1', one: 'attached key', many: 'attached keys', columns: [] },
 } as const;
 
+/** A type that the page does not know is shown by its name, and with its size in bytes. */
+export const kindOf = (type: string) =>
+  KINDS[type as keyof typeof KINDS] ?? { ...KINDS.string, title: type };
+
+/** Returns the name of a type inside a sentence. */
+export function typeName(type: string): string {
+  if (type === 'ReJSON-RL') return 'JSON document';
+  return type.includes('-') ? kindOf(type).title : type;
+}
+
 export const sizeText = ({ type, size }: KeyFacts): string =>
-  plural(size, KINDS[type].one, KINDS[type].many);
+  plural(size, kindOf(type).one, kindOf(type).many);

@@ -3,6 +3,9 @@
  *
  * A definition never changes. FT.ALTER replaces it by one with another id and more attributes.
  */
+
+import { TYPE } from '../../../commands/collection.ts';
+import { JSON_DOCUMENT } from '../../json/public.ts';
 import type { VectorOptions } from '../vectors/attribute.ts';
 
 export const SEARCH_INDEXES_MAX = 1024;
@@ -75,3 +78,6 @@ export const attributeNamed = ({ attributes }: Definition, name: string): Attrib
 
 export const coversKey = ({ prefixes }: Definition, key: string): boolean =>
   prefixes.some((prefix) => key.startsWith(prefix));
+
+/** The code of the type of the keys that an index covers, by the word after ON. */
+export const KEY_TYPES = { HASH: TYPE.HASH, JSON: JSON_DOCUMENT.code } as const;

@@ -13,9 +13,14 @@ import type { Meter } from '../../../budget/meter.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/public.ts';
-import { type JsonPath, parsePath } from '../../json/path.ts';
-import { selectNodes } from '../../json/select.ts';
-import { type JsonTree, NO_NODE, type Node } from '../../json/tree.ts';
+import {
+  type JsonPath,
+  type JsonTree,
+  NO_NODE,
+  type Node,
+  parsePath,
+  selectNodes,
+} from '../../json/public.ts';
 import { readingWork } from '../../zsets/public.ts';
 import { withoutBlanks } from '../text/tags.ts';
 import { packNumbers, vectorBytes } from '../vectors/elements.ts';

@@ -6,7 +6,7 @@ import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
 import { spanOf } from '../../../commands/collection.ts';
-import { treeOf } from '../../json/tree.ts';
+import { treeOf } from '../../json/public.ts';
 import type { Attribute, Definition } from '../definitions/definition.ts';
 import type { Source, Vectors } from '../definitions/reader.ts';
 import { type Value, valuesInField, valuesInJson } from '../definitions/values.ts';

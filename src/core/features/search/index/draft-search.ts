@@ -14,6 +14,7 @@ import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { CATALOG } from '../../../types.ts';
+import { JSON_DOCUMENT } from '../../json/public.ts';
 import {
   isEmptyCatalog,
   NO_INDEXES,
@@ -40,7 +41,7 @@ const RECORD_BYTE_WORK = 2 * WORK.STEP;
 /** A request may delete so many documents for each key that an entry may expire. */
 const DELETED_SHARE = 400;
 
-const isIndexable = (type: number): boolean => type === TYPE.HASH || type === TYPE.JSON;
+const isIndexable = (type: number): boolean => type === TYPE.HASH || type === JSON_DOCUMENT.code;
 
 const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
   new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));

@@ -1,11 +1,12 @@
 /** The content of a draft's key, for indexing it and for the replies of searches. */
 import { latin1Bytes } from '../../../commands/arguments.ts';
 import type { ExpiringFields } from '../../../commands/cells/expiring-fields.ts';
-import { type Collection, type Span, spanOf, TYPE, viewOf } from '../../../commands/collection.ts';
+import { type Collection, type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
-import { textOf } from '../../json/document.ts';
+import { textOf } from '../../json/public.ts';
 import type { Definition } from '../definitions/definition.ts';
+import { KEY_TYPES } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
 
 /** The tree follows what is `stored`, which includes expired fields. A search sees what is `live`. */
@@ -40,7 +41,7 @@ export class KeySource implements Source {
 
 /** Null: the key is missing, or has another type than the index's. */
 export function sourceOf(draft: Draft, key: DraftKey, { keyType }: Definition, view: View) {
-  if (!key.exists || key.type !== TYPE[keyType]) return null;
+  if (!key.exists || key.type !== KEY_TYPES[keyType]) return null;
   return new KeySource(draft.collections.of(key), view);
 }
 

@@ -2,10 +2,9 @@
 
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
-import { TYPE } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { readRecord } from '../../../engine/table/record.ts';
-import { coversKey, type Definition } from '../definitions/definition.ts';
+import { coversKey, type Definition, KEY_TYPES } from '../definitions/definition.ts';
 import { analyze, type Outcome } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { findKey, sourceOf } from './key-source.ts';
@@ -15,7 +14,8 @@ export function coveredName(state: StoreState, address: number, definition: Defi
   const { slab, scratch, budget } = state;
   const { record } = scratch;
   readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-  if (!record.isTyped || record.bytes[record.valueAt] !== TYPE[definition.keyType]) return null;
+  if (!record.isTyped || record.bytes[record.valueAt] !== KEY_TYPES[definition.keyType])
+    return null;
   budget.spent += record.keyBytes;
   const name = nameIn(record.bytes, record);
   return coversKey(definition, name) ? name : null;

@@ -4,9 +4,14 @@ import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
-import { type JsonPath, PATH_BYTE_WORK, parsePath } from '../../json/path.ts';
-import { selectNodes } from '../../json/select.ts';
-import { type JsonTree, treeOf } from '../../json/tree.ts';
+import {
+  type JsonPath,
+  type JsonTree,
+  PATH_BYTE_WORK,
+  parsePath,
+  selectNodes,
+  treeOf,
+} from '../../json/public.ts';
 import { type Attribute, attributeNamed } from '../definitions/definition.ts';
 import type { Source } from '../definitions/reader.ts';
 import { pathOf } from '../definitions/values.ts';

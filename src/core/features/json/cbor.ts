@@ -4,13 +4,13 @@
  *
  * It counts no work and never pauses. So only the tools may use it, and RESTORE does not.
  */
-import { concatBytes } from '../../base/bytes.ts';
-import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { numberText } from '../features/json/numbers.ts';
-import { quoted } from '../features/json/text.ts';
-import { VALUE_BYTES_MAX } from '../types.ts';
-import { expect } from './format.ts';
-import { TOO_LONG } from './input.ts';
+import { concatBytes } from '../../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { expect } from '../../rdb/format.ts';
+import { TOO_LONG } from '../../rdb/input.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
+import { numberText } from './numbers.ts';
+import { quoted } from './text.ts';
 
 // biome-ignore format: a table
 const MAJOR = { UNSIGNED: 0, NEGATIVE: 1, BYTES: 2, TEXT: 3, ARRAY: 4, MAP: 5, TAG: 6, SIMPLE: 7 } as const;

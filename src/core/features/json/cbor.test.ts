@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Mutator } from '../../base/testing/mutator.ts';
-import { Refusal } from '../budget/refusal.ts';
+import { Mutator } from '../../../base/testing/mutator.ts';
+import { Refusal } from '../../budget/refusal.ts';
+import { TOO_LONG } from '../../rdb/input.ts';
 import { jsonOfCbor } from './cbor.ts';
-import { TOO_LONG } from './input.ts';
 
 const textOf = (hex: string): string =>
   Buffer.from(jsonOfCbor(Buffer.from(hex.replaceAll(' ', ''), 'hex'))).toString();

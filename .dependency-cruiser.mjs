@@ -22,7 +22,8 @@ const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
 /** The files beside the folders that every folder may import. */
-const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.ts$';
+const NODE_SHARED =
+  '^src/node/(common|group|route|requester|config|contract|roster|placement-state)\\.ts$';
 
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
@@ -50,7 +51,7 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
 /** The folders of src/node. Each imports only those before it, even types. */
 export const NODE_ORDER = [
-  ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
+  ...['charts', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
   ...[
@@ -242,14 +243,19 @@ export default {
       { path: nodeFolders('clients'), pathNot: TEST },
       {
         path: NODE,
-        pathNot: [nodeFolders('clients', 'metrics'), '^src/node/(config|requester)\\.ts$'],
+        pathNot: [nodeFolders('clients'), '^src/node/(config|requester)\\.ts$'],
       },
     ),
     mustNotImport(
       'node-replies-through-requesters',
       'Code outside the request path replies through a Requester, whatever its kind.',
       { path: [UPKEEP, PASSIVE], pathNot: TEST },
-      { path: [nodeFolders('clients'), '^src/node/forwarding/(leader|follower)\\.ts$'] },
+      {
+        path: [
+          nodeFolders('clients'),
+          '^src/node/(forwarding/(leader|follower)|requests/served-streams)\\.ts$',
+        ],
+      },
     ),
     mustNotImport(
       'node-observers-are-passive',

@@ -129,8 +129,8 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   ),
   mutant('MANDATE19', 'a write that the leader ends as unknown does not stop a follower’s rounds', {
     file: 'src/node/forwarding/follower.ts',
-    find: 'if (row.kind === ROW_KIND.UNKNOWN) node.direct',
-    replace: 'if (false) node.direct',
+    find: 'if (row.kind === ROW_KIND.UNKNOWN) node.readerGuard',
+    replace: 'if (false) node.readerGuard',
   }),
   mutant(
     'MANDATE20',
@@ -148,7 +148,7 @@ export const MANDATE_MUTANTS: readonly Mutant[] = [
   }),
   mutant('MANDATE22', 'a forwarded write that times out does not stop a follower’s rounds', {
     file: 'src/node/forwarding/follower.ts',
-    find: '    node.direct.mandate.noteUncertainForward(node.feeds.round);\n    if',
+    find: '    node.readerGuard.noteUncertainForward(node.feeds.round);\n    if',
     replace: '    if',
   }),
 ];

@@ -281,7 +281,7 @@ export const WAL_MUTANTS = mutantsOf('cluster', [
     note: 'the log keeps its start-up durability after the setting has changed',
     edits: [
       {
-        file: 'src/node/replicas/settings.ts',
+        file: 'src/node/lifecycle/settings.ts',
         find: "  if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });\n",
         replace: '',
       },

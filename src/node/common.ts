@@ -15,13 +15,18 @@
 
 import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis } from '../base/units.ts';
+import type { StoreEvent, StoreState } from '../core/engine/state.ts';
 import type { Refusal } from '../core/raft/out.ts';
+import type { RaftState } from '../core/raft/state.ts';
 import type { Ring } from '../core/router/ring.ts';
 import type { Member } from '../core/types.ts';
 import { type Lifecycle, type LifecycleEvent, type Phase, phaseOf } from './charts/lifecycle.ts';
+import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodePorts, StepObserver } from './contract.ts';
 import type { Group } from './group.ts';
+import type { PlacementState } from './placement-state.ts';
+import type { Roster } from './roster.ts';
 import type { Route } from './route.ts';
 
 export interface Counters {
@@ -54,6 +59,19 @@ export interface Stopping {
   closeUntil: Millis | null;
 }
 
+/**
+ * The helper's reader answers reads between turns (direct/state.ts). Code that may make such an
+ * answer stale calls one of these first, because the end of the turn would be too late.
+ */
+export interface ReaderGuard {
+  /** Call it after each step of Raft, before a message of that step can leave. */
+  afterRaftStep(raft: RaftState): void;
+  /** Call it before each step of a store. */
+  beforeStoreStep(store: StoreState, event: StoreEvent): void;
+  /** Call it if a forwarded write may commit after its client got a reply. `round` is the barrier's. */
+  noteUncertainForward(round: number): void;
+}
+
 export interface CommonView {
   /** Its timeouts follow the cluster's setting (replicas/timeouts.ts), so do not keep their values. */
   readonly config: NodeConfig;
@@ -84,6 +102,10 @@ export interface CommonView {
   /** By id. Once `ring` is known, there is one for every group. */
   readonly routes: Route[];
   ring: Ring | null;
+  readonly roster: Roster;
+  readonly placement: PlacementState;
+  readonly connections: Connections;
+  readonly readerGuard: ReaderGuard;
   /** Null until a stop is requested. */
   stopping: Stopping | null;
   readonly counters: Counters;

@@ -12,7 +12,7 @@ import type { Role } from '../core/roster/record.ts';
 import { SNAPSHOT_SIZES, type SnapshotSizes } from '../core/snapshots/state.ts';
 import type { Settings } from '../core/types.ts';
 import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
-import type { SavedRoster } from './membership/roster.ts';
+import type { SavedRoster } from './roster.ts';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
@@ -32,7 +32,7 @@ export interface ConnectionLimits {
 
 export interface NodeConfig extends RaftTuning {
   readonly id: NodeId;
-  /** The ids in the peer list, including ours. membership/roster.ts has those in force. */
+  /** The ids in the peer list, including ours. roster.ts has those in force. */
   readonly ids: readonly NodeId[];
   /** Client addresses (`host:port`) by id. REDIRECT uses them if the leader advertises none. */
   readonly addresses: ReadonlyMap<NodeId, string>;

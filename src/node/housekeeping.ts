@@ -28,6 +28,7 @@ import { etcdDeadline } from './etcd/step.ts';
 import { feedsDeadline } from './feeds/step.ts';
 import { forwardDeadline } from './forwarding/follower.ts';
 import { type Group, isLeading } from './group.ts';
+import { leaderLostAt } from './lifecycle/settings.ts';
 import { stoppingDeadline } from './lifecycle/stopping.ts';
 import { stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
@@ -40,7 +41,6 @@ import { tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
 import { tickRebuilds } from './repair/rebuild.ts';
 import { tickSetBack } from './repair/set-back.ts';
-import { leaderLostAt } from './replicas/settings.ts';
 import { noteOwnCommit } from './replication/freshness.ts';
 import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
@@ -77,7 +77,7 @@ export function nodeDeadline(node: NodeState): Millis {
   // Records that were made after the turn's WAL append go to disk in the next turn.
   if (phase === 'serving' && (node.records.length > 0 || hasStoreWork(node))) return node.now;
   const isRunning = phase === 'serving' || phase === 'repairing';
-  if (isRunning && node.entries.results.length > 0) return node.now;
+  if (isRunning && node.walReads.length > 0) return node.now;
   return Math.min(
     phase === 'repairing' ? repairDeadline(node) : NEVER,
     phase === 'serving' ? servingDeadline(node) : NEVER,
@@ -96,7 +96,7 @@ function servingDeadline(node: NodeState): number {
     node.cache.dueAt,
     node.redelivery.dueAt,
     node.userWatch.seedAt,
-    forwardDeadline(node),
+    forwardDeadline(node, node.userWatch.hasJustLearnt),
     node.usesWaiters ? waitersDeadline(node) : NEVER,
     node.postponedReads.queue.length > 0 && node.postponedReads.isDue ? node.now : NEVER,
     feedsDeadline(node),

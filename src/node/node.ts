@@ -15,6 +15,7 @@ import { newPeerFrameView } from '../core/protocol/peer-frame.ts';
 import { PLAIN_HEADROOM, type WireMetrics } from '../core/protocol/writer.ts';
 import { ResultLane } from '../core/results.ts';
 import { newSnapshotsOut } from '../core/snapshots/out.ts';
+import { LOG_START } from '../core/wal/flush.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { serverStatus } from './admin/server-status.ts';
 import { Cache } from './cache/state.ts';
@@ -31,38 +32,40 @@ import { directoryServer } from './directory/step.ts';
 import { EntryTraffic } from './entries/state.ts';
 import { TokenKeys } from './etcd/token-keys.ts';
 import { Feeds } from './feeds/state.ts';
-import { ServedStreams } from './forwarding/leader.ts';
 import { nodeDeadline } from './housekeeping.ts';
 import { newDiskProgress } from './leadership/stalled-disk.ts';
 import { listMembers, prepareMemberChange } from './membership/changes.ts';
-import { Roster } from './membership/roster.ts';
 import { newMemberWatch } from './membership/state.ts';
 import { newTimings } from './metrics/stages.ts';
-import { newPlacementState } from './placement/state.ts';
+import { newPlacementState } from './placement-state.ts';
 import { newThrottle } from './proposals/throttle.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
 import { Redelivery } from './redelivery/state.ts';
 import { newSetBackWatch } from './repair/set-back.ts';
+import { USERS_LAG_MS } from './replicas/timeouts.ts';
+import { DiskRouter } from './replication/disk-router.ts';
 import { knownLevel, leastLevel, offeredLevel, takesWords } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { newSyncInTurn } from './replication/sync-in-turn.ts';
+import { HeldPublishes } from './requests/held-publishes.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { RequestTimeout } from './requests/request-timeout.ts';
 import { newRunningEntry } from './requests/running-entry.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
+import { ServedStreams } from './requests/served-streams.ts';
 import { Summary } from './requests/summary.ts';
+import { Roster } from './roster.ts';
 import { PostponedReads } from './routing/postponed-reads.ts';
 import { newUserWatch } from './routing/users.ts';
 import { ScriptEffects } from './script-effects/state.ts';
 import { beginEffects } from './script-effects/step.ts';
 import { Crossings } from './spreading/crossings.ts';
-import { HeldPublishes } from './spreading/held-publishes.ts';
 import { Planner } from './spreading/planner.ts';
 import type { NodeState } from './state.ts';
-import { DiskRouter } from './storage/disk-router.ts';
 import { newDiskSpace } from './storage/disk-space.ts';
 import { startIdentity } from './storage/identity.ts';
+import { newLogCredit } from './storage/log-credit.ts';
 import { turn } from './turn.ts';
 import { Waiters } from './waiters/state.ts';
 import { watchingServer } from './watch/server.ts';
@@ -87,6 +90,7 @@ export class Node implements NodeDriver {
     const waiters = new Waiters();
     const feeds = new Feeds(config, pubsub, waiters);
     const port = ports.reader ?? null;
+    const direct = new DirectReads(port);
     const counted = (reads: number, ticketed: number) => countDirectReads(state, reads, ticketed);
     const state: NodeState = {
       config,
@@ -115,6 +119,9 @@ export class Node implements NodeDriver {
       entries: new EntryTraffic(),
       toldDurability: null,
       walEvents: [],
+      walReads: [],
+      syncedEnd: LOG_START,
+      appendedBytes: 0,
       formation: null,
       formationOut: new FormationOut(),
       initialMembers: [],
@@ -154,8 +161,10 @@ export class Node implements NodeDriver {
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
-      direct: new DirectReads(port),
+      direct,
+      readerGuard: direct,
       cache: new Cache(),
+      usersLagMsMax: USERS_LAG_MS,
       userWatch: newUserWatch(),
       postponedReads: new PostponedReads(),
       roster,
@@ -209,6 +218,7 @@ export class Node implements NodeDriver {
       peakBytes: 0,
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
+      logCredit: newLogCredit(),
       throttle: newThrottle(),
       leaderContactAt: null,
       diskProgress: newDiskProgress(),

@@ -19,6 +19,8 @@ export interface Requester {
   readonly origin: BatchName | null;
   /** For a part of a request (spread.ts): the connection's own requester. */
   readonly whole?: Requester;
+  /** When it sends a refused request again by itself (forwarding/patience.ts). Most never do. */
+  readonly retries?: 'always' | 'with several groups';
   /** Whether the request still waits for its reply. */
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */

@@ -17,12 +17,14 @@ import { moveEntries, takeReads } from './entries/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
+import { sendServedReplies } from './forwarding/leader.ts';
 import { beginHousekeeping, checkGrowth, planHousekeeping, tickMachines } from './housekeeping.ts';
 import { takeInputs } from './inputs.ts';
 import { transferIfDiskShort } from './leadership/short-disk.ts';
 import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
 import { continueTransfers } from './leadership/transfer.ts';
 import { continueBoot } from './lifecycle/boot.ts';
+import { applySettings } from './lifecycle/settings.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
@@ -33,7 +35,6 @@ import { proposeBatches } from './proposals/propose.ts';
 import { forgetWriters, throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { serveRedelivery } from './redelivery/step.ts';
-import { applySettings } from './replicas/settings.ts';
 import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
 import { detectPause } from './replication/freshness.ts';
 import { persistRecords } from './replication/persist.ts';
@@ -61,7 +62,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (hasSeveralGroups(node)) wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
-  if (node.entries.results.length > 0) takeReads(node); // entries that were read from the log
+  if (node.walReads.length > 0) takeReads(node); // entries that were read from the log
 
   // Keep up: what must be current before a request is routed.
   beginHousekeeping(node); // if a timer is due, or an input has requested it
@@ -106,7 +107,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
     throttleWriters(node); // slow clients that write faster than snapshots are taken
     expireRequests(node); // time out requests, close slow readers
     continueTransfers(node); // give up leadership once the accepted requests are answered
-    updateMembership(node); // work towards the wanted members, replace lost stores
+    updateMembership(node, node.userWatch.isCaughtUp); // change members, replace lost stores
   }
   forgetWriters(node);
   const isSplit = hasSeveralGroups(node);
@@ -117,7 +118,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.etcd !== null) serveCalls(node); // its reads, watchers and replies
   serveFeeds(node); // exchange what entries did with nodes that lack their group
   followChanges(node); // note the changed keys that clients wait for
-  node.served.flush(node); // reply to peers that forwarded requests
+  sendServedReplies(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
   if (node.usesWatch) serveWatchers(node); // send changes to watchers, and invalidations to caches
   if (node.usesPubSub) servePubSub(node); // send messages to subscribers, and their counts to peers

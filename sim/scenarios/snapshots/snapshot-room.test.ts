@@ -49,7 +49,7 @@ test('groups that write their snapshots at once share the limit for old values',
   };
   write(12, 4_000);
   // All groups begin at once, as they do when writers wait for them.
-  const { credit } = scenario.state(1).throttle;
+  const credit = scenario.state(1).logCredit;
   Object.defineProperty(credit, 'isBehind', { get: () => true, set: () => {} });
   for (const { id } of groups) scenario.snapshot(1, id);
   scenario.until(() => groups.every(({ store }) => store.snapshot !== null));

@@ -19,8 +19,6 @@ export class Cache {
   /** Whether any store counts uses. Only then does the turn run `serveCache`. */
   isOn = false;
   isReaderNoting = false;
-  /** The work that a request is charged for each byte whose growth is only guessed (requests/guesses.ts). */
-  guessWork = 0;
   /** When the cache next needs a turn, and when all groups are visited next. */
   dueAt = Number.POSITIVE_INFINITY;
   visitAt = 0;

@@ -37,12 +37,13 @@ export function serveCache(node: CacheView): void {
 
 /** Counts the keys that direct reads have found as used. The reader serves only a cluster with one group. */
 export function takeDirectReads(node: CacheView): void {
-  const { cache, direct } = node;
+  const { cache } = node;
+  const reader = node.ports.reader ?? null;
   const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
-  if (cache.isReaderNoting !== (uses !== null)) direct.port?.noteFoundKeys(uses !== null);
+  if (cache.isReaderNoting !== (uses !== null)) reader?.noteFoundKeys(uses !== null);
   cache.isReaderNoting = uses !== null;
-  if (uses === null || direct.port === null) return;
-  const found = direct.port.takeFoundKeys() ?? [];
+  if (uses === null || reader === null) return;
+  const found = reader.takeFoundKeys() ?? [];
   for (let at = 0; at < found.length; at += 2) uses.read(found[at + 1]!, found[at]!);
 }
 

@@ -1,5 +1,3 @@
-/** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ReaderPort } from '../../ports/reader.ts';
 import type { StorageView } from '../storage/view.ts';
 import type { Cache } from './state.ts';
 
@@ -7,9 +5,4 @@ interface Owned {
   readonly cache: Cache;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly direct: { readonly port: ReaderPort | null };
-}
-
-export type CacheView = Owned & Needed & StorageView;
+export type CacheView = Owned & StorageView;

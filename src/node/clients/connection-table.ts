@@ -27,8 +27,6 @@ import { isRead } from '../../core/types.ts';
 import type { AccessPort, CloseCause } from '../../ports/access.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
-import type { Latencies } from '../metrics/latencies.ts';
-import type { SlowStages } from '../metrics/slow-stage.ts';
 import { Admission } from './admission.ts';
 import { ClientRequester } from './client-requester.ts';
 import { clientsOf } from './client-status.ts';
@@ -44,6 +42,7 @@ import {
 import { FlowControl } from './flow-control.ts';
 import { HttpConnections } from './http-connections.ts';
 import { Intake } from './intake.ts';
+import type { Latencies } from './latencies.ts';
 import { type LoanOptions, Loans } from './loans.ts';
 import { Logins } from './logins.ts';
 import { feedMonitors } from './monitors.ts';
@@ -54,6 +53,7 @@ import { ReplySender } from './reply-sender.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
 import { isRedisClient } from './retry-words.ts';
 import { SEVERAL, SLOT } from './slots.ts';
+import type { SlowStages } from './slow-stage.ts';
 import { WorkerHosts } from './worker-hosts.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */

@@ -10,9 +10,9 @@ import type { Server } from '../../core/protocol/resp/server.ts';
 import { readsKeys } from '../../core/protocol/resp/table.ts';
 import { commandRow, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import { isRead, STATUS } from '../../core/types.ts';
-import { SlowStages } from '../metrics/slow-stage.ts';
 import type { Connection } from './connection.ts';
 import { SLOT, type Slots } from './slots.ts';
+import { SlowStages } from './slow-stage.ts';
 
 export class ReplyCounter {
   readonly stages = new SlowStages();

@@ -34,8 +34,8 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
-import { Latencies } from '../metrics/latencies.ts';
 import type { Connection } from './connection.ts';
+import { Latencies } from './latencies.ts';
 import { type ReplyCounter, resultError } from './reply-counter.ts';
 import { saysLoadingTo } from './retry-words.ts';
 import { SLOT, type Slots } from './slots.ts';

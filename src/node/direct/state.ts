@@ -8,11 +8,12 @@
  *   a ticket   this table has all that was committed when the read arrived         (tickets.ts)
  *
  * The core publishes both after it has applied a turn's entries (step.ts). Between two such steps it
- * only takes away, through the two methods below: it withdraws the permit where Raft is stepped, and
+ * only takes away, as the node's `ReaderGuard`: it withdraws the permit where Raft is stepped, and
  * closes the gate where the store is. clients/loans.ts chooses the connections.
  *
  * Under a mandate, the reader learns from other readers what a ticket would tell it (mandate.ts).
  */
+
 import type { LogIndex } from '../../base/units.ts';
 import { ReadCursor } from '../../core/apply/reads.ts';
 import type { StoreEvent, StoreState } from '../../core/engine/state.ts';
@@ -20,6 +21,7 @@ import { currentConfiguration, type LeaderState, type RaftState } from '../../co
 import { previousStamp } from '../../core/raft/time.ts';
 import { type Configuration, DATABASES } from '../../core/types.ts';
 import type { Permit, ReaderPort } from '../../ports/reader.ts';
+import type { ReaderGuard } from '../common.ts';
 import { Asker } from '../feeds/state.ts';
 import type { ForwardStream } from '../forwarding/stream.ts';
 import { MandateState } from './mandate-state.ts';
@@ -40,7 +42,7 @@ export interface Wait {
 export const isInsideEntry = ({ paused }: StoreState): boolean =>
   paused !== null && !(paused instanceof ReadCursor);
 
-export class DirectReads {
+export class DirectReads implements ReaderGuard {
   readonly port: ReaderPort | null;
   /**
    * The leadership, or the follower's forwarding stream, that all loans and tickets belong to. It
@@ -82,10 +84,7 @@ export class DirectReads {
     this.mandate = new MandateState(port);
   }
 
-  /**
-   * Withdraws a permit or mandate that no longer holds. Call it after each step of Raft, before a
-   * message of that step can leave.
-   */
+  /** Withdraws a permit or mandate that no longer holds. */
   afterRaftStep(raft: RaftState): void {
     if (this.mandate.published.quorum !== null) this.mandate.follow(raft);
     if (this.permit.end === 0 || this.#stillHolds(raft)) return;
@@ -102,12 +101,16 @@ export class DirectReads {
     return previousStamp(raft) <= this.permit.horizon;
   }
 
-  /** Closes the gate if the event may change the tables. Call it before each step of a store. */
+  /** Closes the gate if the event may change the tables. */
   beforeStoreStep(store: StoreState, { kind }: StoreEvent): void {
     if (!this.isGateOpen || kind === 'read' || kind === 'snapshot-slice') return;
     if (kind === 'resume' && !isInsideEntry(store)) return;
     this.isGateOpen = false;
     this.permit.end = 0;
     this.port!.closeGate();
+  }
+
+  noteUncertainForward(round: number): void {
+    this.mandate.noteUncertainForward(round);
   }
 }

@@ -56,9 +56,10 @@ export function readForArchive(
 }
 
 export function deliverReads(node: EntriesView): void {
-  const { results, readers } = node.entries;
-  while (results.length > 0 && node.failure === null && node.phase !== 'stopped') {
-    const result = results.shift()!;
+  const { walReads } = node;
+  const { readers } = node.entries;
+  while (walReads.length > 0 && node.failure === null && node.phase !== 'stopped') {
+    const result = walReads.shift()!;
     if (result.entries.length === 0) noteMissing(node, result);
     const onRead = readers.get(result.request.id);
     readers.delete(result.request.id);

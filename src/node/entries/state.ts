@@ -1,20 +1,15 @@
 /** The state of unloading log entries and of reading them back (ADR 0085). */
 import { type Millis, millis, type NodeId, type StoreId } from '../../base/units.ts';
-import type { ReadResult } from '../../core/wal/reads.ts';
 
 /** Receives consecutive entries from the requested index on. None: the first could not be read. */
 export type OnRead = (entries: readonly Uint8Array[]) => void;
 
 export class EntryTraffic {
-  /** The memory of the entries that were appended since the last unloading. */
-  addedBytes = 0;
   /** When to unload although little was appended. Applying entries also lets them go. */
   unloadAt: Millis = millis(0);
   nextReadId = 1;
   /** Who waits for each running read, by its id. */
   readonly readers = new Map<number, OnRead>();
-  /** The results that the WAL has reported, and that their readers have yet to get. */
-  readonly results: ReadResult[] = [];
   /** The peers for whose damaged log a read is running. */
   readonly repairing = new Set<NodeId>();
   /** Why the last failed read has failed. */

@@ -31,7 +31,7 @@ export function takeReads(node: EntriesView): void {
 export function moveEntries(node: EntriesView): void {
   if (node.phase !== 'serving') return;
   const { entries, config } = node;
-  const hasGrown = entries.addedBytes * UNLOADS_PER_LIMIT > config.entryMemoryBytes;
+  const hasGrown = node.appendedBytes * UNLOADS_PER_LIMIT > config.entryMemoryBytes;
   if (hasGrown || node.now >= entries.unloadAt) unloadEntries(node);
   let isAnyBehind = false;
   for (const group of node.awake) {

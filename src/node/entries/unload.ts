@@ -32,7 +32,7 @@ export function logMemoryBytes({ groups, wal }: EntriesView): number {
 
 export function unloadEntries(node: EntriesView): void {
   const { entries, config, now } = node;
-  entries.addedBytes = 0;
+  node.appendedBytes = 0;
   entries.unloadAt = millis(now + UNLOAD_MS);
   unloadAbove(node, config.entryMemoryBytes, lastApplied);
   unloadAbove(node, config.entryMemoryBytes * UNAPPLIED_FACTOR, lastDurable);

@@ -43,6 +43,7 @@ export class Writes implements Requester {
   readonly kind = 'client';
   readonly id = -1;
   readonly origin = null;
+  readonly retries = 'always';
   /** The memory of all unanswered writes. */
   bytes = 0;
   /** How many writes did not reach the log, or have an unknown outcome. */

@@ -164,12 +164,12 @@ function queryProgress(node: ForwardingView, route: Route, stream: ForwardStream
 }
 
 /** When the next progress query is due. At once if waiting requests can be routed again. */
-export function forwardDeadline(node: ForwardingView): number {
+export function forwardDeadline(node: ForwardingView, canRouteParked: boolean): number {
   const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
   let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
     const { stream, parked } = route.routing;
-    if (parked.length > 0 && node.userWatch.hasJustLearnt) return node.now;
+    if (parked.length > 0 && canRouteParked) return node.now;
     if (stream === null) continue;
     if (stream.replyDueAt > node.now) deadline = Math.min(deadline, stream.replyDueAt);
     else if (areOutcomesKnown(route, stream)) return node.now;
@@ -272,7 +272,7 @@ function receiveReply(node: ForwardingView, route: Route, view: PeerFrameView, f
       hasRefusals = true;
       retryReads(node, route, batch, refusedForSize(view, reply.count));
     }
-    if (row.kind === ROW_KIND.UNKNOWN) node.direct.mandate.noteUncertainForward(node.feeds.round);
+    if (row.kind === ROW_KIND.UNKNOWN) node.readerGuard.noteUncertainForward(node.feeds.round);
     deliverRow(node, requests, n, { row, bytes: view.bytes });
   }
 }
@@ -300,7 +300,7 @@ export function expireForwards(node: ForwardingView, before: number): void {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     recallReads(node, route);
-    node.direct.mandate.noteUncertainForward(node.feeds.round);
+    node.readerGuard.noteUncertainForward(node.feeds.round);
     if (staysInDoubt(node, stream, before)) continue;
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.

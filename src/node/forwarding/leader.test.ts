@@ -15,8 +15,9 @@ import { ResultLane } from '../../core/results.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
+import { ROW_RESERVED_BYTES, ServedStreams } from '../requests/served-streams.ts';
 import type { NodeState } from '../state.ts';
-import { ROW_RESERVED_BYTES, ServedStreams } from './leader.ts';
+import { sendServedReplies } from './leader.ts';
 
 const LEADER_STREAM = { nonce: 1, term: 1, sequence: 1, lowestUnanswered: 1, count: 0 };
 
@@ -40,7 +41,7 @@ function replyTo(valueBytes: readonly number[], kind: 'read' | 'write' = 'read')
   }
   const sent: Uint8Array[] = [];
   const peers = { send: (_to: unknown, _head: unknown, [body]: Uint8Array[]) => sent.push(body!) };
-  served.flush({ peers } as unknown as NodeState);
+  sendServedReplies({ served, peers } as unknown as NodeState);
   expect(sent).toHaveLength(1);
   return sent[0]!;
 }
@@ -130,5 +131,5 @@ test('requests of an abandoned stream are not answered in the next stream', () =
   expect(served.open(next, 1, 1).lastEntry(group.id)).toBe(9);
   requester.endUnknown(0);
   const peers = { send: () => expect.unreachable() };
-  served.flush({ peers } as unknown as NodeState);
+  sendServedReplies({ served, peers } as unknown as NodeState);
 });

@@ -29,9 +29,8 @@ export function holdsPatientRequests(group: Group): boolean {
  * may come through a feed, which a change of leader can break. So it also asks the next leader.
  * The writes of etcd's API always wait for their outcome. Both send a refused request again.
  */
-export const retriesByItself = (node: ForwardingView, requester: Requester): boolean =>
-  (requester === node.waiters.requests && node.routes.length > 1) ||
-  requester === node.etcd?.writes;
+export const retriesByItself = (node: ForwardingView, { retries }: Requester): boolean =>
+  retries === 'always' || (retries === 'with several groups' && node.routes.length > 1);
 
 export const awaitsOutcome = (node: ForwardingView, requester: Requester): boolean =>
   isPatient(node, requester) || retriesByItself(node, requester);

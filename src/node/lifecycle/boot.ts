@@ -31,10 +31,10 @@ import { beginDiscard, beginRepair } from '../repair/log-repair.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { routeOf } from '../replicas/create-route.ts';
-import { applySettings } from '../replicas/settings.ts';
 import { findLoggedRaise } from '../replication/feature-level.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
+import { applySettings } from './settings.ts';
 import type { LifecycleView } from './view.ts';
 
 /** Advances the boot as far as the completed disk operations allow. */
@@ -99,7 +99,7 @@ function beginRecovery(node: LifecycleView, identity: Identity): void {
 /** WAL recovery has finished. */
 function walRecovered(node: LifecycleView, recovery: WalRecovery): void {
   node.setBack.found = node.wal!.durableEnd;
-  node.setBack.synced = node.wal!.durableEnd;
+  node.syncedEnd = node.wal!.durableEnd;
   if (recovery.damage !== null) beginRepair(node, recovery.damage);
   else loadGroups(node, recovery);
 }

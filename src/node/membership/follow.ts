@@ -1,5 +1,6 @@
 /** Puts a newer record of members into effect, and decides this node's own standing. */
 
+import { newDurations } from '../../base/histograms/durations.ts';
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
@@ -9,11 +10,10 @@ import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
-import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
+import type { Standing } from '../roster.ts';
 import { claimant } from './callers.ts';
 import { gossipPeers, stepGossip } from './gossip.ts';
-import type { Standing } from './roster.ts';
 import type { MembershipView } from './view.ts';
 
 /** A removed node and the members stay linked this long, so that it hears of its removal. */

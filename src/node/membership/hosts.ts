@@ -9,8 +9,8 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
+import type { Neighbour } from '../placement-state.ts';
 import { freshWord } from '../route.ts';
-import type { Neighbour } from './state.ts';
 import type { MembershipView } from './view.ts';
 
 /** A node without a leader has a turn in every two election timeouts at least. */

@@ -44,8 +44,8 @@ const hasVote = ({ groups }: MembershipView, id: NodeId): boolean =>
   });
 
 /** A leader's heartbeat alone must not end rule 4: the record that lists that leader may come later. */
-export function noteCatchUp({ memberWatch, userWatch }: MembershipView): void {
-  memberWatch.hasCaughtUp ||= userWatch.isCaughtUp;
+export function noteCatchUp({ memberWatch }: MembershipView, isCaughtUp: boolean): void {
+  memberWatch.hasCaughtUp ||= isCaughtUp;
 }
 
 /** A frame or a connection of the removed node `id` was refused. */

@@ -2,8 +2,6 @@
 
 import type { Millis, NodeId } from '../../base/units.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { Presence } from '../../core/placement/codec.ts';
-import type { Member } from '../../core/types.ts';
 import { type Callers, newCallers } from './callers.ts';
 
 export interface MemberWatch {
@@ -37,11 +35,3 @@ export const newMemberWatch = (): MemberWatch => ({
   hasCaughtUp: false,
   callers: newCallers(),
 });
-
-/** Another node's last announcement of its presence, in a cluster with several groups. */
-export interface Neighbour extends Presence {
-  readonly member: Member;
-  readonly at: Millis;
-  /** Since when it has been present without a gap, and willing to lead. */
-  readonly steadySince: Millis;
-}

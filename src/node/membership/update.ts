@@ -17,13 +17,13 @@ import type { MembershipView } from './view.ts';
 const UPDATE_MS = 100;
 
 /** Needs no deadline: the timers of Raft and of formation cause enough turns. */
-export function updateMembership(node: MembershipView): void {
+export function updateMembership(node: MembershipView, isCaughtUp: boolean): void {
   if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
   node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
   advanceReplacements(node);
   steerMembers(node);
   checkOwnMembership(node);
-  noteCatchUp(node);
+  noteCatchUp(node, isCaughtUp);
   updateLinks(node);
   tellMembers(node);
 }

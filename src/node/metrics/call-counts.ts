@@ -4,10 +4,11 @@
  * A call begins once, and then either the node ends it or its connection cancels it (grpc/call.ts, rule 2).
  * So the calls that have begun and not ended are the open ones.
  */
+
+import { newDurations } from '../../base/histograms/durations.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
-import { newDurations } from './stages.ts';
 import type { MetricsView } from './view.ts';
 
 const CODES = Object.keys(GRPC).length;

@@ -11,19 +11,15 @@
  * 2. The first three stages span turns and use the turn's time. That time is constant within a
  *    turn, so the last two use the driver's stopwatch, if it has one.
  */
-import { Distribution } from '../../base/histograms/distribution.ts';
+
+import type { Distribution } from '../../base/histograms/distribution.ts';
+import { newDurations } from '../../base/histograms/durations.ts';
 import { takeFirst } from '../../base/lists.ts';
 import type { NodeId, Ticket } from '../../base/units.ts';
 import type { MetricsView } from './view.ts';
 
 export const STAGES = ['queue', 'fsync', 'replicate', 'apply', 'reply'] as const;
 export type Stage = (typeof STAGES)[number];
-
-/** In microseconds, from a tenth of a millisecond to ten seconds. */
-export const DURATION_EDGES: readonly number[] = [
-  100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000,
-  2_000_000, 5_000_000, 10_000_000,
-];
 
 export interface Timings {
   readonly stages: Readonly<Record<Stage, Distribution>>;
@@ -38,8 +34,6 @@ export interface Timings {
   /** Returns microseconds. If null, stages within a turn measure 0. */
   readonly stopwatch: (() => number) | null;
 }
-
-export const newDurations = (): Distribution => new Distribution(DURATION_EDGES);
 
 export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) | null): Timings {
   return {

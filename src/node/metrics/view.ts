@@ -1,9 +1,6 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
-import type { Activity } from '../../core/protocol/resp/activity/activity.ts';
 import type { CommonView } from '../common.ts';
-import type { Latencies } from './latencies.ts';
-import type { SlowStages } from './slow-stage.ts';
 import type { Timings } from './stages.ts';
 
 interface Owned {
@@ -14,15 +11,4 @@ interface Owned {
   readonly timings: Timings;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly connections: {
-    readonly micros: number;
-    readonly stages: SlowStages;
-    readonly latencies: Latencies;
-    readonly out: { readonly call: { readonly activity: Activity } };
-  };
-  readonly roster: { readonly standing: string };
-}
-
-export type MetricsView = Owned & Needed & CommonView;
+export type MetricsView = Owned & CommonView;

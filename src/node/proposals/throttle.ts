@@ -14,12 +14,7 @@ import { clearList } from '../../base/lists.ts';
 import { type Millis, millis } from '../../base/units.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isLeading } from '../group.ts';
-import {
-  type LogCredit,
-  newLogCredit,
-  uncommittedBytes,
-  updateLogCredit,
-} from '../storage/log-credit.ts';
+import { uncommittedBytes, updateLogCredit } from '../storage/log-credit.ts';
 import { fillBytes, fullBytes } from '../storage/log-limits.ts';
 import {
   type CreditReports,
@@ -60,7 +55,6 @@ interface TurnWriters {
 }
 
 export interface Throttle {
-  readonly credit: LogCredit;
   readonly reports: CreditReports;
   isOn: boolean;
   readonly turn: TurnWriters;
@@ -77,7 +71,6 @@ export interface Throttle {
 }
 
 export const newThrottle = (): Throttle => ({
-  credit: newLogCredit(),
   reports: newCreditReports(),
   isOn: false,
   turn: { count: 0, connection: [], bytes: [] },
@@ -109,8 +102,8 @@ export function forgetWriters({ throttle: { turn } }: ProposalsView): void {
 
 /** Whether `throttleWriters` has nothing to do, as long as the log has room. */
 export function isThrottleIdle(node: ProposalsView): boolean {
-  const { isOn, credit, reports } = node.throttle;
-  if (isOn || credit.isBehind || node.served.pauseAskedAt !== null) return false;
+  const { isOn, reports } = node.throttle;
+  if (isOn || node.logCredit.isBehind || node.served.pauseAskedAt !== null) return false;
   return reports.sentAt === null && reports.received.length === 0 && !isForwardingPaused(node);
 }
 
@@ -130,12 +123,12 @@ export function measureRoomyLog(node: ProposalsView): boolean {
 export function throttleWriters(node: ProposalsView): void {
   if (node.wal === null) return;
   const { throttle } = node;
-  const { credit } = throttle;
+  const credit = node.logCredit;
   const lastFillBytes = throttle.fillBytes;
   const full = fullBytes(node);
   throttle.fillBytes = fillBytes(node, full);
   const grownBytes = Math.max(0, throttle.fillBytes - lastFillBytes);
-  updateLogCredit(node, full);
+  updateLogCredit(node, { fullBytes: full, fillBytes: throttle.fillBytes });
   const isPaused = isForwardingPaused(node);
   const { reports } = throttle;
   const isReported = reports.sentAt !== null || reports.received.length > 0;
@@ -216,7 +209,7 @@ function releaseWriters(node: ProposalsView, isPaused: boolean, rate: number): v
   const { waiting } = throttle;
   let count = 0;
   let roomBytes = NO_LIMIT;
-  if (rate !== NO_LIMIT && throttle.credit.isLimiting) {
+  if (rate !== NO_LIMIT && node.logCredit.isLimiting) {
     roomBytes = fullBytes(node) - throttle.fillBytes - uncommittedBytes(node);
   }
   for (const { connection, since, bytes, dueBytes } of waiting) {

@@ -68,8 +68,6 @@ interface Rejected {
 export interface SetBackWatch {
   /** Where this run found the end of its log. */
   found: Position;
-  /** How far the log was synced at its last record. A later sync marker promises nothing. */
-  synced: Position;
   /** A node id has 16 bits, which bounds this map. */
   readonly seen: Map<NodeId, Seen>;
   readonly rejected: Map<GroupId, Rejected>;
@@ -86,7 +84,6 @@ const REJECTIONS_TO_WARN = 30;
 
 export const newSetBackWatch = (reportMs: number): SetBackWatch => ({
   found: LOG_START,
-  synced: LOG_START,
   seen: new Map(),
   rejected: new Map(),
   dueAt: reportMs === 0 ? NEVER : millis(0),
@@ -119,10 +116,10 @@ function reportsTo(node: RepairView, configuration: Configuration, member: Membe
   return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
 }
 
-function report({ setBack, nonce, peers }: RepairView, to: Member): void {
-  const { found, synced } = setBack;
+function report({ setBack, nonce, peers, syncedEnd }: RepairView, to: Member): void {
+  const { found } = setBack;
   const seen = seenOf(setBack, to);
-  const body = { nonce, found, synced, seenNonce: seen.nonce, seen: seen.end };
+  const body = { nonce, found, synced: syncedEnd, seenNonce: seen.nonce, seen: seen.end };
   const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.POSITIONS, group: 0 };
   peers!.send(to, head, [encodePositions(body)]);
 }

@@ -1,5 +1,3 @@
-/** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ClusterId, NodeId } from '../../base/units.ts';
 import type { RepairState } from '../../core/repair/state.ts';
 import type { EntriesView } from '../entries/view.ts';
 import type { ReadsView } from '../reads/view.ts';
@@ -12,10 +10,4 @@ interface Owned {
   readonly setBack: SetBackWatch;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly adopting: ClusterId | null;
-  readonly roster: { readonly ids: readonly NodeId[] };
-}
-
-export type RepairView = Owned & Needed & EntriesView & ReadsView & StorageView;
+export type RepairView = Owned & EntriesView & ReadsView & StorageView;

@@ -20,7 +20,7 @@ import type { ReplicasView } from './view.ts';
 /** The turn's first step, with several groups. */
 export function wakeDueGroups(node: ReplicasView): void {
   const { sleepers, now } = node;
-  const isLogBehind = node.throttle.credit.isBehind && node.awake.length < node.groups.length;
+  const isLogBehind = node.logCredit.isBehind && node.awake.length < node.groups.length;
   if (now < sleepers.wakeAt && !isLogBehind) return;
   requestHousekeeping(node);
   sleepers.wakeAt = Number.POSITIVE_INFINITY;
@@ -33,7 +33,7 @@ export function wakeDueGroups(node: ReplicasView): void {
 
 /** The turn's last step, with several groups. */
 export function restIdleGroups(node: ReplicasView): void {
-  if (node.phase !== 'serving' || node.throttle.credit.isBehind) return;
+  if (node.phase !== 'serving' || node.logCredit.isBehind) return;
   const { awake } = node;
   for (let at = awake.length - 1; at >= 0; at--) {
     const group = awake[at]!;

@@ -43,6 +43,6 @@ export function applyTimeouts(node: ReplicasView, zero: Group | null): void {
     requestTimeoutMs: stretched(given.requestTimeoutMs, setting),
     forwardIdleMs: stretched(given.forwardIdleMs, setting),
   });
-  node.userWatch.lagMsMax = stretched(USERS_LAG_MS, setting);
+  node.usersLagMsMax = stretched(USERS_LAG_MS, setting);
   for (const group of node.groups) stepRaft(node, group, { kind: 'election-timeout', timeoutMs });
 }

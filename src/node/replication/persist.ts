@@ -65,7 +65,7 @@ export function stepWal(node: ReplicationView, event: WalEvent): void {
     else stepWalLater(node, { kind: 'disk', completion });
     node.hasGrown = true;
   }
-  if (out.reads.length > 0) node.entries.results.push(...out.reads.splice(0));
+  if (out.reads.length > 0) node.walReads.push(...out.reads.splice(0));
   const { durable, recovered, repaired } = out;
   if (recovered !== null) node.recovery = recovered;
   if (repaired !== null) node.recovery = { verdict: 'clean', groups: repaired, damage: null };
@@ -75,7 +75,7 @@ export function stepWal(node: ReplicationView, event: WalEvent): void {
 /** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
 function markDurable(node: ReplicationView, durable: Ticket): void {
   noteDurable(node, durable);
-  node.setBack.synced = node.wal!.durableEnd;
+  node.syncedEnd = node.wal!.durableEnd;
   for (const group of node.awake) {
     let raftTicket = 0;
     while (group.unsynced.tickets.length > 0 && group.unsynced.tickets[0]!.node <= durable) {

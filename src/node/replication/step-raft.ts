@@ -36,14 +36,14 @@ export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent):
     currentTerm === group.raft.currentTerm &&
     demanded === group.raft.demanded;
   if (!isSame || !isRoutine(event) || out.snapshotsWanted.length > 0) requestHousekeeping(node);
-  node.direct.afterRaftStep(group.raft);
+  node.readerGuard.afterRaftStep(group.raft);
   node.observer?.stepped(group.raft, event, out);
   if (out.records.length > 0) {
     for (const record of out.records) {
       node.records.push(record);
       if (record.kind !== 'entry') continue;
       node.reservedBytes += record.bytes.length;
-      node.entries.addedBytes += record.bytes.length + ENTRY_OVERHEAD_BYTES;
+      node.appendedBytes += record.bytes.length + ENTRY_OVERHEAD_BYTES;
     }
     group.unsynced.turnTicket = out.ticket;
   }

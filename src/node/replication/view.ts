@@ -1,13 +1,13 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
+
 import type { LogIndex, Term, Ticket } from '../../base/units.ts';
-import type { DiskSubmission } from '../../core/disk.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import type { RaftState } from '../../core/raft/state.ts';
 import type { WalRecord } from '../../core/types.ts';
 import type { Position } from '../../core/wal/flush.ts';
 import type { ReadResult } from '../../core/wal/reads.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../../core/wal/state.ts';
 import type { RequestsView } from '../requests/view.ts';
+import type { DiskRouter } from './disk-router.ts';
 import type { PeerLevels } from './peer-levels.ts';
 import type { Peers } from './peers.ts';
 import type { SyncInTurn } from './sync-in-turn.ts';
@@ -34,16 +34,13 @@ interface Owned {
   lastTicket: Ticket;
   /** Null if no turn may wait for the disk. */
   readonly syncInTurn: SyncInTurn | null;
+  readonly diskRouter: DiskRouter;
+  /** How far the log was synced at its last record. A later sync marker promises nothing. */
+  syncedEnd: Position;
+  /** The memory of the entries that were appended since entries/unload.ts last ran. */
+  appendedBytes: number;
+  /** The reads that the WAL has finished, and that entries/reads.ts has yet to deliver. */
+  readonly walReads: ReadResult[];
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly setBack: { synced: Position };
-  readonly diskRouter: {
-    submit(user: 'wal', group: 0, submissions: readonly DiskSubmission[]): void;
-  };
-  readonly entries: { addedBytes: number; readonly results: ReadResult[] };
-  readonly direct: { afterRaftStep(raft: RaftState): void };
-}
-
-export type ReplicationView = Owned & Needed & RequestsView;
+export type ReplicationView = Owned & RequestsView;

@@ -30,7 +30,7 @@ const LONG_SHARE = 1 / 10;
  * settings, users and members take effect in the same turn.
  */
 export function stepStore(node: RequestsView, state: StoreState, event: StoreEvent): void {
-  node.direct.beforeStoreStep(state, event);
+  node.readerGuard.beforeStoreStep(state, event);
   const { settings, catalogChanges } = state;
   store.step(state, event, node.now, node.storeOut);
   if (event.kind !== 'read') node.hasGrown = true;

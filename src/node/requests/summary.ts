@@ -110,6 +110,9 @@ export class Summary {
   readonly scripts = new Arguments();
   readonly isPinned: boolean[] = [];
 
+  /** The work that a request is charged for each byte whose growth is only guessed (guesses.ts). */
+  guessWork = 0;
+
   readonly #head = newCommandView();
   readonly #list = new ListReader();
   readonly #estimator = new Estimator();
@@ -160,7 +163,7 @@ export class Summary {
     const lone = call.lone ?? (isOneOfList ? this.command : null);
     if (lone?.isPostponable === true) requests.flags[row]! |= POSTPONABLE;
     const cost = base + SLOW_PATH_WORK + this.cost;
-    const { guessWork } = node.cache;
+    const { guessWork } = this;
     if (guessWork === 0 || isRead(operation)) return cost;
     return Math.max(cost, guessWork * this.#guessedBytes(call, bytes));
   }

@@ -33,7 +33,6 @@ import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup, requestHousekeeping } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
 import { type Group, isLeading } from '../group.ts';
-import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
@@ -75,8 +74,6 @@ export interface UserWatch {
   /** When a leader was last known, and when one was found after a long time without. */
   leaderAt: Millis;
   foundAt: Millis | null;
-  /** A replica may be this far behind, and this long without a leader. */
-  lagMsMax: number;
   /** The host reads this after each turn, and closes the connections of these certificates. */
   revoked: RevokedKeys;
 }
@@ -95,7 +92,6 @@ export const newUserWatch = (): UserWatch => ({
   hasJustLearnt: false,
   leaderAt: 0 as Millis,
   foundAt: null,
-  lagMsMax: USERS_LAG_MS,
   revoked: { revision: 0, digests: [] },
 });
 
@@ -195,10 +191,11 @@ function loadUsers(node: RoutingView, group: Group): void {
 
 /** Whether the node has gone without a leader for long, or has been suspended. */
 const wasAway = ({
-  userWatch: { leaderAt, foundAt, lagMsMax },
+  userWatch: { leaderAt, foundAt },
+  usersLagMsMax,
   now,
   awakeSince,
-}: RoutingView): boolean => now - leaderAt > lagMsMax || awakeSince > (foundAt ?? now);
+}: RoutingView): boolean => now - leaderAt > usersLagMsMax || awakeSince > (foundAt ?? now);
 
 function noteProgress(node: RoutingView, group: Group): void {
   const { userWatch: watch, now } = node;
@@ -228,7 +225,7 @@ function knowsUsers(node: RoutingView): boolean {
   if (group === null) return false;
   if (group.raft.leader === NOBODY) return hasRecord(node);
   const { index, since } = group.freshness.goal;
-  const lags = group.store.appliedIndex < index && now - (since ?? now) > watch.lagMsMax;
+  const lags = group.store.appliedIndex < index && now - (since ?? now) > node.usersLagMsMax;
   return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 

@@ -314,7 +314,7 @@ function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }
  * whose last is oldest goes first. All may go at once if writers wait for them.
  */
 function hasTurn(node: SnapshotsView, group: Group): boolean {
-  if (node.throttle.credit.isBehind) return true;
+  if (node.logCredit.isBehind) return true;
   const goesFirst = (other: Group): boolean => {
     if (isSaving(other.files)) return !awaitsConfirmation(other);
     const isOlder = other.saving.logBytesAtStart < group.saving.logBytesAtStart;

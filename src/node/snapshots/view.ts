@@ -1,6 +1,5 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Failure } from '../../base/errors.ts';
-import type { GroupId } from '../../base/units.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsOut } from '../../core/snapshots/out.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
@@ -24,11 +23,4 @@ interface Owned {
   readonly snapshotsOut: SnapshotsOut;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly placement: {
-    readonly vacancies: ReadonlyMap<GroupId, { readonly files: SnapshotsState | null }>;
-  };
-}
-
-export type SnapshotsView = Owned & Needed & RepairView & ProposalsView;
+export type SnapshotsView = Owned & RepairView & ProposalsView;

@@ -2,13 +2,11 @@
 import type { ResultLane } from '../../core/results.ts';
 import type { RequestsView } from '../requests/view.ts';
 import type { Crossings } from './crossings.ts';
-import type { HeldPublishes } from './held-publishes.ts';
 import type { Planner } from './planner.ts';
 
 interface Owned {
   readonly planner: Planner;
   readonly crossings: Crossings;
-  readonly heldPublishes: HeldPublishes;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;
 }

@@ -72,9 +72,11 @@ export const newLogCredit = (): LogCredit => ({
 });
 
 /** Once a turn, after the throttle has measured the log. */
-export function updateLogCredit(node: StorageView, fullBytes: number): void {
-  const { now, config } = node;
-  const { credit, fillBytes } = node.throttle;
+export function updateLogCredit(
+  node: StorageView,
+  { fullBytes, fillBytes }: { readonly fullBytes: number; readonly fillBytes: number },
+): void {
+  const { now, config, logCredit: credit } = node;
   const wholeBytes = Math.floor(fullBytes * (1 - MARGIN_SHARE));
   const leftBytes = Math.max(0, wholeBytes - fillBytes);
   const marginBytes = wholeBytes * MARGIN_SHARE;

@@ -67,7 +67,7 @@ export function isLogLong(node: StorageView, group: Group): boolean {
   if (store.appliedIndex <= raft.snapshotIndex) return false;
   const newEntries = store.appliedIndex - raft.snapshotIndex;
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
-  if (node.throttle.credit.isShort) return true;
+  if (node.logCredit.isShort) return true;
   const { unpaidWork } = group.saving;
   if (unpaidWork > 0 && unpaidWork >= dueWork(node, group)) return true;
   const { snapshotLogBytes, logDiskBytesMax } = node.config;
@@ -174,7 +174,7 @@ export function fillBytes(node: StorageView, full: number): number {
  * near its limit.
  */
 export function unthrottledBytes(node: StorageView): number {
-  if (node.throttle.credit.isBehind || entryShare(node) * 8 > 5) return 0;
+  if (node.logCredit.isBehind || entryShare(node) * 8 > 5) return 0;
   return Math.max(0, (fullBytes(node) * 7) / 8 - usedBytes(node.wal!));
 }
 

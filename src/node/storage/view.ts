@@ -1,13 +1,11 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { Millis } from '../../base/units.ts';
+import type { ClusterId, Millis } from '../../base/units.ts';
 import type { Identity, IdentityOut, IdentityState } from '../../core/identity/state.ts';
 import type { ReplicationView } from '../replication/view.ts';
-import type { DiskRouter } from './disk-router.ts';
 import type { DiskSpace } from './disk-space.ts';
 import type { LogCredit } from './log-credit.ts';
 
 interface Owned {
-  readonly diskRouter: DiskRouter;
   readonly identity: IdentityState;
   readonly identityOut: IdentityOut;
   /** The identity as it is on disk. */
@@ -15,11 +13,9 @@ interface Owned {
   /** When reclaim.ts runs its next periodic slice. */
   nextReclaim: Millis;
   readonly space: DiskSpace;
+  readonly logCredit: LogCredit;
+  /** A cluster id to write to the identity once the log has been flushed. */
+  adopting: ClusterId | null;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly throttle: { readonly credit: LogCredit; readonly fillBytes: number };
-}
-
-export type StorageView = Owned & Needed & ReplicationView;
+export type StorageView = Owned & ReplicationView;

@@ -79,6 +79,7 @@ export class Requests implements Requester {
   readonly kind = 'client';
   readonly id = -1;
   readonly origin = null;
+  readonly retries = 'with several groups';
   #next = 0;
   #now = 0;
   readonly #reads = new Map<number, Answered>();

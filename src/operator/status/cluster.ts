@@ -1,5 +1,5 @@
 /** /api/v1/cluster: the statuses of all nodes, merged into one view. */
-import { DURATION_EDGES } from '../../node/metrics/stages.ts';
+import { DURATION_EDGES } from '../../base/histograms/durations.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { newestView } from '../standby/view.ts';
 import { clusterProblems } from './problems.ts';

@@ -72,7 +72,9 @@ describe('an exception', () => {
 
   test('beside a paused entry is not blamed on it', async () => {
     await start();
-    node().served.flush = () => void (node().running.entry !== null && fail());
+    const { connections, running } = node();
+    const flush = connections.flush.bind(connections);
+    connections.flush = (now) => (running.entry === null ? flush(now) : fail());
     await run(LONG);
     expect(await ended()).toEqual({ kind: 'violated', error: BUG });
   });

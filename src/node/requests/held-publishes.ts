@@ -7,19 +7,17 @@ import type { GroupId } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
-import { copyOf, type RoutedRequest } from '../requests/batch.ts';
-import { refuseOne } from '../requests/replies.ts';
-import type { RequestsView } from '../requests/view.ts';
-import type { Send } from './spread.ts';
-import type { SpreadingView } from './view.ts';
+import { copyOf, type RoutedRequest } from './batch.ts';
+import { refuseOne } from './replies.ts';
+import type { RequestsView } from './view.ts';
 
-/** The intake bounds each connection's. */
+/** The intake bounds how many requests of one connection wait here. */
 export class HeldPublishes {
   readonly byConnection = new Map<Connection, RoutedRequest[]>();
   /** The group of messages, which never changes. */
   #group = CATALOG_GROUP;
 
-  /** False: it need not wait. */
+  /** Holds the request back. Returns false if no earlier request makes it wait. */
   hold(connection: Connection, request: RoutedRequest, group: GroupId): boolean {
     this.#group = group;
     const held = this.byConnection.get(connection) ?? [];
@@ -41,7 +39,10 @@ export class HeldPublishes {
     return false;
   }
 
-  release<Node extends SpreadingView>(node: Node, send: Send<Node>): void {
+  release<Node extends RequestsView>(
+    node: Node,
+    send: (node: Node, group: GroupId, request: RoutedRequest) => void,
+  ): void {
     for (const [connection, held] of this.byConnection) {
       const { slots, id } = connection;
       let count = node.connections.find(id) === connection ? 0 : held.length;

@@ -18,16 +18,16 @@ import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
+import { routeOf } from '../replicas/create-route.ts';
+import { applyTimeouts } from '../replicas/timeouts.ts';
 import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { guessWorkOf } from '../requests/guesses.ts';
-import { routeOf } from './create-route.ts';
-import { applyTimeouts } from './timeouts.ts';
-import type { ReplicasView } from './view.ts';
+import type { LifecycleView } from './view.ts';
 
 const GROUP_ZERO = groupId(0);
 
-export function applySettings(node: ReplicasView): void {
+export function applySettings(node: LifecycleView): void {
   const zero = findGroup(node, GROUP_ZERO);
   if (node.wal === null) return;
   for (let at = 0; at < node.awake.length; at++) {
@@ -44,7 +44,7 @@ export function applySettings(node: ReplicasView): void {
     const { named } = settings;
     node.connections.admission.clientsMax = named.maxclients;
     node.connections.out.messageBytesMax = named.etcdRequestBytesMax + MESSAGE_OVERHEAD_BYTES;
-    node.cache.guessWork = guessWorkOf(settings, node.config.limits);
+    node.summary.guessWork = guessWorkOf(settings, node.config.limits);
     node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
   }
   node.redelivery.follow(node.connections.out.call.heldKeys, zero, node.groups);
@@ -59,21 +59,21 @@ export function applySettings(node: ReplicasView): void {
 }
 
 /** The catalog may have no quorum. No request is parsed before this and routed after it. */
-function learnRing(node: ReplicasView): void {
+function learnRing(node: LifecycleView): void {
   const known = node.groups.find(({ store }) => store.settings !== null);
   node.ring = known === undefined ? node.placement.ring : ringOf(known.store.settings!);
   if (node.ring !== null) routeOf(node, groupId(node.ring.groups - 1));
 }
 
 /** From this time on, a follower that has not heard its leader again doubts its settings. */
-export const leaderLostAt = ({ config }: ReplicasView, { raft }: Group): number =>
+export const leaderLostAt = ({ config }: LifecycleView, { raft }: Group): number =>
   raft.lastLeaderContact + 2 * config.electionTimeoutMs;
 
 /**
  * Uses at least 'durable' while the settings are unknown, lost or possibly outdated. They may be
  * outdated on a node without a leader, and on a leader until its first entry is committed.
  */
-function requiredDurability(node: ReplicasView, zero: Group | null): Durability {
+function requiredDurability(node: LifecycleView, zero: Group | null): Durability {
   const { config, now } = node;
   const settings = zero?.store.settings ?? null;
   if (zero === null || settings === null) return strongerOf(config.settings.durability, 'durable');
@@ -84,7 +84,7 @@ function requiredDurability(node: ReplicasView, zero: Group | null): Durability 
   return strongerOf(settings.durability, isCurrent ? demanded : 'durable');
 }
 
-function applyDurability(node: ReplicasView, wal: WalState, durability: Durability): void {
+function applyDurability(node: LifecycleView, wal: WalState, durability: Durability): void {
   let wanted = durability;
   // A sleeping group may have made the log as strong as it is.
   const asking = wal.durability === durability ? node.awake : node.groups;

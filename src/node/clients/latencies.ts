@@ -6,11 +6,11 @@
  * not allocate.
  */
 import type { Distribution } from '../../base/histograms/distribution.ts';
+import { newDurations } from '../../base/histograms/durations.ts';
 import { bucketOf, upperEdge } from '../../base/histograms/log-buckets.ts';
 import type { RequestKind } from '../../core/protocol/grpc/call.ts';
 import { COMMAND_ROWS, commandRow } from '../../core/protocol/wire.ts';
 import { isRead } from '../../core/types.ts';
-import { newDurations } from './stages.ts';
 
 const COMMANDS = 256;
 const SUB_BUCKETS = 16;

@@ -1,5 +1,6 @@
 /**
- * Where the groups live, as one node knows it. step.ts lists the files, and check.ts the invariants.
+ * Where the groups live, as one node knows it. The folder `placement` maintains it, and earlier
+ * folders consult it. placement/step.ts lists the files, and placement/check.ts the invariants.
  *
  * The catalog is the group that every node has. One record in it names each group's *homes*: the
  * nodes that should be its voters. Nobody sends orders. Each role compares the record with what is,
@@ -12,13 +13,22 @@
  * So a crash or a new leader loses no plan. Only the record and the marks of drops are durable. The
  * rest is learnt again from announcements, which may be late or lost.
  */
-import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
-import type { StoreState } from '../../core/engine/state.ts';
-import type { Placement } from '../../core/placement/record.ts';
-import type { Ring } from '../../core/router/ring.ts';
-import type { SnapshotsState } from '../../core/snapshots/state.ts';
-import type { RecoveredGroup } from '../../core/types.ts';
-import type { Neighbour } from '../membership/state.ts';
+
+import { type GroupId, type Millis, millis, type NodeId } from '../base/units.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import type { Presence } from '../core/placement/codec.ts';
+import type { Placement } from '../core/placement/record.ts';
+import type { Ring } from '../core/router/ring.ts';
+import type { SnapshotsState } from '../core/snapshots/state.ts';
+import type { Member, RecoveredGroup } from '../core/types.ts';
+
+/** Another node's last announcement of its presence, in a cluster with several groups. */
+export interface Neighbour extends Presence {
+  readonly member: Member;
+  readonly at: Millis;
+  /** Since when it has been present without a gap, and willing to lead. */
+  readonly steadySince: Millis;
+}
 
 /** A group of which this node has no replica. */
 export interface Vacancy {

@@ -40,7 +40,7 @@ export function endAttempt(
   connection: Connection | null,
 ): boolean {
   if (typeof outcome !== 'string') noteResult(node, pop, outcome.lane, outcome.row);
-  else if (outcome !== 'UNCERTAIN') pop.stage = 'empty';
+  else if (outcome !== 'UNCERTAIN') pop.moveTo('empty');
   const isHeld = pop.stage === 'held';
   if (isHeld && connection !== null) receiptsOf(node, connection).add(pop);
   else if (pop.stage !== 'empty') settlementsOf(node, pop.route).giveBack(pop);

@@ -66,7 +66,7 @@ export function noteResult(node: RedeliveryView, pop: Pop, lane: ResultLane, row
   const { carried } = pop;
   pop.carried = null;
   if (status === STATUS.VALUE && carried !== null) settlementsOf(node, pop.route).end(carried);
-  pop.stage = isHeldResult(lane, row) ? 'held' : 'empty';
+  pop.moveTo(isHeldResult(lane, row) ? 'held' : 'empty');
   const [from, bytes] = [lane.valueAt[row]!, Math.min(lane.valueBytes[row]!, CHECKED_BYTES_MAX)];
   if (pop.stage === 'held') pop.checksum = signedCrc32c(lane.values, from, from + bytes);
 }
@@ -79,7 +79,7 @@ export class Receipts implements PopReceipts {
   /** The pops whose replies are unproven, oldest first. */
   #written: Pop[] = [];
   #lastProven: Pop | null = null;
-  /** It leaves out pushes and the reader's replies. That can only delay rule 2. */
+  /** The bytes sent on the connection, without pushes and the reader's replies. A low count only delays a proof. */
   #sentBytes = 0;
   #sendsAheadUntil = 0;
   /** The unanswered question to the kernel: `#sentBytes` then, and the last reply that it may prove. */
@@ -113,7 +113,7 @@ export class Receipts implements PopReceipts {
     return this.#lastProven?.stage === 'settling' ? this.#lastProven : null;
   }
 
-  /** The same if a pop in this group can confirm it. One of another group is confirmed at once. */
+  /** Returns `unconfirmed` if it belongs to this group. If it belongs to another, sends its confirmation now. */
   unconfirmedIn(route: Route): Pop | null {
     const pop = this.unconfirmed;
     if (pop === null || pop.route === route) return pop;
@@ -121,7 +121,7 @@ export class Receipts implements PopReceipts {
     return null;
   }
 
-  /** The pop's slot is open, and later than those of the other pops. */
+  /** Watches a new pop. Its slot must be open, and later than those of the other pops. */
   add(pop: Pop): void {
     const { redelivery, now, config } = this.#node;
     this.#unwritten.set(pop.slot, pop);
@@ -161,7 +161,7 @@ export class Receipts implements PopReceipts {
 
   #noteWritten(pop: Pop): void {
     const { slots, protocol } = this.#connection;
-    pop.stage = 'written';
+    pop.moveTo('written');
     pop.since = this.#node.now;
     pop.endsAt = this.#sentBytes;
     this.#bytesOut = this.#connection.bytesOut;
@@ -171,7 +171,7 @@ export class Receipts implements PopReceipts {
     }
   }
 
-  /** Rule 1. */
+  /** Input has arrived, which proves the written replies of a client that waits for them (rule 1). */
   heard(): void {
     const { now, ports } = this.#node;
     const { id, slots } = this.#connection;
@@ -221,7 +221,7 @@ export class Receipts implements PopReceipts {
     this.#kept = null;
   }
 
-  /** Rule 7. Call it before the connection's unproven replies are all confirmed. */
+  /** Asks for a copy of the last pop (rule 7). Call it before the connection's unproven replies are all confirmed. */
   #keepCopy(): void {
     const { hasDefaults } = this.#node.connections.out.call.heldKeys;
     const [pop, { slots, bytesOut }] = [this.#written.at(-1)!, this.#connection];
@@ -265,7 +265,7 @@ export class Receipts implements PopReceipts {
     }
   }
 
-  /** Rule 4. */
+  /** The connection has ended. Returns the elements of all its unproven pops (rule 4). */
   closed(): void {
     this.#dropCopy();
     const pops = [...this.#written, ...this.#unwritten.values()];

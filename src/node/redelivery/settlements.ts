@@ -99,7 +99,7 @@ export class Settlements implements Requester {
   }
 
   #begin(pop: Pop, pops: Set<Pop>): void {
-    pop.stage = 'settling';
+    pop.moveTo('settling');
     pop.since = this.#node.now;
     pops.add(pop);
     if (this.#renewals.size > 0) this.#renewals.delete(pop);
@@ -113,7 +113,7 @@ export class Settlements implements Requester {
   /** The log has the pop's confirmation or its return. */
   end(pop: Pop): void {
     if (!this.#confirms.delete(pop) && !this.#returns.delete(pop)) return;
-    pop.stage = 'settled';
+    pop.moveTo('settled');
     pop.onSettled?.();
     pop.onSettled = null;
   }

@@ -7,6 +7,7 @@
  *
  * Nothing here is needed for safety. What a node forgets or cannot send, the leader returns.
  */
+import { InvariantViolation } from '../../base/assert.ts';
 import { NEVER } from '../../base/units.ts';
 import type { HeldKeys } from '../../core/features/redelivery/held-keys.ts';
 import { ResettingClients } from '../clients/resetting-clients.ts';
@@ -21,6 +22,29 @@ const ALL_KEYS = ['*'];
 
 const hasSettings = ({ store }: Group): boolean => store.settings !== null;
 
+/**
+ * sent      the pop's result is unknown
+ * empty     the store holds nothing for it
+ * held      the store holds its elements, and its reply waits to be written
+ * written   its reply was given to the net port
+ * settling  it waits to be confirmed or returned through the log
+ * settled   the log has its confirmation or its return
+ */
+export type PopStage = 'sent' | 'empty' | 'held' | 'written' | 'settling' | 'settled';
+
+/** For each stage, the stages that may follow it. */
+const NEXT_STAGES: Readonly<Record<PopStage, readonly PopStage[]>> = {
+  // A pop whose result stays unknown is returned, because it may have run.
+  sent: ['empty', 'held', 'settling'],
+  empty: [],
+  // A pop is returned if its client goes before the reply is written.
+  held: ['written', 'settling'],
+  written: ['settling'],
+  settling: ['settled'],
+  // A confirmed pop is returned from its copy, if a reset shows that nobody has read the reply.
+  settled: ['settling'],
+};
+
 /** One pop with a ticket, from when it is sent until it is settled. */
 export class Pop {
   /** With the node's id and nonce, this is its ticket. */
@@ -29,18 +53,10 @@ export class Pop {
   /** The earlier pop of its connection that it confirms. */
   carried: Pop | null = null;
   slot = 0;
-  /**
-   * sent      its result is unknown
-   * empty     it holds nothing
-   * held      its reply waits to be written
-   * written   its reply was given to the net port
-   * settling  it waits to be confirmed or returned through the log
-   * settled   that has happened
-   */
-  stage: 'sent' | 'empty' | 'held' | 'written' | 'settling' | 'settled' = 'sent';
+  #stage: PopStage = 'sent';
   /** When it was sent or last renewed. */
   renewedAt: number;
-  /** When it was written, and from the stage `settling` on, when that began. */
+  /** When the pop last entered the stage `written` or `settling`. */
   since = 0;
   /** The connection's count of sent bytes after its reply. */
   endsAt = 0;
@@ -63,6 +79,17 @@ export class Pop {
     this.route = route;
     this.renewedAt = now;
   }
+
+  get stage(): PopStage {
+    return this.#stage;
+  }
+
+  moveTo(stage: PopStage): void {
+    if (!NEXT_STAGES[this.#stage].includes(stage)) {
+      throw new InvariantViolation('delivery', `a pop moves from ${this.#stage} to ${stage}`);
+    }
+    this.#stage = stage;
+  }
 }
 
 export class Redelivery {
@@ -74,15 +101,15 @@ export class Redelivery {
   readonly resetting = new ResettingClients();
   /** The number of the newest ticket. 0 stands for no pop. */
   lastNumber = 0;
-  /** It has every connection with an unsettled pop. A review drops the others. */
+  /** The receipts of every connection that has an unsettled pop. A review removes those of the others. */
   readonly receipts = new Set<Receipts>();
-  /** The pops in `receipts`. */
+  /** The number of pops in `receipts`. */
   unproven = 0;
   readonly settlements = new Map<Route, Settlements>();
   /** When `receipts` must be reviewed, and the earliest of that and the times of `settlements`. */
   reviewAt: number = NEVER;
   dueAt: number = NEVER;
-  /** Only for the groups that this node leads, while they hold pops. */
+  /** The clock of each group that this node leads, while the group holds pops (overdue.ts). */
   readonly clocks = new WeakMap<Group, Clock>();
 
   /** Whether stopping now could make an element come twice, or late. */

@@ -22,8 +22,7 @@ const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
 /** The files beside the folders that every folder may import. */
-const NODE_SHARED =
-  '^src/node/(common|group|route|requester|config|contract|roster|placement-state)\\.ts$';
+const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.ts$';
 
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
@@ -51,7 +50,7 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
 /** The folders of src/node. Each imports only those before it, even types. */
 export const NODE_ORDER = [
-  ...['charts', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
+  ...['charts', 'cluster', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
   ...[

@@ -22,11 +22,11 @@ import type { Ring } from '../core/router/ring.ts';
 import type { Member } from '../core/types.ts';
 import { type Lifecycle, type LifecycleEvent, type Phase, phaseOf } from './charts/lifecycle.ts';
 import type { Connections } from './clients/connection-table.ts';
+import type { PlacementState } from './cluster/placement.ts';
+import type { Roster } from './cluster/roster.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodePorts, StepObserver } from './contract.ts';
 import type { Group } from './group.ts';
-import type { PlacementState } from './placement-state.ts';
-import type { Roster } from './roster.ts';
 import type { Route } from './route.ts';
 
 export interface Counters {

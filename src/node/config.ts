@@ -12,7 +12,7 @@ import type { Role } from '../core/roster/record.ts';
 import { SNAPSHOT_SIZES, type SnapshotSizes } from '../core/snapshots/state.ts';
 import type { Settings } from '../core/types.ts';
 import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
-import type { SavedRoster } from './roster.ts';
+import type { SavedRoster } from './cluster/roster.ts';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { millis, NOBODY, nodeId } from '../../base/units.ts';
 import { ETCD } from '../../core/types.ts';
+import { Roster } from '../cluster/roster.ts';
 import { NODE_DEFAULTS } from '../config.ts';
-import { Roster } from '../roster.ts';
 import { claimant, foreignCaller, noteCaller, noteEmptyStart, suspectedPeers } from './callers.ts';
 import { newMemberWatch } from './state.ts';
 import type { MembershipView } from './view.ts';

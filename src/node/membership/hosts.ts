@@ -8,8 +8,8 @@ import type { Move, Placement } from '../../core/placement/record.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Neighbour } from '../cluster/placement.ts';
 import { findGroup } from '../common.ts';
-import type { Neighbour } from '../placement-state.ts';
 import { freshWord } from '../route.ts';
 import type { MembershipView } from './view.ts';
 

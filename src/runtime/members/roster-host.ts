@@ -3,9 +3,9 @@
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { readAddress } from '../../core/roster/record.ts';
+import type { Roster, Standing } from '../../node/cluster/roster.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { isCallingSeeds } from '../../node/membership/messages.ts';
-import type { Roster, Standing } from '../../node/roster.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';

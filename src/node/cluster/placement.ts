@@ -14,13 +14,13 @@
  * rest is learnt again from announcements, which may be late or lost.
  */
 
-import { type GroupId, type Millis, millis, type NodeId } from '../base/units.ts';
-import type { StoreState } from '../core/engine/state.ts';
-import type { Presence } from '../core/placement/codec.ts';
-import type { Placement } from '../core/placement/record.ts';
-import type { Ring } from '../core/router/ring.ts';
-import type { SnapshotsState } from '../core/snapshots/state.ts';
-import type { Member, RecoveredGroup } from '../core/types.ts';
+import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import type { Presence } from '../../core/placement/codec.ts';
+import type { Placement } from '../../core/placement/record.ts';
+import type { Ring } from '../../core/router/ring.ts';
+import type { SnapshotsState } from '../../core/snapshots/state.ts';
+import type { Member, RecoveredGroup } from '../../core/types.ts';
 
 /** Another node's last announcement of its presence, in a cluster with several groups. */
 export interface Neighbour extends Presence {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { nodeId } from '../base/units.ts';
-import { readRevised } from '../core/roster/codec.ts';
-import { NODE_DEFAULTS } from './config.ts';
+import { nodeId } from '../../base/units.ts';
+import { readRevised } from '../../core/roster/codec.ts';
+import { NODE_DEFAULTS } from '../config.ts';
 import { Roster, type SavedRoster } from './roster.ts';
 
 const [ONE, TWO] = [nodeId(1), nodeId(2)];

@@ -7,9 +7,9 @@
  *    address since this node first had that flag.
  * 3. The host follows `version`: it dials `links`, and saves `saved()` for the next start.
  */
-import type { NodeId } from '../base/units.ts';
-import { sameMember } from '../core/members.ts';
-import { type Revised, readRevised, writeRevised } from '../core/roster/codec.ts';
+import type { NodeId } from '../../base/units.ts';
+import { sameMember } from '../../core/members.ts';
+import { type Revised, readRevised, writeRevised } from '../../core/roster/codec.ts';
 import {
   clientAddressOf,
   isLoopbackAddress,
@@ -17,9 +17,9 @@ import {
   type MemberLine,
   type MemberRecord,
   readAddress,
-} from '../core/roster/record.ts';
-import type { Member } from '../core/types.ts';
-import type { NodeConfig } from './config.ts';
+} from '../../core/roster/record.ts';
+import type { Member } from '../../core/types.ts';
+import type { NodeConfig } from '../config.ts';
 
 /**
  * Only a `member` serves clients. A `leaving` node has lost its vote, and drains. Another cluster

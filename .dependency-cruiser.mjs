@@ -213,7 +213,7 @@ export default {
     ...NODE_ORDER.slice(0, -1).map((folder, place) =>
       mustNotImport(
         'node-folders-in-order',
-        'A folder of src/node imports only the folders before it in NODE_ORDER. Its view.ts says what it needs of others.',
+        'A folder of src/node imports only the folders before it in NODE_ORDER. Move the field down, or let the caller pass its value.',
         { path: nodeFolders(folder), pathNot: TEST },
         { path: nodeFolders(...NODE_ORDER.slice(place + 1)) },
       ),

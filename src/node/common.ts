@@ -1,16 +1,16 @@
 /**
- * The part of the node's state that every folder sees: its configuration, its clocks, its phase and
- * its groups.
+ * The fields of the node's state that no folder owns, such as its configuration, clocks and groups.
  *
- * The state is one object, which node.ts builds. A folder takes it as the type in its view.ts, and so
- * can touch only these fields (ADR 0052):
+ * The state is one object, which node.ts builds. A function takes it as a *view*: a type with only
+ * some of its fields (ADR 0052). For example, storage/view.ts has three kinds of type:
  *
- *   Owned        the fields that the folder declares and maintains
- *   other views  those of the earlier folders that it calls; each of them includes `CommonView`
- *   Needed       what it uses of later folders. It may not import their types, so it spells out the
- *                few members. The compiler checks them against the value in node.ts.
+ *   StorageFields  the fields that the folder owns. No other place declares them.
+ *   LogSpaceView   a narrow view, for functions that later folders call. Their views include it.
+ *   StorageView    the folder's own view: its fields, those that it picks by name from earlier
+ *                  folders, and the narrow views of what it calls. No other view includes it.
  *
- * state.ts joins all views for the turn.
+ * If a folder needs a field of a later one, move the field down, or let the caller pass its value.
+ * state.ts joins all fields for the turn.
  */
 
 import type { Failure } from '../base/errors.ts';
@@ -72,27 +72,15 @@ export interface ReaderGuard {
   noteUncertainForward(round: number): void;
 }
 
+/** The fields that nearly every folder uses. Every view includes them. */
 export interface CommonView {
   /** Its timeouts follow the cluster's setting (replicas/timeouts.ts), so do not keep their values. */
   readonly config: NodeConfig;
-  /** The configuration with which the node was started. */
-  readonly givenConfig: NodeConfig;
-  readonly ports: NodePorts;
-  readonly observer: StepObserver | null;
-  readonly lifecycle: Lifecycle;
   /** The lifecycle's top-level state, cached for the request path. Only `advance` writes it. */
   phase: Phase;
-  failure: Failure | null;
   now: Millis;
-  /** When the previous turn began. */
-  previousTurnAt: Millis;
-  /** When the node last resumed after a pause (freshness.ts). */
-  awakeSince: Millis;
   wall: number;
-  /** Random, new with every boot. */
-  readonly nonce: number;
   self: Member | null;
-  cluster: ClusterId | null;
   /** The replicas on this node, ordered by id. */
   groups: Group[];
   /** Those of them that may have work in this turn (replicas/sleep.ts). */
@@ -103,9 +91,7 @@ export interface CommonView {
   readonly routes: Route[];
   ring: Ring | null;
   readonly roster: Roster;
-  readonly placement: PlacementState;
   readonly connections: Connections;
-  readonly readerGuard: ReaderGuard;
   /** Null until a stop is requested. */
   stopping: Stopping | null;
   readonly counters: Counters;
@@ -113,9 +99,31 @@ export interface CommonView {
   isHousekeeping: boolean;
   /** The first turn from this time on runs them. The node does not wake up for it. */
   housekeepingAt: number;
+}
+
+/** The other fields that no folder owns. A view picks those that it uses. */
+export interface SharedFields {
+  /** The configuration with which the node was started. */
+  readonly givenConfig: NodeConfig;
+  readonly ports: NodePorts;
+  readonly observer: StepObserver | null;
+  readonly lifecycle: Lifecycle;
+  failure: Failure | null;
+  /** When the previous turn began. */
+  previousTurnAt: Millis;
+  /** When the node last resumed after a pause (freshness.ts). */
+  awakeSince: Millis;
+  /** Random, new with every boot. */
+  readonly nonce: number;
+  cluster: ClusterId | null;
+  readonly placement: PlacementState;
+  readonly readerGuard: ReaderGuard;
   /** The log has grown or a store has applied entries, since housekeeping.ts last looked. */
   hasGrown: boolean;
 }
+
+/** What it takes to change the node's phase. */
+export type PhaseView = Pick<SharedFields, 'failure' | 'lifecycle'> & CommonView;
 
 /**
  * Call it after a change that a step of housekeeping must act on. The rest of this turn runs those
@@ -145,13 +153,13 @@ export function wake({ awake, sleepers }: CommonView, group: Group): void {
 export const hasSeveralGroups = ({ ring }: CommonView): boolean => ring?.isSplit === true;
 
 /** Sends an event to the lifecycle chart and updates the phase. */
-export function advance(node: CommonView, event: LifecycleEvent): void {
+export function advance(node: PhaseView, event: LifecycleEvent): void {
   node.phase = phaseOf(node.lifecycle.send(event));
   requestHousekeeping(node);
 }
 
 /** Records a fatal failure. The first one stays, and the driver stops the node. */
-export function failNode(node: CommonView, failure: Failure): void {
+export function failNode(node: PhaseView, failure: Failure): void {
   // Disk errors after a requested stop do not matter.
   if (node.failure !== null || node.phase === 'stopped') return;
   node.failure = failure;

@@ -1,9 +1,15 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ForwardingView } from '../forwarding/view.ts';
+import type { SharedFields } from '../common.ts';
+import type { ReadIndexView } from '../feeds/view.ts';
+import type { RefusalView, StoreJobView } from '../requests/view.ts';
 import type { DirectReads } from './state.ts';
 
-interface Owned {
+export interface DirectFields {
   readonly direct: DirectReads;
 }
 
-export type DirectView = Owned & ForwardingView;
+export type DirectView = DirectFields &
+  Pick<SharedFields, 'cluster'> &
+  StoreJobView &
+  RefusalView &
+  ReadIndexView;

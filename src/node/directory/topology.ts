@@ -17,14 +17,15 @@ import { clientAddressOf } from '../../core/roster/record.ts';
 import type { Stores } from '../../core/setting-stores.ts';
 import { isLive } from '../../core/swim/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import { notificationClasses } from '../feeds/entries.ts';
 import { listMembers } from '../membership/changes.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { redirectAddress } from '../requests/redirect-address.ts';
-import type { DirectoryView } from './view.ts';
+import type { DirectoryView, LivenessView } from './view.ts';
 
-export const namedOf = (node: DirectoryView): NamedSettings =>
+export const namedOf = (node: CommonView): NamedSettings =>
   findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
 
 /** The stores of the cluster's settings, as this node has applied them. Null: it has none yet. */
@@ -36,7 +37,7 @@ export function storesOf(node: DirectoryView): Stores | null {
 }
 
 /** NOBODY also if its link has broken, which shows a crash long before an election does. */
-export function reachableLeader(node: DirectoryView): NodeId {
+export function reachableLeader(node: LivenessView): NodeId {
   const leader = findGroup(node, CATALOG_GROUP)?.raft.leader ?? NOBODY;
   return leader === node.config.id || node.memberWatch.linksUp.has(leader) ? leader : NOBODY;
 }
@@ -47,7 +48,7 @@ function addressOf(node: DirectoryView, id: NodeId): string {
   return directory.addresses.get(id)?.address ?? redirectAddress(node, id) ?? '';
 }
 
-export function isUp(node: DirectoryView, id: NodeId): boolean {
+export function isUp(node: LivenessView, id: NodeId): boolean {
   if (id === node.config.id || id === reachableLeader(node)) return true;
   return node.memberWatch.linksUp.has(id) && isLive(node.swim?.members.get(id)?.state ?? 'alive');
 }

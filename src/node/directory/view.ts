@@ -1,10 +1,24 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { MembershipView } from '../membership/view.ts';
-import type { PubsubView } from '../pubsub/view.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { HistoryView } from '../feeds/view.ts';
+import type { HostsView, MembershipFields } from '../membership/view.ts';
+import type { StatusView } from '../metrics/view.ts';
+import type { ProposingView } from '../proposals/view.ts';
+import type { PubsubFields } from '../pubsub/view.ts';
 import type { DirectoryState } from './state.ts';
 
-interface Owned {
+export interface DirectoryFields {
   readonly directory: DirectoryState;
 }
 
-export type DirectoryView = Owned & PubsubView & MembershipView;
+/** What it takes to tell whether another node is up (topology.ts). */
+export type LivenessView = Pick<MembershipFields, 'memberWatch' | 'swim'> & CommonView;
+
+export type DirectoryView = DirectoryFields &
+  Pick<SharedFields, 'cluster' | 'nonce'> &
+  Pick<PubsubFields, 'pubsub'> &
+  StatusView &
+  HistoryView &
+  ProposingView &
+  HostsView &
+  LivenessView;

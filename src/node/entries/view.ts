@@ -1,9 +1,9 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ReplicationView } from '../replication/view.ts';
+import type { WalStepView } from '../replication/view.ts';
 import type { EntryTraffic } from './state.ts';
 
-interface Owned {
+export interface EntriesFields {
   entries: EntryTraffic;
 }
 
-export type EntriesView = Owned & ReplicationView;
+export type EntriesView = EntriesFields & WalStepView;

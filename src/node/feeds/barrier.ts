@@ -18,6 +18,7 @@ import { SINCE } from '../../core/capabilities.ts';
 import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
@@ -25,14 +26,14 @@ import { reportedIndex } from './progress.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
 import { askReleasedForCommits, isReleased, mayAskReleased } from './released-peers.ts';
 import type { Asker } from './state.ts';
-import type { FeedsView } from './view.ts';
+import type { BarrierView, HistoryView } from './view.ts';
 
 /** A follower hears of a raised level within this many heartbeats. */
 const LEVEL_HEARTBEATS = 3;
 /** No process has a higher nonce. */
 const BOOT_NONCE_MAX = 2 ** 31;
 
-export const newRound = ({ feeds }: FeedsView): number => ++feeds.round;
+export const newRound = ({ feeds }: HistoryView): number => ++feeds.round;
 
 /** A round of subscribers or watchers, over any number of groups. */
 export class Barrier {
@@ -41,13 +42,13 @@ export class Barrier {
   /** By group, once its leader has answered. */
   readonly #indexes: number[] = [];
 
-  constructor(node: FeedsView) {
+  constructor(node: HistoryView) {
     this.#round = newRound(node);
     this.#since = node.now;
   }
 
   /** Call it at least once a heartbeat. Returns whether all leaders have answered. */
-  ask(node: FeedsView, routes: readonly Route[]): boolean {
+  ask(node: BarrierView, routes: readonly Route[]): boolean {
     // A node that joins learns of its groups one by one.
     if (node.phase !== 'serving' || node.ring === null) return false;
     let isKnown = true;
@@ -69,7 +70,7 @@ export class Barrier {
   }
 
   /** Why it is no use to wait longer, or null. */
-  refusal(node: FeedsView): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
+  refusal(node: CommonView): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
     const { heartbeatMs, requestTimeoutMs } = node.config;
     const waitedMs = node.now - this.#since;
     const level = knownLevel(node);
@@ -81,7 +82,7 @@ export class Barrier {
 }
 
 /** Call it in every turn while somebody should see each commit at once (listeners.ts). */
-export function askForCommits(node: FeedsView, groups = node.groups): void {
+export function askForCommits(node: BarrierView, groups = node.groups): void {
   if (node.phase !== 'serving') return;
   for (const group of groups) {
     const { route, routing } = group;
@@ -96,7 +97,7 @@ export function askForCommits(node: FeedsView, groups = node.groups): void {
 const feedNonce = (nonce: number): number => (BOOT_NONCE_MAX + nonce) * STREAMS_PER_BOOT;
 
 /** Rule 2. `reads` is the number of reads that wait, and 0 for a feed's asker. */
-export function askLeader(node: FeedsView, route: Route, asker: Asker, reads: number): void {
+export function askLeader(node: BarrierView, route: Route, asker: Asker, reads: number): void {
   const { now, config } = node;
   const term = termOf(route);
   const isOpen = asker.asked > asker.answer.round && asker.term === term;
@@ -127,7 +128,7 @@ export function askLeader(node: FeedsView, route: Route, asker: Asker, reads: nu
 
 /** `reader` is the asker of the group's follower reads, if there is one. */
 export function receiveAnswer(
-  { nonce: own, counters }: FeedsView,
+  { nonce: own, counters }: BarrierView,
   route: Route,
   body: Uint8Array,
   reader: Asker | null,

@@ -21,7 +21,7 @@ import type { Group } from '../group.ts';
 import { noteKinds } from './deliver.ts';
 import { EntryMessages } from './entry-messages.ts';
 import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
-import type { FeedsView } from './view.ts';
+import type { FeedsView, HistoryView } from './view.ts';
 
 /** A journal keeps its reports for this many request timeouts, and longer if no entry follows. */
 const KEPT_TIMEOUTS = 2;
@@ -97,14 +97,14 @@ function record(node: FeedsView, group: Group, wanted: number, isNext: boolean):
  * False: the group has no history. Below feature level 4, expiry has no revision. A restore does not
  * know which keys the old cluster had, so no cursor may lead through it.
  */
-export function followGroup({ feeds: { history } }: FeedsView, { id, store }: Group): boolean {
+export function followGroup({ feeds: { history } }: HistoryView, { id, store }: Group): boolean {
   const isKept =
     history.bytesMax > 0 && hasCapability(store, SINCE.changeFeeds) && !isRestoring(store);
   if (isKept) history.follow(id, store.revision);
   return isKept;
 }
 
-export function notificationClasses(node: FeedsView): number {
+export function notificationClasses(node: HistoryView): number {
   const { feeds, pausedJob } = node;
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const isRead = feeds.catalog?.store === store && feeds.catalog?.changes === store?.catalogChanges;
@@ -131,7 +131,7 @@ function limitJournals({ routes, config }: FeedsView): void {
 }
 
 /** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
-export function noteSnapshot(node: FeedsView, group: Group): void {
+export function noteSnapshot(node: HistoryView, group: Group): void {
   const { history, subscribers, waiters } = node.feeds;
   const isRebuild = group.rebuild !== null && group.rebuild.code !== 'UNAVAILABLE';
   const { feed, journal, kept } = group.routing;

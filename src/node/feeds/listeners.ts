@@ -2,11 +2,12 @@
  * A follower learns of a commit with the next append, up to a heartbeat later. That is too late for
  * its watchers and waiters. So a leader tells each commit at once to the followers that have asked.
  */
+
 import type { NodeId } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { FeedsView } from './view.ts';
+import type { FeedsView, ReadIndexView } from './view.ts';
 
 /** A follower asks again every election timeout, and is a listener for this many. */
 const LASTING_TIMEOUTS = 3;
@@ -25,7 +26,7 @@ export class Listeners {
     return this.#byGroup.size === 0;
   }
 
-  add({ now, config }: FeedsView, group: Group, member: Member): void {
+  add({ now, config }: ReadIndexView, group: Group, member: Member): void {
     const listeners = this.#byGroup.get(group) ?? new Map<NodeId, Listener>();
     const told = listeners.get(member.id)?.told ?? 0;
     const until = now + LASTING_TIMEOUTS * config.electionTimeoutMs;

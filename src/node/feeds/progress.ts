@@ -5,7 +5,7 @@ import type { Group } from '../group.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { ageOf } from '../replication/freshness.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
-import type { FeedsView } from './view.ts';
+import type { HistoryView, ProgressView } from './view.ts';
 
 /** A feed goes on for this many request timeouts after its last use. */
 const LINGER_TIMEOUTS = 2;
@@ -18,7 +18,7 @@ export type Fault = 'gap' | 'no-leader' | 'lagging';
 
 /** Call it every turn while somebody needs these kinds of reports. */
 export function wantReports(
-  node: FeedsView,
+  node: HistoryView,
   { id, routing: { feed } }: Route,
   kinds: number,
 ): void {
@@ -47,7 +47,7 @@ export const reportedIndex = ({ replica, routing: { feed } }: Route): number =>
   Math.max(feed.index, feed.isRemote ? 0 : (replica?.store.appliedIndex ?? 0));
 
 /** No leader has been heard for longer than an election takes. */
-export function isLeaderless(node: FeedsView, route: Route): boolean {
+export function isLeaderless(node: ProgressView, route: Route): boolean {
   if (route.id === CATALOG_GROUP) return isCutOff(node);
   const { record, recordSince } = node.placement;
   const silentMs = node.now - (route.heard?.at ?? (record === null ? node.now : recordSince));
@@ -56,7 +56,7 @@ export function isLeaderless(node: FeedsView, route: Route): boolean {
 }
 
 /** Why this node cannot follow the group now, or null. */
-export function faultOf(node: FeedsView, route: Route): Fault | null {
+export function faultOf(node: ProgressView, route: Route): Fault | null {
   const { feed } = route.routing;
   const replica = feed.isRemote ? null : servingReplica(route);
   if (replica !== null && replica.rebuild !== null) return 'gap';
@@ -69,7 +69,7 @@ export function faultOf(node: FeedsView, route: Route): Fault | null {
 }
 
 /** Everything that was committed this many milliseconds ago has been reported. */
-export function reportedAge(node: FeedsView, { replica, routing: { feed } }: Route): number {
+export function reportedAge(node: ProgressView, { replica, routing: { feed } }: Route): number {
   if (replica !== null && !feed.isRemote) return ageOf(node, replica);
   return feed.currentAt === null
     ? Number.POSITIVE_INFINITY
@@ -77,7 +77,7 @@ export function reportedAge(node: FeedsView, { replica, routing: { feed } }: Rou
 }
 
 /** While a job is paused, the history cannot learn of a group that was just loaded or installed. */
-export function isInHistory({ pausedJob, feeds }: FeedsView, route: Route): boolean {
+export function isInHistory({ pausedJob, feeds }: HistoryView, route: Route): boolean {
   const latest = feeds.history.latest[route.id] ?? -1;
   if (route.routing.feed.isRemote || pausedJob?.group.id === route.id) return latest >= 0;
   return latest === reportingReplica(route)?.store.revision;

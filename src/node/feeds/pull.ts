@@ -6,6 +6,7 @@
  * 2. It asks all nodes to record, so that the next leader can go on without a break. A node that
  *    has the replica does so too while the group moves, because it may be the one that leaves.
  */
+
 import { concatBytes } from '../../base/bytes.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { allMembers, isJoint, sameMember } from '../../core/members.ts';
@@ -18,13 +19,18 @@ import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { deliver, noteKinds } from './deliver.ts';
 import { reportedIndex } from './progress.ts';
 import { ALL_KINDS, ANSWER_FLAG, FEED_TYPE, readReport } from './report.ts';
-import type { FeedsView } from './view.ts';
+import type { BarrierView, FeedsView } from './view.ts';
 
 const REPEAT_HEARTBEATS = 4;
 
 type Head = Omit<MessageHead, 'channel'>;
 
-export function send(node: FeedsView, to: Member, head: Head, parts: readonly Uint8Array[]): void {
+export function send(
+  node: BarrierView,
+  to: Member,
+  head: Head,
+  parts: readonly Uint8Array[],
+): void {
   node.peers!.send(to, { channel: CHANNEL.FEED, ...head }, parts);
 }
 

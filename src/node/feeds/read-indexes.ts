@@ -9,6 +9,7 @@
  *    them.
  * 3. A question without reads is a feed's. Its sender becomes a listener (listeners.ts).
  */
+
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { FORWARD_TYPE } from '../../core/forward/codec.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
@@ -21,12 +22,12 @@ import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { Answer } from './state.ts';
-import type { FeedsView } from './view.ts';
+import type { BarrierView, ReadIndexView } from './view.ts';
 
 const REFUSED = { index: 0, stamp: 0 };
 
 export type Reply = (
-  node: FeedsView,
+  node: BarrierView,
   group: Group,
   question: IndexQuestion,
   answer: Answer,
@@ -52,7 +53,7 @@ export interface IndexRound {
   readonly questions: readonly IndexQuestion[];
 }
 
-export function receiveQuestion(node: FeedsView, group: Group, from: Member, body: Uint8Array) {
+export function receiveQuestion(node: ReadIndexView, group: Group, from: Member, body: Uint8Array) {
   const fields = new FieldReader(body);
   const question: IndexQuestion = {
     from,
@@ -74,13 +75,13 @@ export function receiveQuestion(node: FeedsView, group: Group, from: Member, bod
   addQuestion(node, group, question);
 }
 
-export function addQuestion(node: FeedsView, group: Group, question: IndexQuestion): void {
+export function addQuestion(node: BarrierView, group: Group, question: IndexQuestion): void {
   wake(node, group);
   group.readRounds.questions.push(question);
 }
 
 /** Runs after the turn's writes are proposed. `hasRound`: that has started a read round. */
-export function confirmIndexQuestions(node: FeedsView, group: Group, hasRound: boolean): void {
+export function confirmIndexQuestions(node: ReadIndexView, group: Group, hasRound: boolean): void {
   const { readRounds, raft } = group;
   const stamp = stampOf(node, group);
   const questions: IndexQuestion[] = [];
@@ -104,7 +105,12 @@ export function confirmIndexQuestions(node: FeedsView, group: Group, hasRound: b
 }
 
 /** Raft has confirmed round `id` with `index`, or refused it with index 0. */
-export function answerIndexQuestions(node: FeedsView, group: Group, id: number, index: LogIndex) {
+export function answerIndexQuestions(
+  node: ReadIndexView,
+  group: Group,
+  id: number,
+  index: LogIndex,
+) {
   const { asked } = group.readRounds;
   const at = asked.findIndex((round) => round.id === id);
   if (at < 0) return;
@@ -113,7 +119,7 @@ export function answerIndexQuestions(node: FeedsView, group: Group, id: number, 
 }
 
 function answer(
-  node: FeedsView,
+  node: ReadIndexView,
   group: Group,
   question: IndexQuestion,
   { index, stamp }: Pick<Answer, 'index' | 'stamp'>,

@@ -17,16 +17,16 @@ import type { Route } from '../route.ts';
 import { send } from './pull.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
 import { FEED_TYPE } from './report.ts';
-import type { FeedsView } from './view.ts';
+import type { BarrierView, FeedsView, ReadIndexView } from './view.ts';
 
-export const isReleased = ({ levels }: FeedsView, peer: Member): boolean =>
+export const isReleased = ({ levels }: BarrierView, peer: Member): boolean =>
   levels.of(peer) === SINCE.changeFeeds;
 
 /** Such a leader takes any voter's question for a proof of its term (rule 1 of read-indexes.ts). */
-export const mayAskReleased = ({ self }: FeedsView, { replica, heard }: Route): boolean =>
+export const mayAskReleased = ({ self }: BarrierView, { replica, heard }: Route): boolean =>
   replica !== null || !isVoter(heard!.configuration, self!);
 
-export function askReleasedForCommits({ peers }: FeedsView, route: Route, leader: Member): void {
+export function askReleasedForCommits({ peers }: BarrierView, route: Route, leader: Member): void {
   if (route.replica === null) return;
   peers!.send(leader, { channel: CHANNEL.WAITERS, type: 1, group: route.id }, []);
 }
@@ -57,7 +57,7 @@ const sendSynced: Reply = (node, group, { from, nonce }, { round, index, floor }
 };
 
 /** The rows of a receipt: group, term and commit index. The peer is also told each commit index. */
-export function receiptRows(node: FeedsView, peer: Member): Uint8Array[] {
+export function receiptRows(node: ReadIndexView, peer: Member): Uint8Array[] {
   if (!isReleased(node, peer)) return [];
   return node.groups.map((group) => {
     const { leading, commitIndex, currentTerm } = group.raft;

@@ -30,7 +30,7 @@ import type { NodeConfig } from '../config.ts';
 import type { Route } from '../route.ts';
 import { Listeners } from './listeners.ts';
 import { contentBytes, KINDS, type Report } from './report.ts';
-import type { FeedsView } from './view.ts';
+import type { HistoryView } from './view.ts';
 
 /** The memory of a report without its content. */
 const REPORT_BYTES = 256;
@@ -49,9 +49,9 @@ export interface MessageReaders {
 /** The waiters of this node. */
 export interface ChangeReaders {
   /** The replica has applied the entry. Its results start at row `first` of the store's writes. */
-  noteApplied(node: FeedsView, route: Route, entry: Uint8Array, first: number): void;
+  noteApplied(node: HistoryView, route: Route, entry: Uint8Array, first: number): void;
   /** Another node has reported the entry, with its changes. */
-  takeReport(node: FeedsView, route: Route, report: Report): void;
+  takeReport(node: HistoryView, route: Route, report: Report): void;
   /** Some entries of the group will never be reported. */
   noteGap(route: Route): void;
 }

@@ -19,6 +19,7 @@ import { hasCapability } from '../../core/engine/databases.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import type { CommonView } from '../common.ts';
 import { wake } from '../common.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
 import { Asker } from '../feeds/state.ts';
@@ -28,7 +29,7 @@ import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
 import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.ts';
-import type { ForwardingView } from './view.ts';
+import type { ExecuteView, ForwardingView } from './view.ts';
 
 /** Reads wait this many heartbeats for their index and its entries. */
 const WAIT_HEARTBEATS = 2;
@@ -67,7 +68,7 @@ export class FollowerReads {
 
 /** Holds a read for this replica. False: the caller must forward the request now. */
 export function holdRead(
-  node: ForwardingView,
+  node: ExecuteView,
   route: Route,
   stream: ForwardStream,
   request: RoutedRequest,
@@ -95,15 +96,10 @@ export function holdRead(
   return false;
 }
 
-const restEnd = ({ now, config }: ForwardingView): number =>
+const restEnd = ({ now, config }: ExecuteView): number =>
   now + REST_TIMEOUTS * config.electionTimeoutMs;
 
-function mayHold(
-  node: ForwardingView,
-  route: Route,
-  connection: Connection,
-  bytes: number,
-): boolean {
+function mayHold(node: ExecuteView, route: Route, connection: Connection, bytes: number): boolean {
   const { now, config } = node;
   const stream = route.routing.stream!;
   const { held, isCurrent, waitingBytes } = stream;
@@ -120,7 +116,7 @@ export const hasUnorderedRequest = ({ held, outstanding, nextSequence }: Forward
   (outstanding[0]?.sequence ?? nextSequence) <= held.unorderedSequence;
 
 /** Whether this follower could hold the read of an idle connection. */
-export function mayReadHere({ now }: ForwardingView, route: Route): boolean {
+export function mayReadHere({ now }: CommonView, route: Route): boolean {
   const { stream } = route.routing;
   if (stream === null || !stream.isCurrent || now < stream.held.restUntil) return false;
   return stream.term === termOf(route) && isFit(route, stream.held);
@@ -183,7 +179,7 @@ function rest(node: ForwardingView, route: Route, missedIndex: number): void {
 }
 
 /** Forwards all held reads that are still open. */
-export function recallReads(node: ForwardingView, route: Route): void {
+export function recallReads(node: ExecuteView, route: Route): void {
   const stream = route.routing.stream!;
   const { held } = stream;
   if (held.isEmpty) return;

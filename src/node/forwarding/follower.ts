@@ -67,7 +67,7 @@ import {
   sendBatch,
   sendWaiting,
 } from './stream.ts';
-import type { ForwardingView } from './view.ts';
+import type { ExecuteView, ForwardingView } from './view.ts';
 
 const QUERY_HEARTBEATS = 2;
 
@@ -97,7 +97,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   };
 }
 
-export function forward(node: ForwardingView, route: Route, leader: Member, given: RoutedRequest) {
+export function forward(node: ExecuteView, route: Route, leader: Member, given: RoutedRequest) {
   const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
   const request = isSigned ? forLeader(node, leader, given) : given;
   if (isUnknownTo(node, leader, request)) {
@@ -108,13 +108,13 @@ export function forward(node: ForwardingView, route: Route, leader: Member, give
   if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
 }
 
-function openStream(node: ForwardingView, route: Route, leader: Member): ForwardStream {
+function openStream(node: ExecuteView, route: Route, leader: Member): ForwardStream {
   route.routing.stream ??= newStream(route, leader, nextNonce(node));
   return route.routing.stream;
 }
 
 /** Combines the random nonce of this process run with a stream counter. */
-function nextNonce(node: ForwardingView): number {
+function nextNonce(node: ExecuteView): number {
   return node.nonce * STREAMS_PER_BOOT + node.streams++;
 }
 

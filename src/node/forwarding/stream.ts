@@ -4,13 +4,14 @@ import type { GroupId, LogIndex, Millis, Term } from '../../base/units.ts';
 import { encodeRequestHead, FORWARD_TYPE, REQUEST_FLAG } from '../../core/forward/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { requestHousekeeping } from '../common.ts';
 import type { ReadBatchBuilder, ReadRows, RoutedRequest } from '../requests/batch.ts';
 import { markSent, refuseOne } from '../requests/replies.ts';
 import type { Route } from '../route.ts';
 import type { FollowerReads } from './follower-reads.ts';
 import { hasPatientRequest } from './patience.ts';
-import type { ForwardingView } from './view.ts';
+import type { ExecuteView } from './view.ts';
 
 /** From this fraction of the window on, the bytes in flight count as large. */
 const LARGE_PER_WINDOW = 16;
@@ -85,7 +86,7 @@ export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
  * Whether new requests should wait for replies. Each turn sends a batch, so the window fills while a
  * leader transfers its leadership or has a slow disk. The last quarter is for recalled reads.
  */
-export const isCrowded = ({ config }: ForwardingView, { routing }: Route): boolean =>
+export const isCrowded = ({ config }: CommonView, { routing }: Route): boolean =>
   routing.stream !== null &&
   windowOf(routing.stream) >= config.forwardsMax - (config.forwardsMax >> 2);
 
@@ -100,7 +101,7 @@ export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: 
 }
 
 export function addToStream(
-  node: ForwardingView,
+  node: ExecuteView,
   route: Route,
   stream: ForwardStream,
   request: RoutedRequest,
@@ -123,7 +124,7 @@ export function addToStream(
 }
 
 /** Later reads must not overtake the request (follower-reads.ts). */
-function noteForwarded(node: ForwardingView, route: Route, request: RoutedRequest): void {
+function noteForwarded(node: ExecuteView, route: Route, request: RoutedRequest): void {
   const stream = route.routing.stream!;
   const connection = node.connections.find(request.requester.id);
   if (connection === null) stream.held.unorderedSequence = stream.nextSequence;
@@ -135,7 +136,7 @@ export function noteSlot(ends: number[], { id }: Route, slot: number): void {
   if (slot >= ends[id]!) ends[id] = slot + 1;
 }
 
-export function closeBatch(node: ForwardingView, route: Route): void {
+export function closeBatch(node: ExecuteView, route: Route): void {
   const stream = route.routing.stream!;
   const requests = stream.batched.take();
   stream.batchedBytes = 0;
@@ -160,7 +161,7 @@ export function closeBatch(node: ForwardingView, route: Route): void {
 }
 
 /** Sends the unsent batches in order, until the window is full. */
-export function sendWaiting(node: ForwardingView, route: Route, stream: ForwardStream): void {
+export function sendWaiting(node: ExecuteView, route: Route, stream: ForwardStream): void {
   while (stream.sentBytes < node.config.forwardWindowBytes) {
     const unsent = stream.nextSequence - 1 - stream.sentSequence;
     if (unsent === 0) return;
@@ -172,7 +173,7 @@ export function sendWaiting(node: ForwardingView, route: Route, stream: ForwardS
 }
 
 export function sendBatch(
-  node: ForwardingView,
+  node: ExecuteView,
   route: Route,
   stream: ForwardStream,
   batch: Outstanding,

@@ -1,5 +1,6 @@
 /** Takes a request to its group's leader, which may be this node. */
 
+import type { CommonView } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { addToBatch } from '../proposals/propose.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
@@ -10,10 +11,10 @@ import { forward } from './follower.ts';
 import { isAwaitingOutcomes } from './outcomes.ts';
 import { holdsPatientRequests, isPatient } from './patience.ts';
 import { isCrowded } from './stream.ts';
-import type { ForwardingView } from './view.ts';
+import type { ExecuteView } from './view.ts';
 
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
-export function execute(node: ForwardingView, route: Route, request: RoutedRequest): void {
+export function execute(node: ExecuteView, route: Route, request: RoutedRequest): void {
   const { replica, routing } = route;
   if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
   else if (replica !== null && isLeading(replica)) {
@@ -30,11 +31,11 @@ export function execute(node: ForwardingView, route: Route, request: RoutedReque
   }
 }
 
-const mayWait = (node: ForwardingView, { requester }: RoutedRequest): boolean =>
+const mayWait = (node: ExecuteView, { requester }: RoutedRequest): boolean =>
   requester instanceof Errand || isPatient(node, requester);
 
 /** Whether a request that is not parked would go to a leader now. */
-export const hasLeader = (node: ForwardingView, route: Route): boolean =>
+export const hasLeader = (node: CommonView, route: Route): boolean =>
   !isAwaitingOutcomes(route) &&
   node.connections.logins.users.isKnown &&
   leaderOf(node, route) !== null &&

@@ -1,10 +1,25 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ProposalsView } from '../proposals/view.ts';
-import type { SpreadingView } from '../spreading/view.ts';
+import type { SharedFields } from '../common.ts';
+import type { ReadIndexView } from '../feeds/view.ts';
+import type { ProposalsFields, ProposingView } from '../proposals/view.ts';
+import type { RequestsFields, StoreJobView } from '../requests/view.ts';
+import type { SpreadingFields } from '../spreading/view.ts';
 
-interface Owned {
+export interface ForwardingFields {
   /** The number of forwarding streams opened so far. */
   streams: number;
 }
 
-export type ForwardingView = Owned & ProposalsView & SpreadingView;
+/** What it takes to run a request at its group's leader, wherever that is (to-leader.ts). */
+export type ExecuteView = Pick<ForwardingFields, 'streams'> &
+  Pick<SharedFields, 'nonce'> &
+  ProposingView;
+
+export type ForwardingView = ForwardingFields &
+  Pick<SharedFields, 'previousTurnAt'> &
+  Pick<RequestsFields, 'heldPublishes' | 'scriptCosts'> &
+  Pick<SpreadingFields, 'forwarded' | 'planner'> &
+  Pick<ProposalsFields, 'throttle'> &
+  StoreJobView &
+  ReadIndexView &
+  ExecuteView;

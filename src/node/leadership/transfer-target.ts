@@ -1,9 +1,10 @@
 /** Chooses the target of a leadership transfer. */
+
 import { isVoter, sameMember } from '../../core/members.ts';
 import { currentConfiguration, type Progress } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
-import type { LeadershipView } from './view.ts';
 
 /**
  * Returns the most up-to-date eligible voter. It prefers voters with recent contact: a dead one may
@@ -11,7 +12,7 @@ import type { LeadershipView } from './view.ts';
  * voter is eligible.
  */
 export function chooseTransferTarget(
-  { now, config }: LeadershipView,
+  { now, config }: CommonView,
   group: Group,
   isEligible: (member: Member) => boolean = () => true,
 ): Progress | null {

@@ -16,10 +16,11 @@ import type { Member } from '../../core/types.ts';
 import { requestHousekeeping } from '../common.ts';
 import { type Drain, type Group, isDraining } from '../group.ts';
 import { proposeGroup } from '../proposals/propose.ts';
+import type { ProposingView } from '../proposals/view.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { LeadershipView } from './view.ts';
 
-export function transferLeadership(node: LeadershipView, group: Group, target: Member): void {
+export function transferLeadership(node: ProposingView, group: Group, target: Member): void {
   // These requests are accepted already.
   proposeGroup(node, group);
   requestHousekeeping(node);
@@ -37,7 +38,7 @@ export function transferLeadership(node: LeadershipView, group: Group, target: M
 }
 
 /** For a leader that cannot answer what it has accepted. */
-export function transferAtOnce(node: LeadershipView, group: Group, target: Member): void {
+export function transferAtOnce(node: ProposingView, group: Group, target: Member): void {
   proposeGroup(node, group);
   group.drain = null;
   stepRaft(node, group, { kind: 'transfer', target });
@@ -50,7 +51,7 @@ export function continueTransfers(node: LeadershipView): void {
   }
 }
 
-function continueTransfer(node: LeadershipView, group: Group, drain: Drain): void {
+function continueTransfer(node: ProposingView, group: Group, drain: Drain): void {
   // The target may have lost its vote meanwhile (seed 146).
   const isPossible = isVoter(currentConfiguration(group.raft), drain.target);
   if (!isDraining(group) || !isPossible) group.drain = null;

@@ -13,6 +13,7 @@
 
 import { millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
+import type { PhaseView } from '../common.ts';
 import { advance, isAboutToStop, LAST_REPLIES_MS, type Stopping } from '../common.ts';
 import { isPatient } from '../forwarding/patience.ts';
 import { transferLeadership, transferTarget } from '../leadership/transfer.ts';
@@ -30,7 +31,7 @@ const CLOSE_MS = 1000;
 const REFUSE_MS = 200;
 const POLL_MS = 10;
 
-export function beginStopping(node: LifecycleView): void {
+export function beginStopping(node: PhaseView): void {
   if (node.stopping !== null) return;
   const span = TRANSFER_TIMEOUTS * node.config.electionTimeoutMs;
   node.stopping = { transferUntil: millis(node.now + span), refuseUntil: null, closeUntil: null };

@@ -1,5 +1,49 @@
 /** This folder owns no field of the node's state. ../common.ts explains views. */
-import type { PlacementView } from '../placement/view.ts';
-import type { RoutingView } from '../routing/view.ts';
+import type { SharedFields } from '../common.ts';
+import type { EntriesFields } from '../entries/view.ts';
+import type { ReadIndexView } from '../feeds/view.ts';
+import type { ExecuteView } from '../forwarding/view.ts';
+import type { HostsView, MembershipFields } from '../membership/view.ts';
+import type { OwnEntryView, ProposalsFields } from '../proposals/view.ts';
+import type { PubsubFields } from '../pubsub/view.ts';
+import type { RedeliveryFields } from '../redelivery/view.ts';
+import type { HashCheckView, RepairFields } from '../repair/view.ts';
+import type { CreationView, DropView, ReplicasFields } from '../replicas/view.ts';
+import type { WalStepView } from '../replication/view.ts';
+import type { RefusalView } from '../requests/view.ts';
+import type { RoutingFields } from '../routing/view.ts';
+import type { SnapshotsFields } from '../snapshots/view.ts';
+import type { IdentityView, StorageFields } from '../storage/view.ts';
+import type { WaitersFields } from '../waiters/view.ts';
 
-export type LifecycleView = PlacementView & RoutingView;
+export type LifecycleView = Pick<SharedFields, 'cluster' | 'givenConfig' | 'previousTurnAt'> &
+  Pick<StorageFields, 'adopting'> &
+  Pick<ProposalsFields, 'throttle'> &
+  Pick<EntriesFields, 'entries'> &
+  Pick<RepairFields, 'repair' | 'setBack'> &
+  Pick<SnapshotsFields, 'loading'> &
+  Pick<ReplicasFields, 'compactsEtcd' | 'toldDurability' | 'usersLagMsMax'> &
+  Pick<
+    MembershipFields,
+    | 'foreign'
+    | 'formation'
+    | 'formationOut'
+    | 'gossipAt'
+    | 'initialMembers'
+    | 'memberWatch'
+    | 'nextMembershipUpdate'
+  > &
+  Pick<PubsubFields, 'pubsub'> &
+  Pick<RedeliveryFields, 'redelivery'> &
+  Pick<WaitersFields, 'waiters'> &
+  Pick<RoutingFields, 'userWatch'> &
+  RefusalView &
+  WalStepView &
+  IdentityView &
+  ReadIndexView &
+  OwnEntryView &
+  ExecuteView &
+  HashCheckView &
+  DropView &
+  CreationView &
+  HostsView;

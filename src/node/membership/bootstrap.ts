@@ -5,6 +5,7 @@
  * cluster. The log is flushed even before that, so a member that loses its log never mistakes
  * itself for a new one.
  */
+
 import { putU32, toHex } from '../../base/bytes.ts';
 import type { ClusterId, NodeId } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
@@ -20,12 +21,14 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeFormation, type Formation, SCRIPT_BUDGET_DEFAULT } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { ensureGroup } from '../replicas/create-group.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import { stepIdentity } from '../storage/identity.ts';
 import { suspectedPeers } from './callers.ts';
 import { startGossip } from './gossip.ts';
@@ -110,7 +113,7 @@ function readableBy(node: MembershipView, to: NodeId, status: Status): Status {
 }
 
 /** Whether no group has an entry or a term. */
-export function hasNoHistory(node: MembershipView): boolean {
+export function hasNoHistory(node: CommonView): boolean {
   return node.groups.every(({ raft }) => lastIndex(raft.log) === 0 && raft.currentTerm === 0);
 }
 
@@ -178,7 +181,7 @@ function writeFormation(
 }
 
 /** Writes entry 1. placement/found.ts does it for the groups after the catalog's. */
-export function formGroup(node: MembershipView, group: Group, formation: Formation): void {
+export function formGroup(node: RaftStepView, group: Group, formation: Formation): void {
   const body = encodeFormation(formation);
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
   bytes.set(body, ENTRY_HEADER_BYTES);

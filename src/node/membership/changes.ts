@@ -27,7 +27,7 @@ import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
 import { isBarred } from './removed-peers.ts';
 import { checkRevocation } from './revocations.ts';
-import type { MembershipView } from './view.ts';
+import type { HostsView, MembershipView } from './view.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
 export function firstRecord(node: MembershipView): MemberRecord | string {
@@ -160,7 +160,7 @@ export function admitCertified(node: MembershipView, join: Join): void {
 }
 
 /** For MEMBER LIST. A node tells nobody until it has known the users. */
-export function listMembers(node: MembershipView): ListedMember[] {
+export function listMembers(node: HostsView): ListedMember[] {
   const { roster } = node;
   const { users } = node.connections.logins;
   const group = findGroup(node, CATALOG_GROUP);

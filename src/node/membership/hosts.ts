@@ -11,7 +11,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
 import { findGroup } from '../common.ts';
 import { freshWord } from '../route.ts';
-import type { MembershipView } from './view.ts';
+import type { HostsView, MembershipView } from './view.ts';
 
 /** A node without a leader has a turn in every two election timeouts at least. */
 export const PRESENT_TIMEOUTS = 4;
@@ -19,21 +19,18 @@ export const PRESENT_TIMEOUTS = 4;
 const CUT_OFF_TIMEOUTS = 10;
 
 /** Null: the node has been silent for too long. */
-export function presenceOf(
-  { placement, now, config }: MembershipView,
-  id: NodeId,
-): Neighbour | null {
+export function presenceOf({ placement, now, config }: HostsView, id: NodeId): Neighbour | null {
   const presence = placement.nodes.get(id);
   if (presence === undefined) return null;
   const isFresh = now - presence.at <= PRESENT_TIMEOUTS * config.electionTimeoutMs;
   return isFresh || id === config.id ? presence : null;
 }
 
-export const isCutOff = ({ placement, now, config }: MembershipView): boolean =>
+export const isCutOff = ({ placement, now, config }: HostsView): boolean =>
   now - placement.currentAt > CUT_OFF_TIMEOUTS * config.electionTimeoutMs;
 
 /** Every node keeps the times, so a new leader of the catalog does not start them again. */
-export function watchDeaths(node: MembershipView): void {
+export function watchDeaths(node: HostsView): void {
   const { placement, roster, swim, now, config } = node;
   const { deadSince, nodes, record } = placement;
   const ids = [...new Set([...roster.ids, ...(record?.homes.flat() ?? [])])];
@@ -52,26 +49,23 @@ export function watchDeaths(node: MembershipView): void {
 }
 
 /** The dead nodes that hold groups with keys, or that a running move still takes one from. */
-export function deadHolders({ placement }: MembershipView, { homes, move }: Placement): NodeId[] {
+export function deadHolders({ placement }: HostsView, { homes, move }: Placement): NodeId[] {
   const holders = [...homes.slice(1).flat(), move?.from];
   const dead = [...placement.deadSince.keys()].filter((id) => holders.includes(id));
   return dead.sort((left, right) => left - right);
 }
 
-export const isOverdue = (
-  { placement, now }: MembershipView,
-  record: Placement,
-  id: NodeId,
-): boolean => now - (placement.deadSince.get(id) ?? now) >= record.healAfterMs;
+export const isOverdue = ({ placement, now }: HostsView, record: Placement, id: NodeId): boolean =>
+  now - (placement.deadSince.get(id) ?? now) >= record.healAfterMs;
 
 /** Several dead nodes are more likely a fault of the network, and copying could fill the rest. */
-function isLost(node: MembershipView, record: Placement, id: NodeId): boolean {
+function isLost(node: HostsView, record: Placement, id: NodeId): boolean {
   if (record.isPaused || !isOverdue(node, record, id)) return false;
   return deadHolders(node, record).every((other) => other === id);
 }
 
 /** The members of the catalog's group, and the nodes that the record names. */
-export function hostsOf(node: MembershipView, record: Placement | null): Host[] {
+export function hostsOf(node: HostsView, record: Placement | null): Host[] {
   const catalog = findGroup(node, CATALOG_GROUP);
   const members = catalog === null ? [] : allMembers(currentConfiguration(catalog.raft));
   const ids = new Set([...members.map(({ id }) => id), ...(record?.homes.flat() ?? [])]);
@@ -94,7 +88,7 @@ export function hostsOf(node: MembershipView, record: Placement | null): Host[] 
     });
 }
 
-export function layoutOf(node: MembershipView, record: Placement): Layout {
+export function layoutOf(node: HostsView, record: Placement): Layout {
   const { routes } = node;
   return {
     hosts: hostsOf(node, record),
@@ -106,7 +100,7 @@ export function layoutOf(node: MembershipView, record: Placement): Layout {
 }
 
 /** A node that joins or restarts is silent at first. Its moves are still to come, unless it is dead. */
-export function expectedLayout(node: MembershipView, record: Placement): Layout {
+export function expectedLayout(node: HostsView, record: Placement): Layout {
   const layout = layoutOf(node, record);
   const isDue = ({ id }: Host): boolean =>
     presenceOf(node, id)?.isConnected !== true && !node.placement.deadSince.has(id);

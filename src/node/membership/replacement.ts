@@ -8,6 +8,7 @@
  * The old store must have been silent for ten election timeouts, all in this leader's term. If it
  * returns first, the replacement is removed instead.
  */
+
 import { includesMember, sameMember } from '../../core/members.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
@@ -18,6 +19,7 @@ import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import type { MembershipView } from './view.ts';
 
 export const SILENT_TIMEOUTS = 10;
@@ -32,7 +34,7 @@ export function addReplacements(node: MembershipView, peers: readonly Member[]):
 }
 
 /** Adds `peer` as a learner if it replaces a silent store. */
-export function addLearner(node: MembershipView, group: Group, peer: Member): void {
+export function addLearner(node: RaftStepView, group: Group, peer: Member): void {
   const configuration = currentConfiguration(group.raft);
   const isPredecessor = (member: Member): boolean =>
     member.id === peer.id && !sameMember(member, peer);
@@ -44,7 +46,7 @@ export function addLearner(node: MembershipView, group: Group, peer: Member): vo
   reconfigure(node, group, { voters: configuration.voters, learners: [...others, peer] });
 }
 
-function isSilent(node: MembershipView, group: Group, member: Member): boolean {
+function isSilent(node: RaftStepView, group: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return false;
   const leading = group.raft.leading!;
   const progress = findProgress(leading, member);
@@ -99,7 +101,7 @@ function removeSilentReplacement(node: MembershipView, group: Group): void {
 }
 
 export function reconfigure(
-  node: MembershipView,
+  node: RaftStepView,
   group: Group,
   next: Pick<Configuration, 'voters' | 'learners'>,
 ): void {

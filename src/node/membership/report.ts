@@ -1,9 +1,11 @@
 /** How far a leader has taken its group towards the wanted members, for operators. */
+
 import { allMembers, includesMember, isJoint, sameMember } from '../../core/members.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { hasSeveralGroups } from '../common.ts';
 import type { Group } from '../group.ts';
 import { shortfallText, survivesOf } from './plan.ts';
@@ -72,7 +74,7 @@ function placeOf({ raft }: Group, member: Member): MemberReport['place'] {
   return votes === halves.length ? 'voter' : 'changing';
 }
 
-export function memberReport(node: MembershipView, group: Group, member: Member): MemberReport {
+export function memberReport(node: CommonView, group: Group, member: Member): MemberReport {
   const { log, leading } = group.raft;
   const last = lastIndex(log);
   const isSelf = sameMember(member, node.self!);

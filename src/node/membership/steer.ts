@@ -13,6 +13,7 @@
  * 4. A leader's record may be older than its configuration. So it leaves a member alone that the
  *    record does not mention.
  */
+
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
@@ -23,10 +24,12 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberLine } from '../../core/roster/record.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
+import type { ProposingView } from '../proposals/view.ts';
 import type { Route } from '../route.ts';
 import { proposeChange } from './changes.ts';
 import { type Situation, survivesOf } from './plan.ts';
@@ -69,7 +72,7 @@ export function steerMembers(node: MembershipView): void {
 }
 
 /** Whether the member has answered lately. Call it on a leader. */
-export function isResponsive(node: MembershipView, { raft }: Group, member: Member): boolean {
+export function isResponsive(node: CommonView, { raft }: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return true;
   const progress = findProgress(raft.leading!, member);
   if (progress === null || progress.clockOffset === null) return false;
@@ -77,7 +80,7 @@ export function isResponsive(node: MembershipView, { raft }: Group, member: Memb
 }
 
 /** It has the log of a moment ago, and the configuration that is in force. */
-export function hasCaughtUp(node: MembershipView, group: Group, member: Member): boolean {
+export function hasCaughtUp(node: CommonView, group: Group, member: Member): boolean {
   const { raft, membership } = group;
   if (sameMember(member, node.self!)) return true;
   const goal = Math.max(
@@ -146,7 +149,7 @@ function demoteVoters(node: MembershipView, group: Group): void {
   reconfigure(node, group, { voters: staying, learners: [...learners, ...demoted] });
 }
 
-export function handOver(node: MembershipView, group: Group, heirs: readonly number[]): void {
+export function handOver(node: ProposingView, group: Group, heirs: readonly number[]): void {
   const { now, config } = node;
   if (now < group.membership.handOverAt) return;
   group.membership.handOverAt = millis(now + HAND_OVER_TIMEOUTS * config.electionTimeoutMs);

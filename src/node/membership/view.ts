@@ -3,11 +3,15 @@ import type { ClusterId, Millis, NodeId } from '../../base/units.ts';
 import type { FormationOut, FormationState } from '../../core/formation/state.ts';
 import type { SwimState } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { LeadershipView } from '../leadership/view.ts';
-import type { ReplicasView } from '../replicas/view.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { OwnEntryView, ProposingView } from '../proposals/view.ts';
+import type { RepairFields } from '../repair/view.ts';
+import type { CreationView } from '../replicas/view.ts';
+import type { RefusalView } from '../requests/view.ts';
+import type { IdentityView, StorageFields } from '../storage/view.ts';
 import type { MemberWatch } from './state.ts';
 
-interface Owned {
+export interface MembershipFields {
   formation: FormationState | null;
   readonly formationOut: FormationOut;
   /** The initial members of a new cluster, while its id is being stored. */
@@ -23,4 +27,18 @@ interface Owned {
   nextMembershipUpdate: Millis;
 }
 
-export type MembershipView = Owned & ReplicasView & LeadershipView;
+/** What it takes to tell which nodes can host a group (hosts.ts). */
+export type HostsView = Pick<MembershipFields, 'swim'> &
+  Pick<SharedFields, 'placement'> &
+  CommonView;
+
+export type MembershipView = MembershipFields &
+  Pick<SharedFields, 'cluster'> &
+  Pick<StorageFields, 'adopting'> &
+  Pick<RepairFields, 'repair'> &
+  RefusalView &
+  IdentityView &
+  OwnEntryView &
+  ProposingView &
+  CreationView &
+  HostsView;

@@ -9,7 +9,7 @@ import { newDurations } from '../../base/histograms/durations.ts';
 import { GRPC } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
-import type { MetricsView } from './view.ts';
+import type { CommonView } from '../common.ts';
 
 const CODES = Object.keys(GRPC).length;
 
@@ -20,9 +20,9 @@ export class CallCounts {
   readonly durations = METHODS.map(newDurations);
   /** The bytes of the protobuf messages that clients have sent. */
   receivedBytes = 0;
-  readonly #node: MetricsView;
+  readonly #node: CommonView;
 
-  constructor(node: MetricsView) {
+  constructor(node: CommonView) {
     this.#node = node;
   }
 

@@ -3,7 +3,7 @@
 import { databaseCounts, logicalBytes } from '../../core/engine/state.ts';
 import { isVoter } from '../../core/members.ts';
 import type { Heard, Route } from '../route.ts';
-import type { MetricsView } from './view.ts';
+import type { StatusView } from './view.ts';
 
 /** A voter's own figures, or else those that the group's leader has announced. */
 export function figuresOf({ replica, heard }: Route): Pick<Heard, 'databases' | 'bytes'> {
@@ -15,7 +15,7 @@ export function figuresOf({ replica, heard }: Route): Pick<Heard, 'databases' | 
 }
 
 /** The most that `storeBytes` has been. Peaks that groups reach between two samples add up. */
-export function peakBytesOf({ routes, peakBytes }: MetricsView): number {
+export function peakBytesOf({ routes, peakBytes }: StatusView): number {
   let bytes = 0;
   for (const route of routes)
     bytes += Math.max(figuresOf(route).bytes, route.replica?.store.peakBytes ?? 0);
@@ -23,7 +23,7 @@ export function peakBytesOf({ routes, peakBytes }: MetricsView): number {
 }
 
 /** Takes the samples for INFO's peak and rates. Call it after the reader's answers were counted. */
-export function sampleStatus(node: MetricsView): void {
+export function sampleStatus(node: StatusView): void {
   const { counts } = node.connections.out.call.activity;
   counts.rates.sample(node.now, counts);
   node.peakBytes = peakBytesOf(node);

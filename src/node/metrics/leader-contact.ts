@@ -1,7 +1,8 @@
 /** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
+
 import { NOBODY } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { MetricsView } from './view.ts';
+import type { MetricsView, StatusView } from './view.ts';
 
 /**
  * An election with several split votes still ends within this many election timeouts. A shorter
@@ -21,7 +22,7 @@ export function noteLeaderContact(node: MetricsView): void {
 }
 
 /** The node is no member, or has had no leader since its start or for longer than an election takes. */
-export function isCutOff({ phase, now, leaderContactAt, config, roster }: MetricsView): boolean {
+export function isCutOff({ phase, now, leaderContactAt, config, roster }: StatusView): boolean {
   if (phase !== 'serving' || leaderContactAt === null || roster.standing !== 'member') return true;
   return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

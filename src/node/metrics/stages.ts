@@ -16,7 +16,7 @@ import type { Distribution } from '../../base/histograms/distribution.ts';
 import { newDurations } from '../../base/histograms/durations.ts';
 import { takeFirst } from '../../base/lists.ts';
 import type { NodeId, Ticket } from '../../base/units.ts';
-import type { MetricsView } from './view.ts';
+import type { TimingView } from './view.ts';
 
 export const STAGES = ['queue', 'fsync', 'replicate', 'apply', 'reply'] as const;
 export type Stage = (typeof STAGES)[number];
@@ -53,7 +53,7 @@ export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) |
 }
 
 /** Records a stage that ends in this turn. `since` is a turn's time in microseconds. */
-export function noteStage(node: MetricsView, stage: Stage, since: number): void {
+export function noteStage(node: TimingView, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, node.connections.micros - since));
   const { stages } = node.connections;
   if (stage === 'fsync') stages.noteDurable(since);
@@ -61,11 +61,11 @@ export function noteStage(node: MetricsView, stage: Stage, since: number): void 
 }
 
 /** The turn's records go to the log under `ticket`. */
-export function noteAppend(node: MetricsView, ticket: Ticket): void {
+export function noteAppend(node: TimingView, ticket: Ticket): void {
   node.timings.appends.push({ ticket, since: node.connections.micros });
 }
 
-export function noteDurable(node: MetricsView, durable: Ticket): void {
+export function noteDurable(node: TimingView, durable: Ticket): void {
   const { appends } = node.timings;
   while (appends.length > 0 && appends[0]!.ticket <= durable) {
     noteStage(node, 'fsync', takeFirst(appends).since);
@@ -73,13 +73,13 @@ export function noteDurable(node: MetricsView, durable: Ticket): void {
 }
 
 /** The current time within a turn, in microseconds. The slow log ends a request at the last reading. */
-export function readStopwatch({ timings, connections: { stages } }: MetricsView): number {
+export function readStopwatch({ timings, connections: { stages } }: TimingView): number {
   const micros = timings.stopwatch?.() ?? 0;
   stages.now = Math.max(stages.turnAt, micros);
   return micros;
 }
 
 /** Records a stage within a turn. `since` comes from `readStopwatch`. */
-export function notePart(node: MetricsView, stage: Stage, since: number): void {
+export function notePart(node: TimingView, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, readStopwatch(node) - since));
 }

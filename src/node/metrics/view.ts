@@ -3,7 +3,7 @@ import type { Millis } from '../../base/units.ts';
 import type { CommonView } from '../common.ts';
 import type { Timings } from './stages.ts';
 
-interface Owned {
+export interface MetricsFields {
   /** The most data that all groups have held since this node started, as of the last sweep. */
   peakBytes: number;
   /** When every group last had a leader that this node heard. Null: not since the start. */
@@ -11,4 +11,10 @@ interface Owned {
   readonly timings: Timings;
 }
 
-export type MetricsView = Owned & CommonView;
+/** What it takes to measure a stage of a request (stages.ts). */
+export type TimingView = Pick<MetricsFields, 'timings'> & CommonView;
+
+/** What it takes to tell whether the node is cut off, and the peak of its data. */
+export type StatusView = Pick<MetricsFields, 'leaderContactAt' | 'peakBytes'> & CommonView;
+
+export type MetricsView = MetricsFields & CommonView;

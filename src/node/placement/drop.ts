@@ -8,6 +8,7 @@
  * 3. Only a message from a log beyond that position brings it back. It then is a replica whose state
  *    is lost (repair/rebuild.ts): it votes by the position, does not campaign, and asks for a snapshot.
  */
+
 import { assert } from '../../base/assert.ts';
 import { type GroupId, logIndex, ZERO_INDEX } from '../../base/units.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
@@ -19,6 +20,7 @@ import { type Group, isLeading } from '../group.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, ensureGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { forgetReplica, isReplicaBusy } from '../replicas/replica-changes.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import type { Heard } from '../route.ts';
 import type { PlacementView } from './view.ts';
 
@@ -125,7 +127,7 @@ function isBeyond(message: Message, { snapshotTerm, snapshotIndex }: RecoveredGr
 }
 
 /** Only a later snapshot gets a mark, which replaces that of the drop. */
-export function awaitState(node: PlacementView, group: Group): void {
+export function awaitState(node: RaftStepView, group: Group): void {
   beginRebuild(node, group, 'UNAVAILABLE', 'the group is being copied to this node');
   group.rebuild!.minIndex = logIndex(group.raft.snapshotIndex + 1);
 }

@@ -27,6 +27,7 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { requestHousekeeping } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { Route } from '../route.ts';
@@ -87,7 +88,7 @@ export function paceFollowers(node: ProposalsView, mustPause: boolean): void {
 }
 
 export function receivePause(
-  node: ProposalsView,
+  node: CommonView,
   stream: { readonly term: number; pausedUntil: Millis },
   pause: ForwardRequest,
 ): void {

@@ -29,7 +29,8 @@ import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
-import type { ProposalsView } from './view.ts';
+import type { LogSpaceView } from '../storage/view.ts';
+import type { ProposalsView, ProposingView } from './view.ts';
 
 const IDLE_ENTRIES_MAX = 32;
 const BUILD_ENTRIES = 4;
@@ -58,7 +59,7 @@ export function tickExpiry(node: ProposalsView, group: Group): void {
 }
 
 /** Rule 2. Call it just before `entry` is proposed. */
-export function makeRoom(node: ProposalsView, group: Group, entry: Uint8Array): void {
+export function makeRoom(node: ProposingView, group: Group, entry: Uint8Array): void {
   const { store, raft } = group;
   const { settings } = store;
   const perEntry = store.config.expiredPerEntryMax;
@@ -83,13 +84,13 @@ export function makeRoom(node: ProposalsView, group: Group, entry: Uint8Array): 
     proposeEmpty(node, group, entries);
 }
 
-const hasSpaceFor = (node: ProposalsView, bytes: number): boolean =>
+const hasSpaceFor = (node: LogSpaceView, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
 const isBuilding = (store: StoreState): boolean => store.indexes.isBuilding || hasSearchWork(store);
 
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
-function isPageWorkDue(node: ProposalsView, group: Group): boolean {
+function isPageWorkDue(node: LogSpaceView, group: Group): boolean {
   const { store } = group;
   const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
   const mayBuild = store.indexes.isBuilding || store.search.isBusy;
@@ -99,7 +100,7 @@ function isPageWorkDue(node: ProposalsView, group: Group): boolean {
 }
 
 /** The log time after which the next entry is due, for a key or by rule 4. Infinity: never. */
-function entryDueAt(node: ProposalsView, group: Group): number {
+function entryDueAt(node: LogSpaceView, group: Group): number {
   const { store, raft } = group;
   const deadline = earliestDeadline(store);
   if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
@@ -120,7 +121,7 @@ function mayExpire({ raft: { leading, log }, store }: Group): boolean {
   return leading !== null && leading.transfer === null && store.appliedIndex === lastIndex(log);
 }
 
-function proposeEmpty(node: ProposalsView, group: Group, entries: number): void {
+function proposeEmpty(node: ProposingView, group: Group, entries: number): void {
   for (let entry = 0; entry < entries; entry++) {
     stepRaft(node, group, {
       kind: 'propose',
@@ -133,7 +134,7 @@ function proposeEmpty(node: ProposalsView, group: Group, entries: number): void 
 }
 
 /** Log time advances with the clock, so a span of log time converts directly to a delay. */
-export function expiryDeadline(node: ProposalsView, group: Group): number {
+export function expiryDeadline(node: LogSpaceView, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
   if (isPageWorkDue(node, group)) return node.now + 1;
   const due = entryDueAt(node, group);

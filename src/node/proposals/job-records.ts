@@ -7,6 +7,7 @@
  *    the jobs that are still running.
  * 3. Beyond that, each job has one more record of about its own size. So the growth has a bound.
  */
+
 import { SINCE } from '../../core/capabilities.ts';
 import {
   COMMAND_FLAG,
@@ -24,7 +25,7 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import type { ProposalsView } from './view.ts';
+import type { ProposingView } from './view.ts';
 
 /** Sidekiq's id follows the job's arguments, and Celery's ends the job. */
 const ID_SEARCH_BYTES = 32 * 1024;
@@ -39,7 +40,7 @@ const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
   operation === OPERATION.COMMANDS && hasCapability(store, SINCE.popsNeedRoom);
 
 /** Whether the request is a blocked client's attempt that must wait (rule 2). */
-export function lacksRoom(node: ProposalsView, store: StoreState, request: RoutedRequest): boolean {
+export function lacksRoom(node: ProposingView, store: StoreState, request: RoutedRequest): boolean {
   if (!isInUse(store, request)) return false;
   if (2 * store.takenJobs.excessBytes(store) <= marginOf(store.limitBytes)) return false;
   const head = newCommandView();
@@ -50,7 +51,7 @@ export function lacksRoom(node: ProposalsView, store: StoreState, request: Route
 }
 
 /** Gives the request the flag RECORDS_JOB if it is a record (rules 1 and 3). */
-export function markIfRecord(node: ProposalsView, store: StoreState, request: RoutedRequest): void {
+export function markIfRecord(node: ProposingView, store: StoreState, request: RoutedRequest): void {
   const { takenJobs } = store;
   if (takenJobs.generations.length === 0 || !isInUse(store, request)) return;
   const job = quotedJob(node, takenJobs.generations, request);
@@ -64,7 +65,7 @@ export function markIfRecord(node: ProposalsView, store: StoreState, request: Ro
 }
 
 function quotedJob(
-  node: ProposalsView,
+  node: ProposingView,
   generations: readonly MarkedJobs[],
   request: RoutedRequest,
 ): TakenJob | null {

@@ -11,7 +11,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace } from '../storage/log-limits.ts';
-import type { ProposalsView } from './view.ts';
+import type { OwnEntryView } from './view.ts';
 
 /**
  * Whether this node leads, and has applied what earlier leaders wrote and its own last entry.
@@ -26,7 +26,7 @@ export function mayProposeOwn({ raft, store, membership: { ownEntry } }: Group):
 }
 
 /** Returns whether it was accepted. */
-export function proposeOwn(node: ProposalsView, group: Group, command: Uint8Array): boolean {
+export function proposeOwn(node: OwnEntryView, group: Group, command: Uint8Array): boolean {
   const bytes = entryOf(command);
   if (!hasLogSpace(node, bytes.length) || !hasDiskSpace(node, bytes.length)) return false;
   const entryKind = ENTRY_KIND.COMMANDS;
@@ -44,7 +44,7 @@ export const authorAt = ({ store }: Group, author: Uint8Array): Uint8Array =>
   (store.settings?.featureLevel ?? 0) >= SINCE.auditTrail ? author : NO_AUTHOR;
 
 export function proposeWords(
-  node: ProposalsView,
+  node: OwnEntryView,
   group: Group,
   words: readonly string[],
   author: Uint8Array = NO_AUTHOR,

@@ -37,13 +37,14 @@ import { withTicketKey } from '../requests/ticket-key.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 import { makeRoom } from './expiry.ts';
 import { gatherWrites } from './gathering.ts';
 import { lacksRoom, markIfRecord } from './job-records.ts';
-import type { ProposalsView } from './view.ts';
+import type { ProposalsView, ProposingView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
-export function addToBatch(node: ProposalsView, group: Group, request: RoutedRequest): void {
+export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
   else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
@@ -54,12 +55,12 @@ export function addToBatch(node: ProposalsView, group: Group, request: RoutedReq
 }
 
 /** Only apply can tell whether a script frees space or needs more. */
-const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest): boolean =>
+const mayTryScripts = (node: ProposingView, group: Group, request: RoutedRequest): boolean =>
   node.summary.read(request).hasScripts &&
   spaceRefusal(node, group, OPERATION.DELETE) === null &&
   levelRefusal(node, group, request) === null;
 
-export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
+export function appendToBatch(node: ProposingView, group: Group, given: RoutedRequest): void {
   const flags = given.source[given.at + FLAGS_AT]!;
   // A group copies a new feature level from the catalog a moment later.
   if ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && !hasCapability(group.store, SINCE.marginAfterPop))
@@ -90,7 +91,7 @@ export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRe
 }
 
 /** Why the leader must refuse the command now, or null. */
-function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): ErrorCode | null {
+function refusalOf(node: ProposingView, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
   const { store } = group;
@@ -102,7 +103,7 @@ function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): E
 }
 
 export function spaceRefusal(
-  node: ProposalsView,
+  node: LogSpaceView,
   group: Group,
   operation: number,
 ): ErrorCode | null {
@@ -126,7 +127,7 @@ export function proposeBatches(node: ProposalsView): void {
 }
 
 /** Submits the batch so far. It is called early when an entry is full. */
-export function proposeGroup(node: ProposalsView, group: Group): void {
+export function proposeGroup(node: ProposingView, group: Group): void {
   if (group.batch.reads.rows.count > 0 && areReadsBlocked(group)) {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
@@ -136,7 +137,7 @@ export function proposeGroup(node: ProposalsView, group: Group): void {
     requestReadIndex(node, group, group.batch.reads.take());
 }
 
-function proposeWrites(node: ProposalsView, group: Group, { bytes, rows }: WriteBatch): void {
+function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: WriteBatch): void {
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
@@ -165,7 +166,7 @@ function proposeWrites(node: ProposalsView, group: Group, { bytes, rows }: Write
 }
 
 /** Measures the entry's first request, which usually waited longest. */
-function noteQueue(node: ProposalsView, rows: Rows): void {
+function noteQueue(node: ProposingView, rows: Rows): void {
   const requester = rows.requester[0]!;
   const arrivedAt =
     requester.kind === 'peer' ? null : node.connections.arrivedAt(requester.id, rows.slot[0]!);
@@ -175,7 +176,7 @@ function noteQueue(node: ProposalsView, rows: Rows): void {
 type Limit = 'overloaded' | 'no-room' | 'disk-full';
 
 /** The limit that an entry of this size would exceed, or null. */
-function exceededLimit(node: ProposalsView, group: Group, bytes: number): Limit | null {
+function exceededLimit(node: ProposingView, group: Group, bytes: number): Limit | null {
   if (isBacklogged(node, group) || exceedsShare(node, group, bytes)) return 'overloaded';
   if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
@@ -186,7 +187,7 @@ function exceededLimit(node: ProposalsView, group: Group, bytes: number): Limit 
  * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
  * work.
  */
-function isBacklogged({ now, requestTimeout }: ProposalsView, { raft, proposals }: Group): boolean {
+function isBacklogged({ now, requestTimeout }: ProposingView, { raft, proposals }: Group): boolean {
   const { waiting, lastTimedOut } = proposals;
   const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
   if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
@@ -195,7 +196,7 @@ function isBacklogged({ now, requestTimeout }: ProposalsView, { raft, proposals 
 
 /** Null: accepted. */
 function proposeEntry(
-  node: ProposalsView,
+  node: ProposingView,
   group: Group,
   bytes: Uint8Array,
   count: number,
@@ -229,7 +230,7 @@ export function refusalCode(reason: Refusal | Limit): ErrorCode {
   }
 }
 
-function requestReadIndex(node: ProposalsView, group: Group, reads: ReadRows): void {
+function requestReadIndex(node: ProposingView, group: Group, reads: ReadRows): void {
   const { leading, config } = group.raft;
   if (leading !== null && leading.reads.length >= config.readsMax) {
     refuse(node, reads.rows, 'OVERLOADED');

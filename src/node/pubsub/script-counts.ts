@@ -8,6 +8,7 @@
  * If a lone script's source shows all its channels, it gets only those, so that its entry in the log stays small.
  * One that might compute the name PUBSUB gets all counts if they are few, and otherwise none, which is an error too.
  */
+
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
@@ -25,13 +26,14 @@ import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
 import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { Route } from '../route.ts';
 import type { ChannelPart, Interest } from './script-sources.ts';
 import { allTopics, countMatches } from './server.ts';
 import type { Topics } from './topics.ts';
-import type { PubsubView } from './view.ts';
+import type { CountingView } from './view.ts';
 
 const NAMES_MAX = 4096;
 const FEW_BYTES = 512;
@@ -39,12 +41,12 @@ const SCRIPT_NAMES = new Set('eval eval_ro evalsha evalsha_ro fcall fcall_ro exe
 const COMMAND_NAMES = ['PUBLISH', 'SPUBLISH', 'PUBSUB'];
 
 /** Whether a Redis client's request with this tag may run a script. */
-export const isScriptTag = ({ connections }: PubsubView, tag: number): boolean =>
+export const isScriptTag = ({ connections }: CommonView, tag: number): boolean =>
   SCRIPT_NAMES.has(connections.out.call.activity.counts.commands[tag & TAG.NUMBER]!.name);
 
 /** `request` has commands as their words. Returns it with the counts, or as it is. Null: they do not fit into it. */
 export function withSubscriberCounts(
-  node: PubsubView,
+  node: CountingView,
   route: Route,
   request: RoutedRequest,
 ): RoutedRequest | null {
@@ -69,7 +71,7 @@ export function withSubscriberCounts(
 
 /** Null: none of the request's scripts sees a count. */
 function countsFor(
-  node: PubsubView,
+  node: CountingView,
   store: StoreState,
   request: RoutedRequest,
   all: readonly Topics[],

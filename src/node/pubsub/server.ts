@@ -5,14 +5,14 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANNEL_BYTES_MAX } from '../../core/features/pubsub/publish.ts';
 import { type PubSub, type Reach, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topics } from './topics.ts';
-import type { PubsubView } from './view.ts';
+import type { CountingView, PubsubView } from './view.ts';
 
 /** A request is parsed in one slice. Beyond this work, further patterns are not counted. */
 const MATCHING_WORK_MAX = 4 * 1024 * 1024;
 
 /** Those of this node and of each peer that has subscribers. */
 export function allTopics(
-  { pubsub: { subscribers, remotes } }: PubsubView,
+  { pubsub: { subscribers, remotes } }: CountingView,
   reach: Reach = 'cluster',
 ): Topics[] {
   const all = reach !== 'none' && subscribers.topics.bytes > 0 ? [subscribers.topics] : [];

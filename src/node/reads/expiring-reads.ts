@@ -11,9 +11,11 @@
  *    of their connection. They run just before it.
  * 4. If another leader wrote that entry and a key is still due, the read is refused.
  */
+
 import { sizeAt } from '../../core/command.ts';
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group, SafeReads } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { Requester } from '../requester.ts';
@@ -94,7 +96,7 @@ export function retryNext(node: ReadsView, group: Group, { rounds, next }: Retry
 }
 
 /** Refuses the waiting reads that arrived before `before`. */
-export function refuseExpiring(node: ReadsView, { readRounds }: Group, before: number): void {
+export function refuseExpiring(node: CommonView, { readRounds }: Group, before: number): void {
   const { expiring } = readRounds;
   while (expiring.length > 0 && expiring[0]!.since < before) {
     refuse(node, expiring.shift()!.reads.rows, 'UNAVAILABLE');

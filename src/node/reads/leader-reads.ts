@@ -4,6 +4,7 @@ import { ZERO_INDEX } from '../../base/units.ts';
 import { expiringKeys } from '../../core/engine/databases.ts';
 import type { StoreEvent } from '../../core/engine/state.ts';
 import { STATUS } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { answerIndexQuestions } from '../feeds/read-indexes.ts';
 import type { Group, WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
@@ -76,7 +77,7 @@ function reading(node: ReadsView, group: Group, { batch }: ReadRows, sentAt: num
 }
 
 /** Refuses the reads that have begun to wait for this state, because it is replaced. */
-export function refuseUnrunReads(node: ReadsView, group: Group): void {
+export function refuseUnrunReads(node: CommonView, group: Group): void {
   const { readRounds } = group;
   for (const { reads } of readRounds.stale.splice(0)) refuse(node, reads.rows, 'UNAVAILABLE');
   readRounds.expiring.push(...(readRounds.retry?.rounds ?? []));

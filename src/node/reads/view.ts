@@ -1,4 +1,5 @@
 /** This folder owns no field of the node's state. ../common.ts explains views. */
-import type { FeedsView } from '../feeds/view.ts';
+import type { ReadIndexView } from '../feeds/view.ts';
+import type { RefusalView, StoreJobView } from '../requests/view.ts';
 
-export type ReadsView = FeedsView;
+export type ReadsView = StoreJobView & RefusalView & ReadIndexView;

@@ -17,6 +17,7 @@ import { TICKET_BYTES } from '../../core/features/redelivery/held-pop.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isUnnamed } from '../clients/resetting-clients.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
@@ -64,7 +65,7 @@ export function beginPop(
 
 /** Notes what the words of an unnamed client's pop say about a later reset (clients/resetting-clients.ts). */
 export function noteWords(
-  { connections }: RedeliveryView,
+  { connections }: CommonView,
   connection: Connection,
   pop: Pop,
   { command, args }: { readonly command: PopCommand; readonly args: Arguments },

@@ -1,9 +1,14 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ForwardingView } from '../forwarding/view.ts';
+import type { ExecuteView } from '../forwarding/view.ts';
+import type { OwnEntryView } from '../proposals/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
 import type { Redelivery } from './state.ts';
 
-interface Owned {
+export interface RedeliveryFields {
   readonly redelivery: Redelivery;
 }
 
-export type RedeliveryView = Owned & ForwardingView;
+export type RedeliveryView = RedeliveryFields &
+  Pick<RequestsFields, 'pausedJob'> &
+  OwnEntryView &
+  ExecuteView;

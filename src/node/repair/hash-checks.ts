@@ -4,6 +4,7 @@
  * A replica in the minority is quarantined and rebuilds its state (rebuild.ts). In a tie the leader
  * stops serving. It takes no snapshot either, because its state may be the wrong one.
  */
+
 import { ZERO_INDEX } from '../../base/units.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
@@ -17,7 +18,7 @@ import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob } from '../requests/store-jobs.ts';
 import { beginRebuild } from './rebuild.ts';
-import type { RepairView } from './view.ts';
+import type { HashCheckView, RepairView } from './view.ts';
 
 const chainAt = ({ appliedIndex: index, chainLow: low, chainHigh: high }: StoreState): ChainAt => ({
   index,
@@ -31,7 +32,7 @@ function chainOf({ store, rebuild, install }: Group): ChainAt | null {
   return rebuild !== null || store.appliedIndex <= lastIndex ? null : chainAt(store);
 }
 
-function stepHashes(node: RepairView, group: Group, event: HashesEvent): void {
+function stepHashes(node: HashCheckView, group: Group, event: HashesEvent): void {
   wake(node, group);
   const out = newHashesOut();
   hashes.step(group.hashes, event, node.now, out);
@@ -52,12 +53,12 @@ function stepHashes(node: RepairView, group: Group, event: HashesEvent): void {
  * A follower responds once it has applied the index. In an idle group it would learn of the commit
  * only with the next heartbeat. A read round without requests tells it now.
  */
-function broadcastCommit(node: RepairView, group: Group): void {
+function broadcastCommit(node: HashCheckView, group: Group): void {
   stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });
 }
 
 /** Requests a hash check of the current state, and returns the chain to be confirmed. */
-export function requestHashCheck(node: RepairView, group: Group): ChainAt {
+export function requestHashCheck(node: HashCheckView, group: Group): ChainAt {
   const chain = chainAt(group.store);
   const leader = group.raft.leaderMember;
   stepHashes(node, group, { kind: 'early-check', chain, leader });
@@ -65,7 +66,7 @@ export function requestHashCheck(node: RepairView, group: Group): ChainAt {
 }
 
 /** An installed snapshot counts as confirmed, because a majority confirmed it to its sender. */
-export function noteInstalled(node: RepairView, group: Group): void {
+export function noteInstalled(node: HashCheckView, group: Group): void {
   stepHashes(node, group, { kind: 'installed', chain: chainAt(group.store) });
 }
 

@@ -6,6 +6,7 @@
  * older local snapshot cannot help. It is deleted, with the log after it, once the newer snapshot's
  * mark is durable.
  */
+
 import { type LogIndex, logIndex, millis } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { encodeIndex, REPAIR_TYPE } from '../../core/repair/codec.ts';
@@ -14,13 +15,14 @@ import type { Member } from '../../core/types.ts';
 import { type Group, isLeading, type Rebuild } from '../group.ts';
 import { refuseUnrunReads } from '../reads/leader-reads.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import { refuse } from '../requests/replies.ts';
 import type { RepairView } from './view.ts';
 
 const REQUEST_MS = 500;
 
 export function beginRebuild(
-  node: RepairView,
+  node: RaftStepView,
   group: Group,
   code: Rebuild['code'],
   detail: string,
@@ -33,7 +35,7 @@ export function beginRebuild(
 }
 
 /** Raft enters quarantine by itself when the leader's log contradicts entries that we applied. */
-export function rebuildIfQuarantined(node: RepairView, group: Group): void {
+export function rebuildIfQuarantined(node: RaftStepView, group: Group): void {
   const { raft, rebuild, store } = group;
   // A replica that catches up is in quarantine already, so only its applied index shows that.
   const isNew = rebuild === null || (rebuild.isCatchUp && raft.appliedIndex < store.appliedIndex);

@@ -26,7 +26,7 @@ import { readExtendsTimeouts } from '../requests/store-jobs.ts';
 import { GroupEffects } from '../script-effects/state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 import { routeOf } from './create-route.ts';
-import type { ReplicasView } from './view.ts';
+import type { CreationView } from './view.ts';
 
 /** About as many groups have their leader on one node and a follower on another. */
 const WINDOWS_MAX = 4;
@@ -34,7 +34,7 @@ const WINDOWS_MAX = 4;
 const SNAPSHOT_READS_BYTES_MAX = 16 * 1024 * 1024;
 const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
 
-export function newStore(node: ReplicasView, group: GroupId): StoreState {
+export function newStore(node: CreationView, group: GroupId): StoreState {
   const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
   const { memory } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
@@ -45,7 +45,7 @@ export function newStore(node: ReplicasView, group: GroupId): StoreState {
 }
 
 /** Any replica may run the scripts of an entry, and only the leader logs their lines. */
-function scriptServices(node: ReplicasView, id: GroupId): ScriptServices {
+function scriptServices(node: CreationView, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
   const isOwn = (isLogged: boolean): boolean => {
     const group = findGroup(node, id);
@@ -68,7 +68,7 @@ function scriptServices(node: ReplicasView, id: GroupId): ScriptServices {
 }
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
-export function openFiles(node: ReplicasView, group: GroupId, mark: LogIndex): SnapshotsState {
+export function openFiles(node: CreationView, group: GroupId, mark: LogIndex): SnapshotsState {
   const groups = Math.max(1, node.routes.length, node.recovery?.groups.length ?? 0);
   const shareBytes = Math.floor(SNAPSHOT_READS_BYTES_MAX / groups);
   const files = snapshots.init({
@@ -83,7 +83,7 @@ export function openFiles(node: ReplicasView, group: GroupId, mark: LogIndex): S
 }
 
 /** Returns the group, and creates an empty one if it does not exist yet. */
-export function ensureGroup(node: ReplicasView, id: GroupId): Group {
+export function ensureGroup(node: CreationView, id: GroupId): Group {
   const known = findGroup(node, id);
   if (known !== null) return known;
   return addGroup(node, {
@@ -101,7 +101,7 @@ export function ensureGroup(node: ReplicasView, id: GroupId): Group {
 
 /** Adds a recovered group. Its store holds the state at the snapshot's index. */
 export function addGroup(
-  node: ReplicasView,
+  node: CreationView,
   parts: {
     readonly recovered: RecoveredGroup;
     readonly storeState: StoreState;

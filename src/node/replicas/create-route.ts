@@ -1,9 +1,10 @@
 /** Creates what a node knows of a group, with or without a replica (../route.ts). */
+
 import type { GroupId } from '../../base/units.ts';
+import type { CommonView } from '../common.ts';
 import { Feed, Journal } from '../feeds/state.ts';
 import { KeptResults } from '../forwarding/kept-results.ts';
 import type { Route, Routing } from '../route.ts';
-import type { ReplicasView } from './view.ts';
 
 const newRouting = (): Routing => ({
   parked: [],
@@ -18,7 +19,7 @@ const newRouting = (): Routing => ({
 });
 
 /** Creates the routes up to `id` if they are new. */
-export function routeOf({ routes }: ReplicasView, id: GroupId): Route {
+export function routeOf({ routes }: CommonView, id: GroupId): Route {
   while (routes.length <= id) {
     routes.push({
       id: routes.length as GroupId,

@@ -1,11 +1,12 @@
 /** What the request path does when this node gives up a replica (placement/drop.ts). */
+
 import { noteDrop } from '../feeds/entries.ts';
 import { endTracking } from '../forwarding/outcomes.ts';
 import type { Group } from '../group.ts';
-import type { ReplicasView } from './view.ts';
+import type { DropView } from './view.ts';
 
 /** Whether requests or a load need the replica. Each ends in time, and a drop or a sleep waits for that. */
-export function isReplicaBusy(node: ReplicasView, group: Group): boolean {
+export function isReplicaBusy(node: DropView, group: Group): boolean {
   const { requested, confirmed, refused, safe, expiring, stale, retry } = group.readRounds;
   const { writes, reads, staleReads } = group.batch;
   if (node.pausedJob?.group === group || retry !== null) return true;
@@ -18,7 +19,7 @@ export function isReplicaBusy(node: ReplicasView, group: Group): boolean {
 }
 
 /** Runs at the end of a turn, after the replica has left `node.groups` and its route. */
-export function forgetReplica(node: ReplicasView, group: Group): void {
+export function forgetReplica(node: DropView, group: Group): void {
   const { stream, kept } = group.routing;
   if (stream !== null) endTracking(stream);
   kept.restart(0);

@@ -11,7 +11,7 @@ import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import { levelSetBy } from './feature-level.ts';
-import type { ReplicationView } from './view.ts';
+import type { LevelView } from './view.ts';
 
 /** A cache of `inheritsLevel`, by the state of a leadership. */
 const INHERITED = new WeakMap<object, boolean>();
@@ -38,11 +38,7 @@ function inheritsLevel({ raft: { leading, log }, store }: Group): boolean {
 }
 
 /** At a follower, for a request with an author. A leader of an older version would log it as it is. */
-export function forLeader(
-  node: ReplicationView,
-  leader: Member,
-  request: RoutedRequest,
-): RoutedRequest {
+export function forLeader(node: LevelView, leader: Member, request: RoutedRequest): RoutedRequest {
   const level = node.levels.of(leader) ?? node.routes[0]!.replica?.store.settings?.featureLevel;
   return (level ?? 0) >= SINCE.auditTrail ? request : withoutAuthor(request);
 }

@@ -5,6 +5,7 @@
  *    there, a second one takes the express link. Otherwise a round costs no further frame.
  * 2. A reply takes the link of its heartbeat, and the express link too if the main one is crowded.
  */
+
 import { isExpressFrame } from '../../core/protocol/peer-frame.ts';
 import type { RaftEvent } from '../../core/raft/event.ts';
 import type { Append, Message } from '../../core/raft/message.ts';
@@ -12,18 +13,13 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { overtakingHeartbeat } from '../../core/raft/replicate.ts';
 import type { Group } from '../group.ts';
 import { BULK_BYTES } from './peers.ts';
-import type { ReplicationView } from './view.ts';
+import type { RaftStepView } from './view.ts';
 
 /** A follower that is silent for this many intervals has not answered the last heartbeat. */
 const OVERDUE_HEARTBEATS = 1.5;
 
 /** Sends a message of the step for `event`. `node.frame` is the frame that brought the event. */
-export function sendOnLinks(
-  node: ReplicationView,
-  group: Group,
-  event: RaftEvent,
-  message: Message,
-) {
+export function sendOnLinks(node: RaftStepView, group: Group, event: RaftEvent, message: Message) {
   const peers = node.peers!;
   const cause = event.kind === 'message' ? event.message : null;
   if (cause?.type === 'append' && cause.entries.length === 0) {
@@ -38,7 +34,7 @@ export function sendOnLinks(
 }
 
 function overtake(
-  node: ReplicationView,
+  node: RaftStepView,
   { id, raft }: Group,
   heartbeat: Append,
   isTimed: boolean,

@@ -8,6 +8,7 @@
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
  * 4. From level 4 on, a command of a higher level is unknown, as it is to a version without it.
  */
+
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
@@ -26,9 +27,10 @@ import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
 import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import type { ReplicationView } from './view.ts';
+import type { LevelView, ReplicationFields, ReplicationView } from './view.ts';
 
 export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
@@ -55,7 +57,7 @@ export function levelSetBy(entry: Uint8Array): number {
 }
 
 /** Null: the member has sent no frame since this node started. */
-export function levelKnownBy(node: ReplicationView, member: Member): number | null {
+export function levelKnownBy(node: LevelView, member: Member): number | null {
   return sameMember(member, node.self!) ? FEATURE_LEVEL_MAX : node.levels.of(member);
 }
 
@@ -64,7 +66,7 @@ export function levelKnownBy(node: ReplicationView, member: Member): number | nu
  * differ here. Null: this node cannot tell. Followers send each other no frames, so what one has
  * heard from another may be from before an upgrade.
  */
-export function memberLevels(node: ReplicationView): [member: NodeId, level: number | null][] {
+export function memberLevels(node: LevelView): [member: NodeId, level: number | null][] {
   const catalog = node.routes[CATALOG_GROUP]?.replica;
   if (!catalog) return [];
   const { raft } = catalog;
@@ -76,7 +78,7 @@ export function memberLevels(node: ReplicationView): [member: NodeId, level: num
 }
 
 /** Why the group may not go to `level` now, or null. */
-export function checkLevel(node: ReplicationView, group: Group, level: number): Failure | null {
+export function checkLevel(node: LevelView, group: Group, level: number): Failure | null {
   if (level <= (group.store.settings?.featureLevel ?? 0)) return null;
   for (const member of allMembers(currentConfiguration(group.raft))) {
     const known = levelKnownBy(node, member);
@@ -91,7 +93,7 @@ export function checkLevel(node: ReplicationView, group: Group, level: number): 
 }
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
-function isWithin(node: ReplicationView, level: number, request: RoutedRequest): boolean {
+function isWithin(node: LevelView, level: number, request: RoutedRequest): boolean {
   if (level >= ALL_COMMANDS_LEVEL) return true;
   if (level >= SINCE.commandWords && !isCommandList(request.operation)) return true;
   return node.summary.read(request).level <= level;
@@ -102,7 +104,7 @@ const isCurrent = ({ store, raft }: Group): boolean =>
   raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
-export function knownLevel({ groups, routes }: ReplicationView): number {
+export function knownLevel({ groups, routes }: CommonView): number {
   // Several groups form at this level, and a replica that is being filled shows none.
   if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? SINCE.groups;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
@@ -117,7 +119,7 @@ export function knownLevel({ groups, routes }: ReplicationView): number {
  * The level that this node has applied, or that its log held at the boot. 0: it has no settings.
  * A level never falls, so this needs no leader. If the logged raise is lost, rule 3 refuses the request.
  */
-export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
+export function leastLevel({ routes, loggedRaise }: LevelView): number {
   const group = routes[0]?.replica ?? null;
   const applied = group?.store.settings?.featureLevel ?? 0;
   if (applied === 0 || loggedRaise === null || loggedRaise.level <= applied) return applied;
@@ -137,7 +139,7 @@ export function takesWords(node: ReplicationView): boolean {
 }
 
 /** Finds the last entry of a recovered log that sets a level. */
-export function findLoggedRaise({ raft, store }: Group): ReplicationView['loggedRaise'] {
+export function findLoggedRaise({ raft, store }: Group): ReplicationFields['loggedRaise'] {
   const entries = controlEntriesAfter(raft.log, store.appliedIndex);
   const entry = entries.findLast((control) => levelSetBy(control) > 0);
   if (entry === undefined) return null;
@@ -145,7 +147,7 @@ export function findLoggedRaise({ raft, store }: Group): ReplicationView['logged
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */
-export function offeredLevel({ routes }: ReplicationView): number {
+export function offeredLevel({ routes }: CommonView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
@@ -154,7 +156,7 @@ export function offeredLevel({ routes }: ReplicationView): number {
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
 export function levelRefusal(
-  node: ReplicationView,
+  node: LevelView,
   { store, raft }: Group,
   request: RoutedRequest,
 ): ErrorCode | null {
@@ -165,10 +167,6 @@ export function levelRefusal(
 }
 
 /** A leader of an older version would propose the operation without a check. */
-export function isUnknownTo(
-  node: ReplicationView,
-  leader: Member,
-  request: RoutedRequest,
-): boolean {
+export function isUnknownTo(node: LevelView, leader: Member, request: RoutedRequest): boolean {
   return !isWithin(node, node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
 }

@@ -16,7 +16,7 @@ import { type LogIndex, type Millis, type Term, ZERO_INDEX } from '../../base/un
 import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
-import type { ReplicationView } from './view.ts';
+import type { FreshnessView, ReplicationView } from './view.ts';
 
 /** The wire value for an unknown age. */
 const UNKNOWN_AGE = 0xffff_ffff;
@@ -48,7 +48,7 @@ interface CommitPoint {
 }
 
 /** By `at` the leader of `term` had committed everything through `index`. */
-export function noteCommitted(node: ReplicationView, group: Group, point: CommitPoint): void {
+export function noteCommitted(node: FreshnessView, group: Group, point: CommitPoint): void {
   const { now, awakeSince, config } = node;
   group.freshness.leaderCommitIndex = point.index;
   moveGoal(group, point.index, now);
@@ -96,7 +96,7 @@ function advanceFreshness({ store, freshness }: Group): void {
 }
 
 /** In milliseconds and at least 1, because age 0 means a read through the leader. */
-export function ageOf(node: ReplicationView, group: Group): number {
+export function ageOf(node: FreshnessView, group: Group): number {
   if (isLeading(group)) noteOwnCommit(node, group);
   advanceFreshness(group);
   const { currentAt } = group.freshness;
@@ -104,7 +104,7 @@ export function ageOf(node: ReplicationView, group: Group): number {
 }
 
 /** A leader uses its own commit index. */
-export function noteOwnCommit(node: ReplicationView, group: Group): void {
+export function noteOwnCommit(node: FreshnessView, group: Group): void {
   const { commitIndex: index, currentTerm: term } = group.raft;
   noteCommitted(node, group, { index, term, at: node.now });
 }

@@ -9,6 +9,7 @@
  *    wrongly set back would expire keys early once they are corrected. A new leader cannot tell a
  *    jump from downtime. It assumes a jump only if the clocks alone have reached the previous stamp.
  */
+
 import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
 import { type Millis, millis } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
@@ -18,6 +19,7 @@ import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { controlEntriesAfter } from '../../core/raft/log.ts';
 import { clusterTime, isQuorumBefore, nextStamp, previousStamp } from '../../core/raft/time.ts';
 import { OPERATION } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import { entryOf } from '../requests/batch.ts';
 import { stepRaft } from './step-raft.ts';
@@ -37,7 +39,7 @@ export interface LogClock {
 }
 
 /** The stamp that an entry written now would get; a follower knows only what it has applied. */
-export function stampOf(node: ReplicationView, group: Group): number {
+export function stampOf(node: CommonView, group: Group): number {
   const { leading } = group.raft;
   return leading === null
     ? group.store.logTime
@@ -45,7 +47,7 @@ export function stampOf(node: ReplicationView, group: Group): number {
 }
 
 /** For how long a leader's log time will stand still, because the clocks are behind it or unknown. */
-export function pauseOf(node: ReplicationView, group: Group): number {
+export function pauseOf(node: CommonView, group: Group): number {
   const leading = group.raft.leading!;
   const median = clusterTime(group.raft, leading, node.wall, node.now);
   return stampOf(node, group) - Math.max(median, leading.stampFloor);

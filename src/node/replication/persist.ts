@@ -5,6 +5,7 @@
  * its Raft tickets went with it. The flush completes in a later turn, or within this one
  * (sync-in-turn.ts).
  */
+
 import { assert } from '../../base/assert.ts';
 import { clearList, takeFirst } from '../../base/lists.ts';
 import { type Ticket, ticket } from '../../base/units.ts';
@@ -16,7 +17,7 @@ import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
 import { stepRaft } from './step-raft.ts';
 import { awaitFlush, judgeFlush } from './sync-in-turn.ts';
-import type { ReplicationView } from './view.ts';
+import type { ReplicationView, WalStepView } from './view.ts';
 
 export function persistRecords(node: ReplicationView): void {
   // A completed sync may win an election, and the new leader's no-op is another record.
@@ -47,7 +48,7 @@ function appendRecords(node: ReplicationView): void {
   stepWal(node, { kind: 'append', ticket: node.lastTicket, records });
 }
 
-export function stepWal(node: ReplicationView, event: WalEvent): void {
+export function stepWal(node: WalStepView, event: WalEvent): void {
   const out = node.walOut;
   clearWalOut(out);
   wal.step(node.wal!, event, node.now, out);
@@ -73,7 +74,7 @@ export function stepWal(node: ReplicationView, event: WalEvent): void {
 }
 
 /** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
-function markDurable(node: ReplicationView, durable: Ticket): void {
+function markDurable(node: WalStepView, durable: Ticket): void {
   noteDurable(node, durable);
   node.syncedEnd = node.wal!.durableEnd;
   for (const group of node.awake) {
@@ -85,7 +86,7 @@ function markDurable(node: ReplicationView, durable: Ticket): void {
   }
 }
 
-function groupDurable(node: ReplicationView, group: Group, raftTicket: number): void {
+function groupDurable(node: WalStepView, group: Group, raftTicket: number): void {
   const { log } = group.raft;
   assert(raftTicket <= group.raft.lastTicket, 'durable-quorum', 'durable before written');
   stepRaft(node, group, {
@@ -103,12 +104,12 @@ function groupDurable(node: ReplicationView, group: Group, raftTicket: number): 
   }
 }
 
-function sendHeld(node: ReplicationView, group: Group, raftTicket: number): void {
+function sendHeld(node: WalStepView, group: Group, raftTicket: number): void {
   group.unsynced.held.release(raftTicket, (message) => node.peers!.sendRaft(group.id, message));
 }
 
 /** The WAL's outbox is being read: its next event waits until that is done. */
-function stepWalLater(node: ReplicationView, event: WalEvent): void {
+function stepWalLater(node: WalStepView, event: WalEvent): void {
   node.walEvents.push(event);
 }
 

@@ -12,7 +12,7 @@ import { raft } from '../../core/raft/step.ts';
 import { requestHousekeeping, wake } from '../common.ts';
 import type { Group } from '../group.ts';
 import { sendOnLinks } from './express.ts';
-import type { ReplicationView } from './view.ts';
+import type { RaftStepView } from './view.ts';
 
 /** Events that need housekeeping only if they change the role, the leader or what it demands. */
 const isRoutine = ({ kind }: RaftEvent): boolean =>
@@ -24,7 +24,7 @@ const isRoutine = ({ kind }: RaftEvent): boolean =>
   kind === 'tick' ||
   kind === 'unload';
 
-export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent): ProposalOutcome {
+export function stepRaft(node: RaftStepView, group: Group, event: RaftEvent): ProposalOutcome {
   wake(node, group);
   const out = group.raftOut;
   out.clear();

@@ -13,10 +13,11 @@
  *
  * The log gets the result as an ordinary completion (docs/internals/adr/0021-fewer-bytes-and-paced-snapshots.md).
  */
+
 import type { DiskCompletion, DiskFile, DiskSubmission } from '../../core/disk.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { BlockingDiskPort } from '../../ports/disk.ts';
-import type { ReplicationView } from './view.ts';
+import type { WalStepView } from './view.ts';
 
 /** A job queue's producer and worker have about 100 writes open, on three connections. */
 export const CALM_WRITES_MAX = 120;
@@ -58,7 +59,7 @@ export function newSyncInTurn(disk: BlockingDiskPort | null): SyncInTurn | null 
  * Judges the flush among the submissions of one step of the log, if there is one. Returns whether
  * the turn may wait for it. It is then the only submission, and the log has nothing else to write.
  */
-export function judgeFlush(node: ReplicationView, submissions: readonly DiskSubmission[]): boolean {
+export function judgeFlush(node: WalStepView, submissions: readonly DiskSubmission[]): boolean {
   const state = node.syncInTurn!;
   if (!isSoleVoter(node)) {
     state.calmFlushes = 0;
@@ -82,7 +83,7 @@ export function judgeFlush(node: ReplicationView, submissions: readonly DiskSubm
 }
 
 /** Writes and syncs the flush. Null: the disk has declined, and the flush must be submitted. */
-export function awaitFlush(node: ReplicationView, flush: DiskSubmission): DiskCompletion | null {
+export function awaitFlush(node: WalStepView, flush: DiskSubmission): DiskCompletion | null {
   const state = node.syncInTurn!;
   const { ticket, operation } = flush;
   const code = operation.kind === 'write' ? state.disk.writeNow(operation) : null;
@@ -94,7 +95,7 @@ export function awaitFlush(node: ReplicationView, flush: DiskSubmission): DiskCo
   return { ticket, code, bytes: NO_BYTES, files: NO_FILES };
 }
 
-function isSoleVoter({ groups, config }: ReplicationView): boolean {
+function isSoleVoter({ groups, config }: WalStepView): boolean {
   for (const { raft } of groups) {
     if (raft.leading === null) return false;
     const { voters, outgoing } = currentConfiguration(raft);
@@ -104,7 +105,7 @@ function isSoleVoter({ groups, config }: ReplicationView): boolean {
 }
 
 /** Adds the last sync to the mean, so call it once for each flush. */
-function isDiskQuick({ config }: ReplicationView, state: SyncInTurn): boolean {
+function isDiskQuick({ config }: WalStepView, state: SyncInTurn): boolean {
   const slowMicros = SLOW_FACTOR * config.quickSyncMicros;
   const micros = state.disk.lastSyncMicros();
   state.meanSyncMicros += (Math.min(micros, slowMicros) - state.meanSyncMicros) >> MEAN_SHIFT;
@@ -112,7 +113,7 @@ function isDiskQuick({ config }: ReplicationView, state: SyncInTurn): boolean {
 }
 
 /** Counts the writes that are proposed and not yet applied, and the connections that sent them. */
-function hasFewWrites({ awake }: ReplicationView, { writerIds }: SyncInTurn): boolean {
+function hasFewWrites({ awake }: WalStepView, { writerIds }: SyncInTurn): boolean {
   let writes = 0;
   let writers = 0;
   for (const { proposals } of awake) {
@@ -133,7 +134,7 @@ function hasFewWrites({ awake }: ReplicationView, { writerIds }: SyncInTurn): bo
 }
 
 /** Returns 0 if no client of this node or of a learner has read since the last call. */
-function countReads({ connections, counters, groups }: ReplicationView, state: SyncInTurn): number {
+function countReads({ connections, counters, groups }: WalStepView, state: SyncInTurn): number {
   const before = state.reads;
   connections.loans.count();
   state.reads = counters.gets;

@@ -1,18 +1,19 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-
 import type { LogIndex, Term, Ticket } from '../../base/units.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { WalRecord } from '../../core/types.ts';
 import type { Position } from '../../core/wal/flush.ts';
 import type { ReadResult } from '../../core/wal/reads.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../../core/wal/state.ts';
-import type { RequestsView } from '../requests/view.ts';
+import type { CommonView, PhaseView, SharedFields } from '../common.ts';
+import type { TimingView } from '../metrics/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
 import type { DiskRouter } from './disk-router.ts';
 import type { PeerLevels } from './peer-levels.ts';
 import type { Peers } from './peers.ts';
 import type { SyncInTurn } from './sync-in-turn.ts';
 
-interface Owned {
+export interface ReplicationFields {
   /** The peer frame that is being read. */
   readonly frame: PeerFrameView;
   wal: WalState | null;
@@ -43,4 +44,40 @@ interface Owned {
   readonly walReads: ReadResult[];
 }
 
-export type ReplicationView = Owned & RequestsView;
+/** What it takes to compare feature levels (feature-level.ts). */
+export type LevelView = Pick<ReplicationFields, 'levels' | 'loggedRaise'> &
+  Pick<RequestsFields, 'summary'> &
+  CommonView;
+
+/** What it takes to tell how old a replica's state may be (freshness.ts). */
+export type FreshnessView = Pick<SharedFields, 'awakeSince'> & CommonView;
+
+/** What it takes to step Raft, and to send its messages (step-raft.ts). */
+export type RaftStepView = Pick<
+  ReplicationFields,
+  'appendedBytes' | 'frame' | 'peers' | 'records' | 'reservedBytes'
+> &
+  Pick<SharedFields, 'observer' | 'readerGuard'> &
+  CommonView;
+
+/** What it takes to step the WAL, and to tell Raft what is durable (persist.ts). */
+export type WalStepView = Pick<
+  ReplicationFields,
+  | 'diskRouter'
+  | 'recovery'
+  | 'syncInTurn'
+  | 'syncedEnd'
+  | 'wal'
+  | 'walEvents'
+  | 'walOut'
+  | 'walReads'
+> &
+  Pick<SharedFields, 'hasGrown'> &
+  PhaseView &
+  TimingView &
+  RaftStepView;
+
+export type ReplicationView = ReplicationFields &
+  Pick<SharedFields, 'awakeSince'> &
+  LevelView &
+  WalStepView;

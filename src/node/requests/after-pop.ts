@@ -11,6 +11,7 @@
  * 2. A lone command writes to a hash, a set or a sorted set, or takes a lock. Lone writes of other
  *    strings and of streams are those of caches, sessions and producers.
  */
+
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
@@ -19,6 +20,7 @@ import { countedBytes } from '../../core/features/etcd/share.ts';
 import { maxMemoryShare } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import type { Route } from '../route.ts';
 import type { RoutedRequest } from './batch.ts';
@@ -30,7 +32,7 @@ const NEARLY_FULL = 3 / 4;
 const RECORD_GROUPS: readonly string[] = ['hash', 'set', 'sorted-set'];
 
 /** Call it when a worker gets an element, and at intervals. */
-export function watchRoomForWorkers(node: RequestsView): void {
+export function watchRoomForWorkers(node: CommonView): void {
   const { workers } = node.connections;
   workers.needMargin = false;
   const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
@@ -48,7 +50,7 @@ function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
  * Call it at intervals. It tells each replica whether to look out for the records of jobs. A cache is always
  * nearly full, and needs that only while it refuses writes.
  */
-export function watchRoomForRecords({ groups }: RequestsView): void {
+export function watchRoomForRecords({ groups }: CommonView): void {
   for (const { store } of groups) {
     if (store.settings === null) continue;
     const { limitBytes, eviction, takenJobs, quotaRefusals } = store;

@@ -3,13 +3,15 @@
  * is done. So a PUBLISH that goes to the group of messages (`messageGroupOf`) waits here for the connection's earlier
  * requests in other groups.
  */
+
 import type { GroupId } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
+import type { CommonView } from '../common.ts';
 import { copyOf, type RoutedRequest } from './batch.ts';
 import { refuseOne } from './replies.ts';
-import type { RequestsView } from './view.ts';
+import type { RefusalView } from './view.ts';
 
 /** The intake bounds how many requests of one connection wait here. */
 export class HeldPublishes {
@@ -39,7 +41,7 @@ export class HeldPublishes {
     return false;
   }
 
-  release<Node extends RequestsView>(
+  release<Node extends CommonView>(
     node: Node,
     send: (node: Node, group: GroupId, request: RoutedRequest) => void,
   ): void {
@@ -59,7 +61,7 @@ export class HeldPublishes {
     }
   }
 
-  refuseAll(node: RequestsView): void {
+  refuseAll(node: RefusalView): void {
     for (const { requester, slot } of [...this.byConnection.values()].flat()) {
       refuseOne(node, requester, slot, 'UNAVAILABLE');
     }

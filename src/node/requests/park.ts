@@ -2,21 +2,22 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
+import type { CommonView } from '../common.ts';
 import type { Parked } from '../group.ts';
 import { leaderOf, type Route } from '../route.ts';
 import type { RoutedRequest } from './batch.ts';
 import { refuseOne } from './replies.ts';
-import type { RequestsView } from './view.ts';
+import type { RefusalView } from './view.ts';
 
 /** Why it is no use to wait for the group's leader, or null. */
-export const lostQuorumOf = (node: RequestsView, route: Route): string | null =>
+export const lostQuorumOf = (node: CommonView, route: Route): string | null =>
   route.routing.lostQuorum !== null && leaderOf(node, route) === null
     ? route.routing.lostQuorum
     : null;
 
 /** Only requests of this node's clients may wait. Forwarded ones are refused. */
 export function park(
-  node: RequestsView,
+  node: CommonView,
   route: Route,
   request: RoutedRequest,
   since = node.now,
@@ -41,7 +42,7 @@ export function park(
 
 /** Parks requests ahead of those that already wait. */
 export function parkFirst(
-  node: RequestsView,
+  node: CommonView,
   route: Route,
   earlier: readonly { readonly request: RoutedRequest; readonly since: Millis }[],
 ): void {
@@ -62,7 +63,7 @@ export function requestOf({ requester, slot, operation, command }: Parked): Rout
 }
 
 /** A closing node refuses its parked requests, so that clients try another node. Some may stay. */
-export function refuseParked(node: RequestsView, stays = (_: Parked): boolean => false): void {
+export function refuseParked(node: RefusalView, stays = (_: Parked): boolean => false): void {
   node.heldPublishes.refuseAll(node);
   for (const route of node.routes) {
     for (const parked of takeParked(route)) {

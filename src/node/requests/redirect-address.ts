@@ -8,15 +8,16 @@
  *
  * Gossip carries addresses too, but it does not tell an advertised name from a guessed one.
  */
+
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { ForwardRequest } from '../../core/forward/codec.ts';
 import { readLeaderAddress } from '../../core/forward/leader-address.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { CommonView } from '../common.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { RequestsView } from './view.ts';
 
 export function receiveLeaderAddress(
-  node: RequestsView,
+  node: CommonView,
   route: Route,
   { bytes, bodyAt, bodyBytes }: PeerFrameView,
   { term, count }: ForwardRequest,
@@ -28,7 +29,7 @@ export function receiveLeaderAddress(
 }
 
 /** Null: no address is known for `leader`. */
-export function redirectAddress(node: RequestsView, leader: NodeId): string | null {
+export function redirectAddress(node: CommonView, leader: NodeId): string | null {
   if (leader === NOBODY) return null;
   for (const route of node.routes) {
     const { advertised } = route.routing;

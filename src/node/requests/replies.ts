@@ -5,11 +5,12 @@ import type { LogIndex } from '../../base/units.ts';
 import type { ReadBatch } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
 import type { Requester } from '../requester.ts';
 import type { Rows } from './batch.ts';
-import type { RequestsView } from './view.ts';
+import type { RefusalView, RequestsView, StoreJobView } from './view.ts';
 
 /** The id of a requester that works for no connection, and is asked for nothing. */
 export const ERRAND_ID = -2;
@@ -18,13 +19,13 @@ export const ERRAND_ID = -2;
 export const wholeOf = (requester: Requester): Requester => requester.whole ?? requester;
 
 /** Answers the rows with the results in `lane`, starting at `first`. */
-export function answerAll(node: RequestsView, rows: Rows, lane: ResultLane, first: number): void {
+export function answerAll(node: StoreJobView, rows: Rows, lane: ResultLane, first: number): void {
   const results = { lane, first };
   for (let row = 0; row < rows.count; row++) answerRow(node, rows, row, results);
 }
 
 export function answerRow(
-  node: RequestsView,
+  node: StoreJobView,
   { requester, slot }: Rows,
   row: number,
   { lane, first }: { readonly lane: ResultLane; readonly first: number },
@@ -38,21 +39,21 @@ export function answerRow(
  * Handles a value that exceeded the turn's budget. An applied write is reported without its value.
  * Returns false for a read or a failed compare-and-swap, which changed nothing and can be refused.
  */
-function tryDropValue({ storeOut }: RequestsView, lane: ResultLane, row: number): boolean {
+function tryDropValue({ storeOut }: StoreJobView, lane: ResultLane, row: number): boolean {
   if (lane === storeOut.reads || lane.status[row] === STATUS.CONDITION_FAILED) return false;
   lane.drop(row, STATUS.APPLIED_RESULT_DROPPED);
   return true;
 }
 
 /** Replies that none of the rows was applied. */
-export function refuse(node: RequestsView, rows: Rows, code: ErrorCode): void {
+export function refuse(node: CommonView, rows: Rows, code: ErrorCode): void {
   for (let row = 0; row < rows.count; row++) {
     refuseOne(node, rows.requester[row]!, rows.slot[row]!, code);
   }
 }
 
 export function refuseOne(
-  node: RequestsView,
+  node: CommonView,
   requester: Requester,
   slot: number,
   code: ErrorCode,
@@ -67,7 +68,7 @@ export function endUnknown(rows: Rows): void {
 }
 
 /** The rows are in the group's entry at `index`. If it is lost, their outcome is unknown. */
-export function markProposed(node: RequestsView, rows: Rows, group: Group, index: LogIndex): void {
+export function markProposed(node: CommonView, rows: Rows, group: Group, index: LogIndex): void {
   markSent(node, rows);
   noteEntry(rows, group, index);
   noteWrites(rows, group, index);
@@ -83,7 +84,7 @@ export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
 }
 
 /** Marks clients' requests as proposed or forwarded. Peers track that for their own clients. */
-export function markSent(node: RequestsView, rows: Rows): void {
+export function markSent(node: CommonView, rows: Rows): void {
   for (let row = 0; row < rows.count; row++) {
     const { kind, id } = rows.requester[row]!;
     if (kind === 'client') node.connections.markSent(id, rows.slot[row]!);
@@ -115,7 +116,7 @@ function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
 }
 
 /** After blocked reads were refused, each requester must see only its own writes. */
-export function forgetReads(node: RequestsView, group: Group): void {
+export function forgetReads(node: RefusalView, group: Group): void {
   for (const { lastEntries, lastWrites } of node.connections.all()) {
     const { id } = group;
     if (id >= lastEntries.length) continue;

@@ -8,10 +8,11 @@
 import type { GroupId, Millis } from '../../base/units.ts';
 import { store } from '../../core/apply/step.ts';
 import type { StoreEvent, StoreState } from '../../core/engine/state.ts';
+import type { CommonView } from '../common.ts';
 import { requestHousekeeping } from '../common.ts';
 import type { Group } from '../group.ts';
 import { leaderOf } from '../route.ts';
-import type { RequestsView } from './view.ts';
+import type { RequestsView, StoreJobView } from './view.ts';
 
 export interface PausedJob {
   readonly group: Group;
@@ -29,7 +30,7 @@ const LONG_SHARE = 1 / 10;
  * Every step of a store goes through here. So the reader never sees a table change, and changed
  * settings, users and members take effect in the same turn.
  */
-export function stepStore(node: RequestsView, state: StoreState, event: StoreEvent): void {
+export function stepStore(node: StoreJobView, state: StoreState, event: StoreEvent): void {
   node.readerGuard.beforeStoreStep(state, event);
   const { settings, catalogChanges } = state;
   store.step(state, event, node.now, node.storeOut);
@@ -38,7 +39,7 @@ export function stepStore(node: RequestsView, state: StoreState, event: StoreEve
     requestHousekeeping(node);
 }
 
-export function runJob(node: RequestsView, group: Group, event: StoreEvent, end: () => void): void {
+export function runJob(node: StoreJobView, group: Group, event: StoreEvent, end: () => void): void {
   stepStore(node, group.store, event);
   node.pausedJob = group.store.paused === null ? null : { group, since: node.now, end };
   if (node.pausedJob === null) end();
@@ -66,14 +67,14 @@ export function resumeJob(node: RequestsView, { group, since, end }: PausedJob):
  * Whether a long read of the group extends the timeouts of requests, as a long entry always does. Stale
  * reads go on without a quorum, and must not put off the timeouts that report that.
  */
-export const readExtendsTimeouts = (node: RequestsView, id: GroupId): boolean =>
+export const readExtendsTimeouts = (node: CommonView, id: GroupId): boolean =>
   leaderOf(node, node.routes[id]!) !== null;
 
 /**
  * Runs `replace`, which gives up the group's state, once the group has no paused job. To end that job
  * at once could take seconds.
  */
-export function afterJob(node: RequestsView, group: Group, replace: () => void): void {
+export function afterJob(node: StoreJobView, group: Group, replace: () => void): void {
   const { pausedJob } = node;
   if (pausedJob?.group !== group) {
     replace();

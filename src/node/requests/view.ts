@@ -1,8 +1,8 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-
 import type { Budget } from '../../core/budget/budget.ts';
 import type { StoreOut } from '../../core/engine/state.ts';
-import type { MetricsView } from '../metrics/view.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { TimingView } from '../metrics/view.ts';
 import type { HeldPublishes } from './held-publishes.ts';
 import type { RequestTimeout } from './request-timeout.ts';
 import type { RunningEntry } from './running-entry.ts';
@@ -11,7 +11,7 @@ import type { ServedStreams } from './served-streams.ts';
 import type { PausedJob } from './store-jobs.ts';
 import type { Summary } from './summary.ts';
 
-interface Owned {
+export interface RequestsFields {
   /** The summary of the request that was read last. */
   readonly summary: Summary;
   readonly storeOut: StoreOut;
@@ -26,4 +26,12 @@ interface Owned {
   readonly served: ServedStreams;
 }
 
-export type RequestsView = Owned & MetricsView;
+/** What it takes to step a store, and to answer with its results. */
+export type StoreJobView = Pick<RequestsFields, 'pausedJob' | 'storeOut'> &
+  Pick<SharedFields, 'hasGrown' | 'readerGuard'> &
+  CommonView;
+
+/** What it takes to refuse the requests and reads that wait. */
+export type RefusalView = Pick<RequestsFields, 'heldPublishes' | 'served'> & CommonView;
+
+export type RequestsView = RequestsFields & TimingView & StoreJobView;

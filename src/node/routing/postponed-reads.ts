@@ -11,6 +11,7 @@
  * 4. A store may lose a scan, and another node may take an attempt. The command then runs again. If that
  *    happens too often, the last attempt runs in one piece.
  */
+
 import { putU32 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { GroupId, LogIndex } from '../../base/units.ts';
@@ -24,12 +25,12 @@ import {
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import { type CommonView, isClosing } from '../common.ts';
+import { isClosing } from '../common.ts';
 import type { Requester } from '../requester.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
-import type { RequestsView } from '../requests/view.ts';
 import type { Route } from '../route.ts';
+import type { RoutingView } from './view.ts';
 
 /** So many reads of the queue take turns. */
 export const REPEATED_READS_MAX = 2;
@@ -64,7 +65,7 @@ export class PostponedReads {
 
   /** The first attempt of a client's lone READ_COMMANDS. */
   begin(
-    node: RequestsView,
+    node: RoutingView,
     route: Route,
     connection: Connection,
     request: RoutedRequest,
@@ -89,7 +90,7 @@ export class PostponedReads {
   }
 
   /** Two reads with one label would only waste each other's work. */
-  #newLabel({ config }: CommonView): Uint8Array {
+  #newLabel({ config }: RoutingView): Uint8Array {
     const label = new Uint8Array(LABEL_BYTES);
     this.#labels = (this.#labels + 1) >>> 0;
     putU32(label, 0, config.id);
@@ -97,7 +98,7 @@ export class PostponedReads {
     return label;
   }
 
-  #attempt(node: RequestsView, read: Read): RoutedRequest {
+  #attempt(node: RoutingView, read: Read): RoutedRequest {
     const operation = OPERATION.READ_COMMANDS;
     const flags = COMMAND_FLAG.MAY_POSTPONE | (read.isQueued ? COMMAND_FLAG.REPEATED : 0);
     const marks = read.runs < RUNS_MAX ? { flags, key: read.label } : {};
@@ -107,7 +108,7 @@ export class PostponedReads {
     return { requester, slot: read.slot, operation, source, at: 0, bytes: source.length };
   }
 
-  #postpone(node: RequestsView, read: Read, hasRun: boolean): void {
+  #postpone(node: RoutingView, read: Read, hasRun: boolean): void {
     read.isSent = false;
     if (hasRun) read.runs++;
     if (read.isQueued) return;
@@ -125,7 +126,7 @@ export class PostponedReads {
     return this.queue.slice(0, REPEATED_READS_MAX).some((read) => !read.isSent || !isOpen(read));
   }
 
-  resend<Node extends RequestsView>(
+  resend<Node extends RoutingView>(
     node: Node,
     send: (node: Node, route: Route, connection: Connection, request: RoutedRequest) => void,
   ): void {

@@ -26,6 +26,7 @@ import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
 import {
   abortInstall,
@@ -278,7 +279,7 @@ export function takeSnapshots(node: SnapshotsView): void {
 }
 
 /** Whether `takeSnapshots` must visit the group in the next turn. */
-export function hasSnapshotWork(node: SnapshotsView, group: Group): boolean {
+export function hasSnapshotWork(node: LogSpaceView, group: Group): boolean {
   const { files, saving, install } = group;
   if (isSaving(files) || saving.releasable > 0 || saving.pinned !== null) return true;
   return install.targets.length + files.transfers.length > 0 || isDue(node, group);
@@ -295,7 +296,7 @@ function sendWanted(node: SnapshotsView, group: Group): void {
   }
 }
 
-function isDue(node: SnapshotsView, group: Group): boolean {
+function isDue(node: LogSpaceView, group: Group): boolean {
   const { store, saving } = group;
   if (store.paused !== null || node.now < saving.retryAt) return false;
   if (!isAskedFor(group) && !isLogLong(node, group)) return false;
@@ -326,7 +327,7 @@ function hasTurn(node: SnapshotsView, group: Group): boolean {
 }
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
-const hasSpaceAgain = ({ space, config }: SnapshotsView, { store }: Group): boolean =>
+const hasSpaceAgain = ({ space, config }: LogSpaceView, { store }: Group): boolean =>
   space.freeBytes >= storedBytes(store) + config.segmentBytes;
 
 function beginSave(node: SnapshotsView, group: Group): void {

@@ -4,8 +4,11 @@ import type { StoreState } from '../../core/engine/state.ts';
 import type { SnapshotsOut } from '../../core/snapshots/out.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { RecoveredGroup } from '../../core/types.ts';
-import type { ProposalsView } from '../proposals/view.ts';
-import type { RepairView } from '../repair/view.ts';
+import type { PhaseView, SharedFields } from '../common.ts';
+import type { HistoryView } from '../feeds/view.ts';
+import type { HashCheckView } from '../repair/view.ts';
+import type { ReplicationFields } from '../replication/view.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 
 /** A group at boot, while its files are opened and its snapshot is loaded. */
 export interface Loading {
@@ -17,10 +20,16 @@ export interface Loading {
   fault: Failure | null;
 }
 
-interface Owned {
+export interface SnapshotsFields {
   /** Groups whose snapshot is still being read at boot. */
   loading: Loading[];
   readonly snapshotsOut: SnapshotsOut;
 }
 
-export type SnapshotsView = Owned & RepairView & ProposalsView;
+export type SnapshotsView = SnapshotsFields &
+  Pick<SharedFields, 'placement'> &
+  Pick<ReplicationFields, 'diskRouter'> &
+  PhaseView &
+  LogSpaceView &
+  HistoryView &
+  HashCheckView;

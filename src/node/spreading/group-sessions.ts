@@ -7,10 +7,12 @@
  *    SESSION_EXPIRED, and the client opens another session.
  * 3. A node that sees a session in use renews it in all groups, several times in its idle time.
  */
+
 import { getU64, putU64 } from '../../base/bytes.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import { leaderOf } from '../route.ts';
@@ -29,7 +31,7 @@ const NO_PARTS: readonly Part[] = [];
 export const sessionOf = ({ source, at }: RoutedRequest): number =>
   (source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0 ? 0 : getU64(source, at + SESSION_AT);
 
-const toAll = ({ routes }: SpreadingView, command: Uint8Array): Part[] =>
+const toAll = ({ routes }: CommonView, command: Uint8Array): Part[] =>
   routes.map(({ id }) => ({ group: id, command }));
 
 /** Waits for the groups that have a leader, or else for the catalog's. */
@@ -87,7 +89,7 @@ export class SessionSpread {
   }
 
   /** What must be sent ahead of the request. */
-  errandsFor(node: SpreadingView, { source, at, operation }: RoutedRequest): readonly Part[] {
+  errandsFor(node: CommonView, { source, at, operation }: RoutedRequest): readonly Part[] {
     if ((source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0) return NO_PARTS;
     const session = getU64(source, at + SESSION_AT);
     if (session === this.#last && node.now < this.#periodEnd) return NO_PARTS;
@@ -105,7 +107,7 @@ export class SessionSpread {
     );
   }
 
-  #isNew(node: SpreadingView, session: number): boolean {
+  #isNew(node: CommonView, session: number): boolean {
     if (node.now >= this.#periodEnd || this.#renewed.size >= RENEWED_MAX) {
       const idleMs = findGroup(node, CATALOG_GROUP)?.store.settings?.sessionIdleMs ?? 0;
       const periodMs = Math.ceil(idleMs / PERIODS_PER_IDLE_TIME);

@@ -14,6 +14,7 @@ import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
 import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Requester } from '../requester.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
@@ -76,7 +77,7 @@ const sendLater: Send = (node, group, request) => {
   node.planner.hasParkedParts = true;
 };
 
-export function sendErrands<Node extends SpreadingView>(
+export function sendErrands<Node extends CommonView>(
   node: Node,
   whole: Requester | null,
   parts: readonly Part[],

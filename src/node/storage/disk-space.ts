@@ -35,7 +35,7 @@ import { stepWal } from '../replication/persist.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
 import { forgetRefusals } from './quota-alarm.ts';
 import { limitRetention } from './retention.ts';
-import type { StorageView } from './view.ts';
+import type { LogSpaceView, StorageView } from './view.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
@@ -129,7 +129,7 @@ function noteNearlyFull(node: StorageView): void {
 }
 
 /** Whether the disk has space for `bytes` of entries now (rule 3). */
-export function hasDiskSpace(node: StorageView, bytes: number): boolean {
+export function hasDiskSpace(node: LogSpaceView, bytes: number): boolean {
   return node.space.level === 'ample' || isSpaceGuaranteed(node, bytes);
 }
 
@@ -144,7 +144,7 @@ export function hasVoteSpace(node: StorageView, bytes: number): boolean {
  * for votes and marks. These writes free the other segments. Only half of the free disk space
  * counts, because snapshots need it too.
  */
-function isSpaceGuaranteed(node: StorageView, bytes: number): boolean {
+function isSpaceGuaranteed(node: LogSpaceView, bytes: number): boolean {
   const { segmentBytes } = node.config;
   const neededBytes = reservedBytes(node) + bytes + (segmentBytes * 3) / 8;
   if (neededBytes <= writableBytes(node.wal!)) return true;
@@ -177,7 +177,7 @@ function reportToLeaders(node: StorageView): void {
 export const nameOf = ({ id, store }: Member): string => `${id}/${store}`;
 
 export function noteLowSpace(
-  { space, now }: StorageView,
+  { space, now }: LogSpaceView,
   member: Member,
   isExhausted: boolean,
 ): void {
@@ -187,12 +187,12 @@ export function noteLowSpace(
 }
 
 /** A follower learns only from such refusals that its leader or a quorum is short of space. */
-export function noteRefusedForward({ space, now }: StorageView): void {
+export function noteRefusedForward({ space, now }: LogSpaceView): void {
   space.refusedUntil = millis(now + REFUSAL_VALID_MS);
 }
 
 /** For reports: this node's disk is short of space, or it knows that writes fail because others are. */
-export function lacksDiskSpace(node: StorageView): boolean {
+export function lacksDiskSpace(node: LogSpaceView): boolean {
   const { space, now, groups } = node;
   if (space.level !== 'ample' || now < space.refusedUntil) return true;
   return groups.some((group) => isLeading(group) && isRefusedForSpace(node, group, OPERATION.PUT));
@@ -206,7 +206,7 @@ const FREEING: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether the leader must refuse the command because of its own or its followers' disk space. */
-export function isRefusedForSpace(node: StorageView, group: Group, operation: number): boolean {
+export function isRefusedForSpace(node: LogSpaceView, group: Group, operation: number): boolean {
   const { level, shortUntil, exhaustedUntil } = node.space;
   if ((level === 'ample' && shortUntil.size === 0) || isRead(operation)) return false;
   if (level === 'exhausted') return true;
@@ -229,7 +229,7 @@ export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
 }
 
 function quorumHasSpace(
-  node: StorageView,
+  node: LogSpaceView,
   group: Group,
   shortUntil = node.space.shortUntil,
 ): boolean {

@@ -1,16 +1,17 @@
 /** Drives the identity machine, which reads and writes the ids of the data directory. */
+
 import type { IdentityEvent } from '../../core/identity/state.ts';
 import { clearIdentityOut } from '../../core/identity/state.ts';
 import { identity } from '../../core/identity/step.ts';
 import { failNode } from '../common.ts';
-import type { StorageView } from './view.ts';
+import type { IdentityView, StorageView } from './view.ts';
 
 export function startIdentity(node: StorageView): void {
   const word = (): number => node.ports.entropy.word();
   stepIdentity(node, { kind: 'open', storeWords: [word(), word(), word(), word()] });
 }
 
-export function stepIdentity(node: StorageView, event: IdentityEvent): void {
+export function stepIdentity(node: IdentityView, event: IdentityEvent): void {
   const out = node.identityOut;
   clearIdentityOut(out);
   identity.step(node.identity, event, node.now, out);

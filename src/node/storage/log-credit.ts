@@ -17,11 +17,13 @@
  * 5. Work that has not advanced for a request timeout is stuck, and limits nobody. The log then
  *    fills, and writers get OVERLOADED.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
 import { storedBytes } from '../../core/engine/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
+import type { CommonView } from '../common.ts';
 import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';
-import type { StorageView } from './view.ts';
+import type { LogSpaceView } from './view.ts';
 
 const HELD_SHARE = 3 / 4;
 const BEHIND_SHARE = 1 / 8;
@@ -73,7 +75,7 @@ export const newLogCredit = (): LogCredit => ({
 
 /** Once a turn, after the throttle has measured the log. */
 export function updateLogCredit(
-  node: StorageView,
+  node: LogSpaceView,
   { fullBytes, fillBytes }: { readonly fullBytes: number; readonly fillBytes: number },
 ): void {
   const { now, config, logCredit: credit } = node;
@@ -100,20 +102,20 @@ export function updateLogCredit(
   credit.spanMs = Math.ceil(Math.min(durationMs, config.requestTimeoutMs) / SPANS_PER_SNAPSHOT);
 }
 
-function isSavingAny({ awake }: StorageView): boolean {
+function isSavingAny({ awake }: LogSpaceView): boolean {
   for (const { files, saving } of awake) if (isSaving(files) && saving.pinned === null) return true;
   return false;
 }
 
 /** Once these have their replies, their writers probably send as much again. */
-export function uncommittedBytes({ awake }: StorageView): number {
+export function uncommittedBytes({ awake }: CommonView): number {
   let bytes = 0;
   for (const { raft } of awake) bytes += raft.leading?.uncommittedBytes ?? 0;
   return bytes;
 }
 
 /** The progress of the slowest running snapshot, from 0 to 1. */
-function progressOf({ awake }: StorageView): number {
+function progressOf({ awake }: LogSpaceView): number {
   let least = 1;
   for (const { files, store, saving } of awake) {
     const { tempFile } = files.own;
@@ -128,7 +130,7 @@ function progressOf({ awake }: StorageView): number {
   return least;
 }
 
-function noteProgress({ groups, now }: StorageView, credit: LogCredit, wasBehind: boolean): void {
+function noteProgress({ groups, now }: LogSpaceView, credit: LogCredit, wasBehind: boolean): void {
   let savedIndexes = 0;
   let doneBytes = 0;
   for (const { raft, files } of groups) {

@@ -30,9 +30,10 @@ import { type LogSize, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
+import type { CommonView } from '../common.ts';
 import { awaitsConfirmation, type Group, isLeading, isTied } from '../group.ts';
 import { dueWork } from './replay-work.ts';
-import type { StorageView } from './view.ts';
+import type { LogSpaceView } from './view.ts';
 
 const SEGMENTS_ON_TOP = 3;
 /** A full log has this many times `snapshotLogEntries`. */
@@ -41,7 +42,7 @@ const FULL_ENTRIES = 4;
 const ROOM_PER_PINNED = 8;
 
 /** The log's size limit on disk. */
-export function logLimitBytes(node: StorageView): number {
+export function logLimitBytes(node: CommonView): number {
   let { contentBytes } = node.sleepers;
   let pinnedBytes = 0;
   for (const { store, saving } of node.awake) {
@@ -52,7 +53,7 @@ export function logLimitBytes(node: StorageView): number {
 }
 
 /** Bytes that the WAL has written in this process run. */
-export const loggedBytes = (node: StorageView): number => node.wal!.stats.writtenBytes;
+export const loggedBytes = (node: LogSpaceView): number => node.wal!.stats.writtenBytes;
 
 /**
  * Whether a group's next snapshot is due. The triggers are its share of the entries, their bytes,
@@ -61,7 +62,7 @@ export const loggedBytes = (node: StorageView): number => node.wal!.stats.writte
  * Unapplied entries do not count. A snapshot would not cover them, so snapshots would run back to
  * back under load.
  */
-export function isLogLong(node: StorageView, group: Group): boolean {
+export function isLogLong(node: LogSpaceView, group: Group): boolean {
   const { raft, store } = group;
   const { newBytes, logBytesAtStart } = group.saving;
   if (store.appliedIndex <= raft.snapshotIndex) return false;
@@ -81,7 +82,7 @@ export function isLogLong(node: StorageView, group: Group): boolean {
 }
 
 /** About how far the group is from the start of its last snapshot (0) to that of the next (1). */
-export function dueShare(node: StorageView, group: Group): number {
+export function dueShare(node: LogSpaceView, group: Group): number {
   const { raft, store, saving, files } = group;
   const { config, groups } = node;
   const running = isSaving(files) ? saving.confirmation?.chain.index : undefined;
@@ -95,11 +96,11 @@ export function dueShare(node: StorageView, group: Group): number {
   );
 }
 
-const isMostlyFull = (node: StorageView): boolean =>
+const isMostlyFull = (node: LogSpaceView): boolean =>
   usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
 
 /** Whether a snapshot will probably be due once the entries in flight are applied. */
-export const isAboutToBeLong = (node: StorageView): boolean =>
+export const isAboutToBeLong = (node: LogSpaceView): boolean =>
   isMostlyFull(node) &&
   !isSnapshotOutOfSpace(node) &&
   node.groups.some(
@@ -122,11 +123,11 @@ export function maySnapshot(group: Group): boolean {
 }
 
 /** Whether any group's last snapshot failed on a full disk. All groups share the log. */
-export const isSnapshotOutOfSpace = ({ groups }: StorageView): boolean =>
+export const isSnapshotOutOfSpace = ({ groups }: LogSpaceView): boolean =>
   groups.some((group) => group.saving.isOutOfSpace);
 
 /** Whether a snapshot that shortens the log is under way, or due, or has yet to take effect. */
-export function canShorten(node: StorageView): boolean {
+export function canShorten(node: LogSpaceView): boolean {
   if (isFreeingSegments(node.wal!)) return true;
   // Deletes must continue until there is free space.
   if (isSnapshotOutOfSpace(node)) return false;
@@ -138,20 +139,20 @@ export function canShorten(node: StorageView): boolean {
 }
 
 /** Whether a snapshot is saved and its mark is not durable yet. The log is freed after that. */
-const isMarkPending = (node: StorageView, { id, unsynced }: Group): boolean =>
+const isMarkPending = (node: LogSpaceView, { id, unsynced }: Group): boolean =>
   unsynced.marks.length > 0 ||
   node.records.some(({ kind, group }) => kind === 'snapshot' && group === id);
 
 /** Whether the log is about to become shorter. */
-export const isFreeing = (node: StorageView): boolean =>
+export const isFreeing = (node: LogSpaceView): boolean =>
   isFreeingSegments(node.wal!) || node.awake.some((group) => isMarkPending(node, group));
 
-export function fullBytes(node: StorageView): number {
+export function fullBytes(node: CommonView): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
 /** The log's entries as a fraction of their limit (rule 5). */
-function entryShare({ awake, sleepers, config }: StorageView): number {
+function entryShare({ awake, sleepers, config }: LogSpaceView): number {
   let { entries } = sleepers;
   for (const { raft, saving } of awake) {
     if (saving.pinned === null) entries += raft.log.outline.count + raft.log.entries.length;
@@ -160,7 +161,7 @@ function entryShare({ awake, sleepers, config }: StorageView): number {
 }
 
 /** The log's size. If the entry count is nearer to its limit, the same share of a full log. */
-export function fillBytes(node: StorageView, full: number): number {
+export function fillBytes(node: LogSpaceView, full: number): number {
   let bytes = usedBytes(node.wal!);
   // A record that is being written counts both in the queue and in its segment.
   for (const { records } of node.wal!.flushes) {
@@ -173,20 +174,20 @@ export function fillBytes(node: StorageView, full: number): number {
  * Bytes that the log may still grow before writers are throttled. 0 also if the entry count comes
  * near its limit.
  */
-export function unthrottledBytes(node: StorageView): number {
+export function unthrottledBytes(node: LogSpaceView): number {
   if (node.logCredit.isBehind || entryShare(node) * 8 > 5) return 0;
   return Math.max(0, (fullBytes(node) * 7) / 8 - usedBytes(node.wal!));
 }
 
 /** Whether `bytes` of entries may go into the log now (rule 3). */
-export function hasLogSpace(node: StorageView, bytes: number): boolean {
+export function hasLogSpace(node: LogSpaceView, bytes: number): boolean {
   const neededBytes = usedBytes(node.wal!) + reservedBytes(node) + bytes;
   if (neededBytes <= fullBytes(node) && entryShare(node) < 1) return true;
   return !canShorten(node);
 }
 
 /** How much log a snapshot may keep for a member that is receiving an older one (rule 6). */
-export function keptMax({ groups, config }: StorageView, { store }: Group): LogSize {
+export function keptMax({ groups, config }: CommonView, { store }: Group): LogSize {
   const share = 1 / groups.length;
   return {
     entries: Math.floor((FULL_ENTRIES / 2) * config.snapshotLogEntries * share),
@@ -195,16 +196,16 @@ export function keptMax({ groups, config }: StorageView, { store }: Group): LogS
 }
 
 /** Entry bytes that this turn has already reserved in the log. */
-export const reservedBytes = (node: StorageView): number => node.reservedBytes;
+export const reservedBytes = (node: LogSpaceView): number => node.reservedBytes;
 
-export const hasQueueSpace = (node: StorageView, bytes: number): boolean =>
+export const hasQueueSpace = (node: LogSpaceView, bytes: number): boolean =>
   queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
 
 /**
  * Whether a follower must accept entries despite a full log. Hashes are compared at the leader's
  * index, so the follower must be able to reach it.
  */
-function isConfirmationStalled(node: StorageView, group: Group): boolean {
+function isConfirmationStalled(node: LogSpaceView, group: Group): boolean {
   if (!awaitsConfirmation(group) || isLeading(group)) return false;
   const { hashes, store } = group;
   const { confirmation } = group.saving;

@@ -9,11 +9,12 @@
  * 3. A snapshot is due when that rest is several times the snapshot's own work. So snapshots take a
  *    bounded share of a node's time, however large the store is.
  */
+
 import { WORK } from '../../core/budget/budget.ts';
 import { liveKeys, type ReadBatch, storedBytes } from '../../core/engine/state.ts';
 import type { ResultLane } from '../../core/results.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
-import type { StorageView } from './view.ts';
 
 /** A byte of a cheap entry pays for this much earlier work, such as the removal of expired keys. */
 const REPAID_WORK_PER_BYTE = 32;
@@ -34,7 +35,7 @@ export function addWork({ saving }: Group, { length }: Uint8Array, unpaid: numbe
 }
 
 /** The unpaid work that makes the group's next snapshot due. */
-export function dueWork({ config, groups }: StorageView, { store }: Group): number {
+export function dueWork({ config, groups }: CommonView, { store }: Group): number {
   const snapshotWork = WORK.KEY * liveKeys(store) + SNAPSHOT_WORK_PER_BYTE * storedBytes(store);
   const leastWork = config.snapshotLogWork / Math.min(groups.length, SHARES_MAX);
   return Math.max(leastWork, WORK_PER_SNAPSHOT_WORK * snapshotWork);

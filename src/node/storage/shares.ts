@@ -6,25 +6,26 @@
  * 2. Its leader refuses its writes once they are more than an eighth of the usual limit.
  * 3. Uncommitted entries have one limit for all groups. At it, those above their share are refused.
  */
+
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
+import type { CommonView } from '../common.ts';
 import { hasSeveralGroups, wake } from '../common.ts';
 import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
 import { uncommittedBytes } from './log-credit.ts';
 import { maySnapshot } from './log-limits.ts';
-import type { StorageView } from './view.ts';
 
 const PINNED_SHARE = 8;
 /** Less than this share needs no allowance. */
 const LITTLE_SHARE = 256;
 
-function isStuck({ now }: StorageView, group: Group): boolean {
+function isStuck({ now }: CommonView, group: Group): boolean {
   if (awaitsConfirmation(group)) return now >= group.saving.confirmation!.waitUntil;
   return !maySnapshot(group);
 }
 
 /** Rule 1. The allowance ends with the group's next snapshot, which frees the entries. */
-export function notePinnedLogs(node: StorageView): void {
+export function notePinnedLogs(node: CommonView): void {
   for (const group of node.groups) {
     const { raft, saving } = group;
     const { log, snapshotIndex } = raft;
@@ -39,7 +40,7 @@ export function notePinnedLogs(node: StorageView): void {
 }
 
 /** Rules 2 and 3, for a leader's next entry. */
-export function exceedsShare(node: StorageView, group: Group, bytes: number): boolean {
+export function exceedsShare(node: CommonView, group: Group, bytes: number): boolean {
   if (!hasSeveralGroups(node)) return false;
   const { logDiskBytesMax, uncommittedBytesMax } = node.config;
   const pinnedBytes = group.saving.pinned?.bytes ?? 0;

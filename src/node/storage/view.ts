@@ -1,11 +1,13 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { ClusterId, Millis } from '../../base/units.ts';
 import type { Identity, IdentityOut, IdentityState } from '../../core/identity/state.ts';
-import type { ReplicationView } from '../replication/view.ts';
+import type { CommonView, PhaseView, SharedFields } from '../common.ts';
+import type { ReplicationFields, WalStepView } from '../replication/view.ts';
+import type { StoreJobView } from '../requests/view.ts';
 import type { DiskSpace } from './disk-space.ts';
 import type { LogCredit } from './log-credit.ts';
 
-interface Owned {
+export interface StorageFields {
   readonly identity: IdentityState;
   readonly identityOut: IdentityOut;
   /** The identity as it is on disk. */
@@ -18,4 +20,19 @@ interface Owned {
   adopting: ClusterId | null;
 }
 
-export type StorageView = Owned & ReplicationView;
+/** What it takes to judge the room in the log and on the disk. */
+export type LogSpaceView = Pick<StorageFields, 'logCredit' | 'space'> &
+  Pick<ReplicationFields, 'records' | 'reservedBytes' | 'wal'> &
+  CommonView;
+
+/** What it takes to change the data directory's identity (identity.ts). */
+export type IdentityView = Pick<StorageFields, 'identity' | 'identityOut' | 'storedIdentity'> &
+  Pick<ReplicationFields, 'diskRouter'> &
+  PhaseView;
+
+export type StorageView = StorageFields &
+  Pick<SharedFields, 'ports' | 'previousTurnAt'> &
+  StoreJobView &
+  WalStepView &
+  LogSpaceView &
+  IdentityView;

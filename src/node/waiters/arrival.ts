@@ -1,4 +1,5 @@
 /** Takes a blocking command out of the turn's requests, and puts it into the queues of its keys. */
+
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { TYPE } from '../../core/commands/collection.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
@@ -6,7 +7,7 @@ import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/replies.ts';
-import type { WaitersView } from './view.ts';
+import type { ArrivalView, WaitersView } from './view.ts';
 import { bytesOf, Waiter } from './waiter.ts';
 
 /** A waiter's keys are handled in one slice. */
@@ -21,7 +22,7 @@ export function takeWait({ protocol: { resp } }: Connection, flags: number): Wai
 }
 
 export function addWaiter(
-  node: WaitersView,
+  node: ArrivalView,
   connection: Connection,
   wait: Wait,
   { requester, slot, source, at, bytes }: RoutedRequest,

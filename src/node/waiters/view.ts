@@ -1,11 +1,26 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { RedeliveryView } from '../redelivery/view.ts';
+import type { CommonView } from '../common.ts';
+import type { BarrierView } from '../feeds/view.ts';
+import type { ExecuteView } from '../forwarding/view.ts';
+import type { OwnEntryView } from '../proposals/view.ts';
+import type { RedeliveryFields } from '../redelivery/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
+import type { SpreadingFields } from '../spreading/view.ts';
 import type { Waiters } from './state.ts';
 
-interface Owned {
+export interface WaitersFields {
   readonly waiters: Waiters;
   /** While it is false, `waiters` is idle and the turn skips its step. */
   usesWaiters: boolean;
 }
 
-export type WaitersView = Owned & RedeliveryView;
+/** What it takes to add a waiter (arrival.ts). */
+export type ArrivalView = Pick<WaitersFields, 'usesWaiters' | 'waiters'> & CommonView;
+
+export type WaitersView = WaitersFields &
+  Pick<RequestsFields, 'storeOut'> &
+  Pick<SpreadingFields, 'forwarded'> &
+  Pick<RedeliveryFields, 'redelivery'> &
+  BarrierView &
+  OwnEntryView &
+  ExecuteView;

@@ -35,16 +35,14 @@ import type { Asked } from '../operator/changes/ignored-flags.ts';
 import { RefusalWatch } from '../operator/changes/refused-writes.ts';
 import { Watch } from '../operator/changes/state-changes.ts';
 import type { Grammar } from '../operator/console/consoles.ts';
-import { History } from '../operator/dashboard/history.ts';
-import { RecentSyncs } from '../operator/doctor/machine.ts';
 import { fillWarnings } from '../operator/health/fill.ts';
 import { groupWarnings } from '../operator/health/groups.ts';
-import { checksOf, isReady, type Surroundings } from '../operator/health/health.ts';
-import { Metrics } from '../operator/metrics/registry.ts';
+import { checksOf, isReady } from '../operator/health/health.ts';
+import type { Host, Surroundings } from '../operator/host.ts';
+import type { OperatorSide } from '../operator/server.ts';
 import { serveHttp } from '../operator/server.ts';
 import { restoreWarnings } from '../operator/standby/warnings.ts';
 import { bufferBytes, storesOf } from '../operator/status/memory-purposes.ts';
-import { latencyOf } from '../operator/status/status.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { ReaderPort } from '../ports/reader.ts';
 import { AccessHost } from '../runtime/access/host.ts';
@@ -175,16 +173,14 @@ export class Daemon {
   readonly #refusals: RefusalWatch;
   readonly #revocations: RevocationHost | null;
   readonly #secretHost: SecretHost;
-  readonly #history: History;
   readonly #memory: MemoryCheck;
-  readonly #metrics: Metrics;
+  readonly #operator: OperatorSide;
   readonly #supervisor: Supervisor;
   readonly #stopReleasing: () => void;
   readonly #warmUp: WarmUp | null;
   /** Set when a vital helper is down for good. */
   #loss: Failure | null = null;
   #isOver = false;
-  #closeApi: () => void = () => {};
 
   constructor(options: DaemonOptions) {
     this.#options = options;
@@ -249,14 +245,13 @@ export class Daemon {
       logins: options.logins ?? [],
     });
     this.#supervisor = this.#supervise();
-    this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
     this.#watch = new Watch({
       node: node.state,
       log,
       asked: options.asked,
       diagnosePeers: () => this.net.peers.diagnose(node.state.roster.record !== null),
       linksDown: () => this.#linksDown(),
-      elected: (election) => this.#history.elected(election),
+      elected: (election) => this.#operator.elected(election),
     });
     warnOfSmallHeap(log);
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
@@ -266,7 +261,8 @@ export class Daemon {
       afterTurn: (now) => this.#afterTurn(now),
       died: (error) => this.#died(error),
     });
-    this.#metrics = this.#openHttp();
+    this.#operator = this.#openHttp();
+    this.#disk.onSynced = this.#operator.synced;
     const collector = openCollector(options.disk.addon);
     this.#warmUp = options.warmsUp === true ? this.#openWarmUp(collector) : null;
     this.#stopReleasing = releaseFreedMemory({
@@ -301,7 +297,7 @@ export class Daemon {
     this.net.stopListening();
     this.#warmUp?.stop();
     // Its idle client connection would delay the stop.
-    this.#closeApi();
+    this.#operator.disconnect();
     this.#loop.accept({ kind: 'admin', request: { kind: 'stop' } });
   }
 
@@ -311,7 +307,7 @@ export class Daemon {
     this.#supervisor.stopAll();
     this.tls?.close();
     this.#etcdFiles.closeAll();
-    this.#closeApi();
+    this.#operator.disconnect();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
     const files = [this.#roster.close(), this.#outage.close(), this.#revocations?.close()];
@@ -386,52 +382,23 @@ export class Daemon {
     });
   }
 
-  #openHttp(): Metrics {
-    const { version, listeners, log, clock } = this.#options;
+  #openHttp(): OperatorSide {
+    const { version, directory, listeners, log, clock, grammar, browsers } = this.#options;
+    const { tls, access, net } = this;
     const node = this.node.state;
-    const metrics = new Metrics({
-      version,
-      node,
-      net: this.net,
-      tls: this.tls,
-      log,
-      watch: this.#watch,
-      helpers: () => this.helpers(),
+    const host: Host = {
+      ...{ node, version, directory, log, clock, tls, access, net },
       surroundings: () => this.#surroundings(),
-      turns: () => this.#loop.turns,
-      syncs: this.#disk.syncs,
       freeBytes: () => this.#disk.freeBytes(),
-      implementations: {
-        disk: this.#options.disk.implementation,
-        net: this.net.implementation,
-      },
-    });
-    const syncs = new RecentSyncs();
-    this.#disk.onSynced = (seconds) => {
-      metrics.synced(seconds);
-      syncs.note(seconds);
-    };
-    this.#closeApi = serveHttp(listeners.http, {
-      version,
-      node,
-      metrics,
-      tls: this.tls,
-      listeners,
-      clock,
-      grammar: this.#options.grammar,
-      history: this.#history,
-      directory: this.#options.directory,
-      syncs,
-      links: () => this.net.peers.links,
+      links: () => net.peers.links,
+      moving: () => net.peers.moving,
       isProven: (peer) => this.#isProven(peer),
-      browsers: this.#options.browsers,
-      log,
-      access: this.access,
-      openLocal: (user, behalf) => this.#local.open(user, behalf),
-      freeBytes: () => this.#disk.freeBytes(),
+      turns: () => this.#loop.turns,
+      commits: () => this.#watch.commits,
+      syncs: this.#disk.syncs,
+      implementations: { disk: this.#options.disk.implementation, net: net.implementation },
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
-      moving: () => this.net.peers.moving,
-      surroundings: () => this.#surroundings(),
+      openLocal: (user, behalf) => this.#local.open(user, behalf),
       warnings: () => [
         ...this.#watch.progress,
         ...this.#flags.warnings,
@@ -444,8 +411,12 @@ export class Daemon {
         ...fillWarnings(node),
         ...groupWarnings(node),
       ],
+    };
+    return serveHttp(listeners.http, host, {
+      httpPort: listeners.ports.httpPort,
+      grammar,
+      browsers,
     });
-    return metrics;
   }
 
   #exposure(): string[] {
@@ -544,8 +515,7 @@ export class Daemon {
     this.#isOver = true;
     this.#loop.end();
     this.#entryNote.close();
-    this.#metrics.end();
-    this.#history.close();
+    this.#operator.end();
     this.access.passwords.close();
     this.#stopReleasing();
     this.#warmUp?.stop();

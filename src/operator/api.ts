@@ -2,8 +2,6 @@
 
 import type { IncomingMessage } from 'node:http';
 import { settingsOf } from '../runtime/catalog.ts';
-import type { Clock } from '../runtime/clock.ts';
-import type { HttpListener } from '../runtime/net/listeners.ts';
 import { securityOf } from '../runtime/tls/http.ts';
 import { activityRoutes } from './activity/routes.ts';
 import { BackupNotes } from './audit/backups.ts';
@@ -15,16 +13,18 @@ import { document } from './collections/document.ts';
 import { describeKeys, elements } from './collections/routes.ts';
 import { Consoles, type Grammar } from './console/consoles.ts';
 import { Events, STREAMS_MAX } from './dashboard/events.ts';
-import { clusterHistory, type History } from './dashboard/history.ts';
+import { clusterHistory, History } from './dashboard/history.ts';
 import { clusterLogs, logPage } from './dashboard/logs.ts';
 import { Page } from './dashboard/page.ts';
-import { DoctorRoutes, type DoctorSources } from './doctor/routes.ts';
+import { RecentSyncs } from './doctor/machine.ts';
+import { DoctorRoutes } from './doctor/routes.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { groupsView } from './groups/view.ts';
+import type { Host } from './host.ts';
 import { Authorizer, CHANGE_HEADER } from './http/access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './http/answer.ts';
-import { type Caller, Callers, type UserSources } from './http/callers.ts';
-import { LocalConnectors, type OpenLocal } from './http/connectors.ts';
+import { type Caller, Callers } from './http/callers.ts';
+import { LocalConnectors } from './http/connectors.ts';
 import { Logins } from './http/logins.ts';
 import { Members } from './http/members.ts';
 import { type AnonymousFrom, isMemberOrigin } from './http/origins.ts';
@@ -32,12 +32,12 @@ import type { Exchange, Route } from './http/route.ts';
 import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys/keys.ts';
 import { branches, indexes, range } from './keys/ranges.ts';
 import { Watches } from './keys/watches.ts';
-import { MemberRoutes, type MemberSources } from './membership/routes.ts';
+import { MemberRoutes } from './membership/routes.ts';
 import { search } from './search/routes.ts';
 import { GroupRoutes } from './settings/group-routes.ts';
 import { settingRoute } from './settings/setting-route.ts';
 import { clusterView } from './status/cluster.ts';
-import { type StatusSources, statusOf } from './status/status.ts';
+import { latencyOf, statusOf } from './status/status.ts';
 import {
   type ClusterView,
   type ErrorBody,
@@ -56,15 +56,11 @@ export interface BrowserOptions {
   readonly anonymousFrom: AnonymousFrom;
 }
 
-export interface ApiSources extends StatusSources, UserSources, MemberSources, DoctorSources {
-  readonly clock: Clock;
-  readonly history: History;
-  readonly listeners: HttpListener;
+/** How the HTTP API is set up. */
+export interface ApiOptions {
+  readonly httpPort: number;
   /** The members' HTTP ports, if they do not follow from their client ports. */
   readonly httpPortOf?: (node: number) => number;
-  /** False: another process than that member may be at its address. */
-  readonly isProven?: (node: number) => boolean;
-  readonly openLocal: OpenLocal;
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;
   readonly browsers: BrowserOptions | undefined;
@@ -79,7 +75,9 @@ const DATA = { methods: READING, needs: 'keys', isShared: false } as const;
 export class Api {
   readonly authorizer: Authorizer;
   readonly groups: GroupRoutes;
-  readonly #sources: ApiSources;
+  readonly history: History;
+  readonly syncs = new RecentSyncs();
+  readonly #sources: Host;
   readonly #members: Members;
   readonly #connectors: LocalConnectors;
   readonly #logins: Logins;
@@ -88,14 +86,15 @@ export class Api {
   readonly #watches = new Watches();
   readonly #routes: readonly Route[];
 
-  constructor(sources: ApiSources) {
-    const { node, listeners, grammar, browsers, tls } = sources;
+  constructor(sources: Host, { httpPort, httpPortOf, grammar, browsers }: ApiOptions) {
+    const { node, tls } = sources;
+    this.history = new History(node.config.id, sources.clock, () => latencyOf(node));
     const urlPattern = browsers?.urlPattern ?? null;
     const members = new Members({
       self: node.config.id,
       addresses: () => node.roster.addresses,
-      ownPort: listeners.ports.httpPort,
-      peerPortOf: sources.httpPortOf,
+      ownPort: httpPort,
+      peerPortOf: httpPortOf,
       urlPattern,
       tls,
       isProven: sources.isProven,
@@ -120,7 +119,7 @@ export class Api {
       ...new MemberRoutes(sources, members, this.#connectors).routes(),
       ...this.groups.routes(),
       settingRoute(this.#connectors),
-      ...new DoctorRoutes(sources, members).routes(),
+      ...new DoctorRoutes(sources, members, this.syncs).routes(),
       ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
       ...userRoutes(node, members),
       ...keyRoutes(keys, this.#connectors),
@@ -184,7 +183,7 @@ export class Api {
   #clusterRoutes(): Route[] {
     const sources = this.#sources;
     const members = this.#members;
-    const { history } = sources;
+    const { history } = this;
     const logs = { self: sources.node.config.id, lines: sources.log.recent };
     const giving =
       (body: (exchange: Exchange) => object | Promise<object>) => async (exchange: Exchange) =>

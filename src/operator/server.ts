@@ -18,27 +18,35 @@ import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
 import { acceptTls, tlsRefusal } from '../runtime/tls/http.ts';
-import { Api, type ApiSources } from './api.ts';
+import { Api, type ApiOptions } from './api.ts';
+import type { History } from './dashboard/history.ts';
 import { type Check, checksOf, isReady } from './health/health.ts';
 import { phaseNames } from './health/phase-names.ts';
 import { refusalsOf } from './health/refusals.ts';
+import type { Host } from './host.ts';
 import { type Answer, json, refusal, text, withHeaders } from './http/answer.ts';
 import { Transfer } from './http/transfer.ts';
-import type { Metrics } from './metrics/registry.ts';
-
+import { Metrics } from './metrics/registry.ts';
 import { answerConfig } from './settings/config-endpoint.ts';
-
-export interface HttpSources extends ApiSources {
-  readonly metrics: Metrics;
-}
 
 const CONFIG_PATH = '/api/v1/config';
 /** A socket that moves no byte for this long is closed, such as that of a stalled download. */
 const IDLE_MS_MAX = 60_000;
 
-/** Returns a function that closes the API's own connections. */
-export function serveHttp(server: Server, sources: HttpSources): () => void {
-  const api = new Api(sources);
+/** What a host tells the operator's side. */
+export interface OperatorSide {
+  /** The disk has synced a file's data, which took this long. */
+  synced(seconds: number): void;
+  elected: History['elected'];
+  /** Closes the API's own connections, to this node and to its peers. */
+  disconnect(): void;
+  /** Stops the timers that sample the node. The routes still answer. */
+  end(): void;
+}
+
+export function serveHttp(server: Server, sources: Host, options: ApiOptions): OperatorSide {
+  const metrics = new Metrics(sources);
+  const api = new Api(sources, options);
   const { tls } = sources;
   const closeHandshakes = tls === null ? null : acceptTls(server, tls);
   const serve = (response: ServerResponse, awaitsContinue: boolean): void => {
@@ -56,7 +64,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
     const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
       route === null
-        ? respond(sources, api, request, transfer)
+        ? respond({ ...sources, metrics }, api, request, transfer)
         : api.answer(route, { request, response, transfer, query, search, rest });
     answering.then(
       (answer) => answer !== null && transfer.send(answer),
@@ -67,14 +75,25 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
   // Without this listener Node invites every body, before a route has seen the request.
   server.on('checkContinue', (_, response) => serve(response, true));
   server.timeout = IDLE_MS_MAX;
-  return () => {
-    closeHandshakes?.();
-    api.close();
+  return {
+    synced(seconds) {
+      metrics.synced(seconds);
+      api.syncs.note(seconds);
+    },
+    elected: (election) => api.history.elected(election),
+    disconnect() {
+      closeHandshakes?.();
+      api.close();
+    },
+    end() {
+      metrics.end();
+      api.history.close();
+    },
   };
 }
 
 async function respond(
-  sources: HttpSources,
+  sources: Host & { readonly metrics: Metrics },
   { authorizer, groups }: Api,
   request: IncomingMessage,
   transfer: Transfer,
@@ -116,7 +135,7 @@ function live({ failure }: NodeState): Answer {
   return failure === null ? text(200, 'ok\n') : text(503, `${failure.code}: ${failure.detail}\n`);
 }
 
-function ready({ node, surroundings, warnings }: HttpSources, isVerbose: boolean): Answer {
+function ready({ node, surroundings, warnings }: Host, isVerbose: boolean): Answer {
   const checks = checksOf(node, surroundings());
   const isGood = isReady(checks);
   const lines = checks.filter((check) => isVerbose || !check.isGood).map(lineOf);
@@ -128,7 +147,7 @@ function ready({ node, surroundings, warnings }: HttpSources, isVerbose: boolean
 const lineOf = ({ name, isGood, detail }: Check): string =>
   `[${isGood ? '+' : '-'}] ${name}: ${detail}`;
 
-function health({ node, version, surroundings, warnings }: HttpSources): Answer {
+function health({ node, version, surroundings, warnings }: Host): Answer {
   const around = surroundings();
   const checks = checksOf(node, around);
   const isGood = isReady(checks);

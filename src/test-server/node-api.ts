@@ -11,14 +11,10 @@ import { COMMANDS, complete } from '../cli/client/help.ts';
 import { VERSION } from '../cli/version.ts';
 import { HTTP_ADDRESS } from '../node/config.ts';
 import type { NodeState } from '../node/state.ts';
-import { History } from '../operator/dashboard/history.ts';
-import { RecentSyncs } from '../operator/doctor/machine.ts';
-import type { Surroundings } from '../operator/health/health.ts';
 import { refusalsOf } from '../operator/health/refusals.ts';
+import type { Host, Surroundings } from '../operator/host.ts';
 import { type Answer, refusal, unavailable } from '../operator/http/answer.ts';
-import { Metrics } from '../operator/metrics/registry.ts';
 import { serveHttp } from '../operator/server.ts';
-import { latencyOf } from '../operator/status/status.ts';
 import { AccessHost } from '../runtime/access/host.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
@@ -33,7 +29,6 @@ const NO_SOCKETS = {
   socketsRefused: 0,
   isThreaded: false,
   gossip: { isUp: true, port: null, datagramsDropped: 0 },
-  peers: { links: [] },
 };
 
 interface NodeApi {
@@ -87,35 +82,17 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     diagnosis: NO_PROBLEMS,
     helpers: [],
   });
-  const freeBytes = () => nodes.world.disk(id).freeBytes();
-  const shared = { version: VERSION, node, log, tls: null, surroundings, freeBytes };
-  const metrics = new Metrics({
-    ...shared,
-    net: NO_SOCKETS,
-    watch: { commits: 0 },
-    helpers: () => [],
-    turns: () => 0,
-    syncs: {},
-    implementations: { disk: 'simulated', net: 'simulated' },
-  });
-  const history = new History(id, clock, () => latencyOf(node));
-  const ports = { port: httpPortOf(id), peerPort: null, gossipPort: 0, httpPort: httpPortOf(id) };
-  const closeRoutes = serveHttp(server, {
-    ...shared,
-    metrics,
-    clock,
-    history,
-    httpPortOf,
-    listeners: { host: '127.0.0.1', ports, http: server },
-    grammar: { commands: COMMANDS, complete, open: (connector) => new Console(connector) },
-    browsers: {
-      urlPattern: null,
-      anonymousFrom: cluster.addresses.isExposed ? 'anywhere' : 'loopback',
-    },
-    directory: tmpdir(),
-    syncs: new RecentSyncs(),
+  const host: Host = {
+    ...{ node, version: VERSION, directory: tmpdir(), log, clock, tls: null, surroundings },
+    freeBytes: () => nodes.world.disk(id).freeBytes(),
     links: () => [],
     moving: () => [],
+    isProven: () => true,
+    net: NO_SOCKETS,
+    turns: () => 0,
+    commits: () => 0,
+    syncs: {},
+    implementations: { disk: 'simulated', net: 'simulated' },
     warnings: () => refusalsOf(node).map(({ text }) => text),
     access: new AccessHost({
       directory: null,
@@ -130,11 +107,19 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     openLocal: (user) => openLocal(cluster, { node: id, address: HTTP_ADDRESS, user }),
     ask: (request) =>
       cluster.step(() => nodes.world.process(id).accept({ kind: 'admin', request })),
+  };
+  const routes = serveHttp(server, host, {
+    httpPort: httpPortOf(id),
+    httpPortOf,
+    grammar: { commands: COMMANDS, complete, open: (connector) => new Console(connector) },
+    browsers: {
+      urlPattern: null,
+      anonymousFrom: cluster.addresses.isExposed ? 'anywhere' : 'loopback',
+    },
   });
   const close = (): void => {
-    closeRoutes();
-    metrics.end();
-    history.close();
+    routes.disconnect();
+    routes.end();
   };
   return { state: node, server, close };
 }

@@ -9,6 +9,7 @@
 
 import type { Clock } from '../../runtime/clock.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
+import type { Host } from '../host.ts';
 import { type Actor, hostOf } from '../http/callers.ts';
 import type { TrailWriter } from './trail.ts';
 
@@ -32,10 +33,7 @@ export class BackupNotes {
   readonly #rounds = new Map<string, Round>();
   #impatientUntil = 0;
 
-  constructor(
-    trail: Pick<TrailWriter, 'note'>,
-    host: { readonly clock: Clock; readonly log: DaemonLog },
-  ) {
+  constructor(trail: Pick<TrailWriter, 'note'>, host: Pick<Host, 'clock' | 'log'>) {
     this.#trail = trail;
     this.#clock = host.clock;
     this.#log = host.log;

@@ -9,9 +9,9 @@ import type { Kind } from '../../core/features/audit/actions.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
+import type { OpenLocal, Sources } from '../host.ts';
 import { type Answer, unavailable } from '../http/answer.ts';
 import type { Actor } from '../http/callers.ts';
-import type { OpenLocal } from '../http/connectors.ts';
 
 /** Enough for an election. */
 const TIMEOUT_MS = 8000;
@@ -20,7 +20,7 @@ export class TrailWriter {
   readonly #node: NodeState;
   readonly #open: OpenLocal;
 
-  constructor({ node, openLocal }: { readonly node: NodeState; readonly openLocal: OpenLocal }) {
+  constructor({ node, openLocal }: Sources<NodeState, 'openLocal'>) {
     this.#node = node;
     this.#open = openLocal;
   }

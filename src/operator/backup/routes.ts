@@ -17,15 +17,14 @@ import { isConfirmed } from '../../core/raft/lease.ts';
 import { lastIndex, stampAt, termAt } from '../../core/raft/log.ts';
 import { clusterTime } from '../../core/raft/time.ts';
 import { findFile, isSaving } from '../../core/snapshots/state.ts';
-import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
 import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
-import type { DaemonLog } from '../../runtime/log/log.ts';
 import type { BackupNotes } from '../audit/backups.ts';
+import type { Sources } from '../host.ts';
 import { mayBackUp } from '../http/access.ts';
 import {
   type Answer,
@@ -55,12 +54,7 @@ const POSITION_WITHIN_MS = 3000;
 const LOOK_EVERY_MS = 5;
 const PEER_POSITION_PATH = '/api/v1/peer/position';
 
-export interface BackupSources {
-  readonly node: NodeState;
-  readonly directory: string;
-  readonly log: DaemonLog;
-  readonly ask: (request: AdminRequest) => void;
-}
+type BackupSources = Sources<NodeState, 'directory' | 'log' | 'ask'>;
 
 type Serve = (group: Group, exchange: Exchange, caller: Caller) => Promise<Answer | null>;
 

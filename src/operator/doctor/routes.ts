@@ -7,10 +7,9 @@
 import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { fillingGroups, settingsOf } from '../../runtime/catalog.ts';
-import type { PeerLink } from '../../runtime/peers/link.ts';
-import type { NodeTls } from '../../runtime/tls/node-tls.ts';
 import { groupsView } from '../groups/view.ts';
 import { emptyScopeText, fillsOf } from '../health/fill.ts';
+import type { Sources } from '../host.ts';
 import { json } from '../http/answer.ts';
 import type { Member, Members } from '../http/members.ts';
 import type { Route } from '../http/route.ts';
@@ -19,6 +18,7 @@ import { type StatusSources, statusOf } from '../status/status.ts';
 import { machineFacts, type RecentSyncs } from './machine.ts';
 import { clockOffset, closedPorts, tlsFacts } from './probes.ts';
 import type { ClusterExamination, Examination, ExaminedMember, Reach } from './types.ts';
+import type { NodeState } from '../../node/state.ts';
 
 export const DOCTOR_PATH = '/api/v1/doctor';
 const OWN_PATH = '/api/v1/peer/doctor';
@@ -26,21 +26,18 @@ const EXAMINE_WITHIN_MS = 8000;
 /** One or two lost datagrams are normal. */
 const SILENT_AFTER_PINGS = 3;
 
-export interface DoctorSources extends StatusSources {
-  readonly tls: NodeTls | null;
-  readonly directory: string;
-  readonly syncs: RecentSyncs;
-  readonly links: () => readonly PeerLink[];
-}
+type DoctorSources = StatusSources & Sources<NodeState, 'tls' | 'directory' | 'links'>;
 
 type Probed = Pick<Examination, 'machine' | 'reach'>;
 
 export class DoctorRoutes {
   readonly #sources: DoctorSources;
   readonly #members: Members;
+  readonly #syncs: RecentSyncs;
   #probing: Promise<Probed> | null = null;
 
-  constructor(sources: DoctorSources, members: Members) {
+  constructor(sources: DoctorSources, members: Members, syncs: RecentSyncs) {
+    this.#syncs = syncs;
     this.#sources = sources;
     this.#members = members;
   }
@@ -123,9 +120,8 @@ export class DoctorRoutes {
   }
 
   async #probe(): Promise<Probed> {
-    const { directory, syncs } = this.#sources;
     const [machine, reach] = await Promise.all([
-      machineFacts(directory, syncs),
+      machineFacts(this.#sources.directory, this.#syncs),
       Promise.all(this.#members.peers.map((peer) => this.#reach(peer))),
     ]);
     return { machine, reach };

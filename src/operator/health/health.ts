@@ -17,10 +17,10 @@ import { unlistedMembers } from '../../node/membership/messages.ts';
 import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
-import { type AnsweredLink, foreignText, listOf } from '../../runtime/members/foreign-peers.ts';
+import { foreignText, listOf } from '../../runtime/members/foreign-peers.ts';
 import { calledText, isLearnerForGood, standingText } from '../../runtime/members/standing.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../../runtime/peers/diagnosis.ts';
-import type { HelperStatus } from '../../runtime/supervision/supervisor.ts';
+import type { Surroundings } from '../host.ts';
 import { checkClock } from './clock-check.ts';
 import { followingReplicas, groupsCheck, groupsVote } from './groups.ts';
 import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
@@ -45,19 +45,6 @@ export interface Check {
   readonly name: string;
   readonly isGood: boolean;
   readonly detail: string;
-}
-
-/** What the runtime knows and the node does not. */
-export interface Surroundings {
-  /** By `performance.now()`, as the node's own clock. */
-  readonly now: number;
-  readonly lastSyncedAt: number | null;
-  readonly lastAppliedAt: number | null;
-  readonly linksDown: readonly NodeId[];
-  /** The test server's nodes have none. */
-  readonly links?: readonly AnsweredLink[];
-  readonly diagnosis: PeerDiagnosis;
-  readonly helpers: readonly HelperStatus[];
 }
 
 /** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */

@@ -4,15 +4,10 @@ import { type Failure, failure } from '../../base/errors.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
 import type { NodeState } from '../../node/state.ts';
-import type { AccessHost } from '../../runtime/access/host.ts';
 import { securityOf } from '../../runtime/tls/http.ts';
+import type { Host, Sources } from '../host.ts';
 import { TOKEN_HEADER } from '../status/types.ts';
 import { digestOf, type Logins, proofOf, userOf } from './logins.ts';
-
-export interface UserSources {
-  readonly node: NodeState;
-  readonly access: AccessHost;
-}
 
 export interface Caller {
   readonly user: User;
@@ -49,11 +44,11 @@ const FAILURES = {
 
 export class Callers {
   readonly #node: NodeState;
-  readonly #access: AccessHost;
+  readonly #access: Host['access'];
   readonly #users: Users;
   readonly #logins: Logins;
 
-  constructor({ node, access }: UserSources, logins: Logins) {
+  constructor({ node, access }: Sources<NodeState, 'access'>, logins: Logins) {
     this.#node = node;
     this.#access = access;
     this.#users = node.connections.logins.users;

@@ -11,14 +11,12 @@ import { RespConnection } from '../../client/resp-connection.ts';
 import type { Behalf } from '../../core/protocol/authors.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
+import type { OpenLocal } from '../host.ts';
 import { type Caller, hostOf } from './callers.ts';
 
 /** More than can have requests in progress. */
 const CLIENTS_MAX = 64;
 const STORE_TIMEOUT_MS = 8000;
-
-/** Opens a connection to this node. `user` null: anonymous. */
-export type OpenLocal = (user: string | null, behalf: Behalf | null) => Duplex;
 
 export class LocalConnectors {
   readonly #open: OpenLocal;

@@ -45,7 +45,7 @@ export interface MemberOptions {
   readonly urlPattern: string | null;
   readonly tls: NodeTls | null;
   /** False: another process than that member may be at its address. */
-  readonly isProven?: ((node: number) => boolean) | undefined;
+  readonly isProven: (node: number) => boolean;
 }
 
 /** Fills in `{id}`, `{host}` and `{port}`. */
@@ -101,7 +101,7 @@ export class Members {
   async isPeer(headers: http.IncomingHttpHeaders): Promise<boolean> {
     const secret = `${headers[NODE_HEADER] ?? ''}`;
     const peer = this.peers.find(({ node }) => secret.startsWith(`${node}.`));
-    if (peer === undefined || this.#options.isProven?.(peer.node) === false) return false;
+    if (peer === undefined || !this.#options.isProven(peer.node)) return false;
     const digest = digestOf(secret);
     if (this.#confirmed.get(peer.node) === digest) return true;
     const answer = await this.#ask(peer, CHECK_PATH, { [CHECK_HEADER]: digest }, {});
@@ -132,7 +132,7 @@ export class Members {
     headers: http.OutgoingHttpHeaders,
     { body = null, withinMs = ANSWER_WITHIN_MS }: { body?: object | null; withinMs?: number },
   ): Promise<object | null> {
-    if (this.#options.isProven?.(node) === false) return null;
+    if (!this.#options.isProven(node)) return null;
     const signal = AbortSignal.timeout(withinMs);
     const sent = body === null ? { method: 'GET' } : { method: 'PUT', body: JSON.stringify(body) };
     for (const agent of this.#agents.of(node)) {

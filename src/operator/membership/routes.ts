@@ -11,17 +11,15 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { type MemberChange, readChange, wordsOf } from '../../core/roster/change.ts';
 import { readId } from '../../core/roster/record.ts';
-import type { AdminRequest } from '../../node/contract.ts';
 import { isLeading, isTransferring } from '../../node/group.ts';
 import { currentRecord } from '../../node/membership/changes.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
-import type { DaemonLog } from '../../runtime/log/log.ts';
 import { foreignPeers } from '../../runtime/members/foreign-peers.ts';
 import { standingText } from '../../runtime/members/standing.ts';
-import type { PeerLink } from '../../runtime/peers/link.ts';
 import { planWithMoves } from '../groups/plan.ts';
+import type { Sources } from '../host.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../http/answer.ts';
 import { addressOf, type Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
@@ -51,13 +49,7 @@ const BODY_LIMIT: BodyLimit = {
 };
 const BAD_BODY = 'the body is an object with one of add, remove and move';
 
-export interface MemberSources {
-  readonly node: NodeState;
-  readonly log: DaemonLog;
-  readonly ask: (request: AdminRequest) => void;
-  readonly moving: () => readonly number[];
-  readonly links: () => readonly PeerLink[];
-}
+type MemberSources = Sources<NodeState, 'log' | 'ask' | 'moving' | 'links'>;
 
 const refused = ({ code, detail }: Failure): Answer =>
   refusal(code === 'BAD_MEMBER_CHANGE' ? 400 : 409, code, detail);

@@ -24,18 +24,13 @@ import { type Group, usesLeases } from '../../node/group.ts';
 import { memberLevels } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, fillingGroups, settingsOf } from '../../runtime/catalog.ts';
-import type { DaemonLog } from '../../runtime/log/log.ts';
 import { memoryLimitBytes } from '../../runtime/memory/limit.ts';
-import type { DaemonNet } from '../../runtime/net/contract.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';
-import type { HelperStatus } from '../../runtime/supervision/supervisor.ts';
-import type { NodeTls } from '../../runtime/tls/node-tls.ts';
-import type { Watch } from '../changes/state-changes.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady } from '../health/health.ts';
 import { REFUSAL_REASONS, refusalsOf } from '../health/refusals.ts';
+import type { Sources } from '../host.ts';
 import { memoryByPurpose } from '../status/memory-purposes.ts';
-import type { StatusSources } from '../status/status.ts';
 import { registerEtcdMetrics } from './etcd-metrics.ts';
 import { isEtcdInUse, registerEtcdNames } from './etcd-names.ts';
 import { registerGroupMetrics } from './group-metrics.ts';
@@ -53,20 +48,20 @@ const LAG_EVERY_MS = 100;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 const REFUSALS = ['login-failed', 'login-missing', 'forbidden', 'revoked'] as const;
 
-export interface MetricSources extends Omit<StatusSources, 'warnings'> {
-  readonly net: Pick<DaemonNet, 'socketsRefused' | 'gossip' | 'isThreaded'> & {
-    readonly peers: Pick<DaemonNet['peers'], 'links'>;
-  };
-  readonly tls: NodeTls | null;
-  readonly log: DaemonLog;
-  readonly watch: Pick<Watch, 'commits'>;
-  readonly helpers: () => readonly HelperStatus[];
-  readonly turns: () => number;
-  /** The disk's successful syncs so far, by who waited for them. */
-  readonly syncs: Readonly<Record<string, number>>;
-  /** What serves each port that has a native implementation: `native` or `node`. */
-  readonly implementations: Readonly<Record<string, string>>;
-}
+type MetricSources = Sources<
+  NodeState,
+  | 'version'
+  | 'log'
+  | 'tls'
+  | 'surroundings'
+  | 'freeBytes'
+  | 'links'
+  | 'net'
+  | 'turns'
+  | 'commits'
+  | 'syncs'
+  | 'implementations'
+>;
 
 export class Metrics {
   readonly #series = newSeries();
@@ -104,10 +99,10 @@ export class Metrics {
 
   /** Call it for each scrape. */
   currentRegistry(): Registry {
-    const { node, net } = this.#sources;
+    const { node, links } = this.#sources;
     if (!this.#hasEtcdNames && isEtcdInUse(node)) {
       this.#hasEtcdNames = true;
-      registerEtcdNames(this.#series, { node, links: () => net.peers.links, syncs: this.#fsync });
+      registerEtcdNames(this.#series, { node, links, syncs: this.#fsync });
     }
     return this.#series.registry;
   }
@@ -122,14 +117,10 @@ export class Metrics {
 }
 
 function registerCounters({ counter }: Series, sources: MetricSources): void {
-  const { node, watch, log, net, turns } = sources;
+  const { node, log, net, turns, commits } = sources;
   const raft = () => catalogOf(node)?.raft;
   const wal = () => node.wal?.stats;
-  counter(
-    'apex_raft_commits_total',
-    'Log entries that this node saw committed.',
-    () => watch.commits,
-  );
+  counter('apex_raft_commits_total', 'Log entries that this node saw committed.', commits);
   counter(
     'apex_state_hash_mismatch_total',
     "Comparisons of the replicas' state hashes in which one differed from the majority, or there was no majority.",
@@ -467,9 +458,9 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
   gauge('apex_net_thread', 'Whether a dedicated thread serves the sockets.', () => net.isThreaded);
 }
 
-function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources): void {
+function registerPeers({ counter, gauge }: Series, { node, links }: MetricSources): void {
   const byPeer = (read: (link: PeerLink) => number | boolean) => (): Reading =>
-    net.peers.links.map((link) => ({ labels: { peer: link.endpoint.id }, value: read(link) }));
+    links().map((link) => ({ labels: { peer: link.endpoint.id }, value: read(link) }));
   gauge(
     'apex_peer_link_up',
     "Whether this node's connection to the peer is up.",
@@ -492,7 +483,8 @@ function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources)
   );
 }
 
-function registerHelpers({ counter, gauge }: Series, { helpers }: MetricSources): void {
+function registerHelpers({ counter, gauge }: Series, { surroundings }: MetricSources): void {
+  const helpers = () => surroundings().helpers;
   gauge(
     'apex_helper_up',
     'Whether a supervised part of the node works: a listener, the gossip socket or the disk.',

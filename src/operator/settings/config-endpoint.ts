@@ -40,16 +40,15 @@ import {
 } from '../../core/setting-table.ts';
 import { encodeChanges, numberIn, type SettingChange } from '../../core/settings.ts';
 import { OPERATION, type Settings } from '../../core/types.ts';
-import type { AdminRequest } from '../../node/contract.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { authorAt } from '../../node/proposals/own-entries.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
-import type { DaemonLog } from '../../runtime/log/log.ts';
 import { listText } from '../groups/texts.ts';
 import { unformedFailure } from '../health/health.ts';
+import type { Sources } from '../host.ts';
 import { CHANGE_HEADER } from '../http/access.ts';
 import { type Answer, json, LOGIN_ENDED } from '../http/answer.ts';
 import { addressOf, type Caller, isProven } from '../http/callers.ts';
@@ -59,12 +58,7 @@ import { BODY_LIMIT, refusalOf } from './setting-route.ts';
 
 const LOOK_EVERY_MS = 10;
 
-export interface ConfigEndpoint {
-  readonly node: NodeState;
-  readonly log: DaemonLog;
-  readonly ask: (request: AdminRequest) => void;
-  readonly groups: GroupRoutes;
-}
+type ConfigEndpoint = Sources<NodeState, 'log' | 'ask'> & { readonly groups: GroupRoutes };
 
 export async function answerConfig(
   endpoint: ConfigEndpoint,

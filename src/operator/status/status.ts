@@ -11,8 +11,9 @@ import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import { idsOf } from '../groups/view.ts';
 import { fillRatioOf } from '../health/fill.ts';
-import { checksOf, isReady, type Surroundings } from '../health/health.ts';
+import { checksOf, isReady } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
+import type { Sources } from '../host.ts';
 import { standbyOf } from '../standby/own-view.ts';
 import { withoutTrailingZeros } from './histograms.ts';
 import { memoryByPurpose } from './memory-purposes.ts';
@@ -21,14 +22,10 @@ import type { GroupStatus, Histogram, Latency, NodeStatus, SettingsStatus } from
 
 export const STARTED_AT = Math.floor(performance.timeOrigin);
 
-export interface StatusSources {
-  readonly version: string;
-  readonly node: NodeState;
-  readonly surroundings: () => Surroundings;
-  /** Warnings for the operator that do not affect readiness. */
-  readonly warnings: () => readonly string[];
-  readonly freeBytes: () => number;
-}
+export type StatusSources = Sources<
+  NodeState,
+  'version' | 'surroundings' | 'warnings' | 'freeBytes'
+>;
 
 export function statusOf(sources: StatusSources): NodeStatus {
   const { node } = sources;

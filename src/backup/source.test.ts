@@ -1,8 +1,9 @@
 /** Who may read a backup from the nodes, and at which of them. */
 import { describe, expect, test } from 'vitest';
-import { isFailure, MEMBERS_PATH, MemberApi } from '../cli/member/cluster.ts';
+import { isFailure, MemberApi } from '../cli/member/cluster.ts';
 import { closedStageOfAll } from '../cli/testing/closed-stage.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
+import { MEMBERS_PATH } from '../operator/membership/types.ts';
 import {
   gossipPortOf,
   httpPortOf,

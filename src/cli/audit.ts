@@ -27,7 +27,7 @@ export function register(program: Command): void {
     .description('show who changed users, settings or members, flushed, or took a backup')
     .addOption(new Option('--kind <kind>', 'show only actions of this kind').choices(KINDS))
     .option('--count <number>', 'how many of the latest actions to show', count, COUNT_DEFAULT)
-    .addOption(outputOption('table on a terminal, else raw'));
+    .addOption(outputOption());
   withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command)));
 }
 

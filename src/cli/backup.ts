@@ -110,7 +110,7 @@ export function register(program: Command): void {
     add('list', 'show what can be restored', list)
       .addOption(identityOption())
       .addOption(clusterOption())
-      .addOption(outputOption('table on a terminal, else raw')),
+      .addOption(outputOption()),
     add('verify', 'read and replay the backups, and report each fault', verify)
       .addOption(identityOption())
       .addOption(clusterOption()),

@@ -127,9 +127,7 @@ export function readAssignment(name: string, text: string): Assignment | string 
 }
 
 function withFlags(command: Command): Command {
-  return command
-    .addOption(timeoutOption(TIMEOUT_MS))
-    .addOption(outputOption('table on a terminal, else raw'));
+  return command.addOption(timeoutOption(TIMEOUT_MS)).addOption(outputOption());
 }
 
 const tooSmall = (text: string, stored: number): string =>

@@ -22,8 +22,8 @@ import { FileExport } from '../transfer/files/to-file.ts';
 import { ALLOW_FLAG, incompletenessAt } from '../transfer/safety/complete-source.ts';
 import { demandKeysInFile } from '../transfer/safety/read-back.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
-import { addresses, databaseNumber, timeoutOption } from './options/arguments.ts';
-import { nodesIn } from './options/http-nodes.ts';
+import { databaseNumber, timeoutOption } from './options/arguments.ts';
+import { httpOption, nodesIn } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 30_000;
 const DELIMITERS = { comma: ',', semicolon: ';', tab: '\t' };
@@ -64,11 +64,7 @@ export function register(program: Command): void {
       '--redis-8',
       'write RDB for Redis 8.8, which keeps the expiry of hash fields and all state of streams',
     )
-    .option(
-      '--http <addresses>',
-      "the nodes' HTTP addresses, which an RDB export reads from (default: client ports + 2000)",
-      addresses,
-    )
+    .addOption(httpOption(', which an RDB export reads from'))
     .option(ALLOW_FLAG, 'export a cluster that is being filled, or that `go-back` has emptied')
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action((path: string, flags: ExportFlags) => {

@@ -36,7 +36,7 @@ export function register(program: Command): void {
   index
     .command('list')
     .description('show the indexes and their progress')
-    .addOption(outputOption('table on a terminal, else raw'))
+    .addOption(outputOption())
     .action(list);
   for (const command of index.commands) withCluster(command);
 }

@@ -1,6 +1,6 @@
 /** `kv restore`: fills an empty cluster from a backup, or brings some keys back into a running one. */
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
 import { parseRevisions, planBefore, planOfEtcdRevisions } from '../backup/before.ts';
@@ -47,8 +47,8 @@ import {
   withPlaceFlags,
 } from './backup/flags.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
-import { addresses, databaseNumber, integerWithin, timeoutOption } from './options/arguments.ts';
-import { httpAddressOrExit } from './options/http-nodes.ts';
+import { databaseNumber, integerWithin, timeoutOption, valueParser } from './options/arguments.ts';
+import { httpAddressOrExit, httpOption } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 60_000;
 
@@ -172,11 +172,7 @@ export function register(program: Command): void {
     .addOption(identityOption())
     .addOption(clusterOption())
     .addOption(nodesOption())
-    .option(
-      '--http <addresses>',
-      "the nodes' HTTP addresses, used to restore settings (default: client ports + 2000)",
-      addresses,
-    )
+    .addOption(httpOption(', used to restore settings'))
     .addOption(timeoutOption(TIMEOUT_MS));
   withPlaceFlags(withAccess(withEntryFlags(command))).action((place: string, given: Flags) => {
     const { prefix } = given;
@@ -226,11 +222,7 @@ function etcdMisuseIn({
     : null;
 }
 
-function revisions(text: string): GroupRevision[] {
-  const parsed = parseRevisions(text);
-  if (parsed !== null) return parsed;
-  throw new InvalidArgumentError('Expected a revision, or GROUP:REVISION with commas.');
-}
+const revisions = valueParser('a revision, or GROUP:REVISION with commas', parseRevisions);
 
 async function restore(
   place: string,

@@ -69,8 +69,7 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
-  for (const text of flags.sourceWarnings)
-    log.warn({ component: 'node', event: 'node.warning' }, text);
+  for (const text of flags.sourceWarnings) log.warnOfNode(text);
   let opening = openTls(flags, log);
   ignoreSignals(async (signal) => {
     const tls = await opening;
@@ -102,7 +101,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
     const problem = hasStore(directory) ? null : await emptyNodeProblem(flags, passwords, tls);
     if (problem !== null) return logFailure(log, problem);
     for (const text of [...passwords.warnings, ...(directory.warning ? [directory.warning] : [])])
-      log.warn({ component: 'node', event: 'node.warning' }, text);
+      log.warnOfNode(text);
     const misplaced = await joinProblem(flags, directory.path, tls);
     if (misplaced !== null) return logFailure(log, misplaced, JOIN_REMEDY);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
@@ -221,7 +220,7 @@ function logStart(opened: Opened, warnings: readonly string[]): void {
     const without = { component: 'node', event: 'node.no-native-helper', reason } as const;
     log.info(without, `sockets or disk run on plain Node: there is no native helper: ${reason}`);
   }
-  for (const warning of warnings) log.warn({ component: 'node', event: 'node.warning' }, warning);
+  for (const warning of warnings) log.warnOfNode(warning);
 }
 
 /** A warning for a lone node: if the directory is the wrong one, no peer restores its data. */

@@ -8,11 +8,11 @@
 import type { Command } from 'commander';
 import type { Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
-import { fieldsIn } from '../base/json.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import {
   denialIn,
+  fieldsOfPage,
   HTTP_HINT,
   httpGet,
   readinessIn,
@@ -88,7 +88,7 @@ export function register(program: Command): void {
     .argument('[addresses...]', "the nodes' client addresses or HTTP addresses", moreAddresses)
     .description("show each member's readiness, role, progress and release")
     .addOption(timeoutOption(TIMEOUT_MS))
-    .addOption(outputOption('table on a terminal, else raw'))
+    .addOption(outputOption())
     .action(async (_, flags: StatusFlags, command: Command) => {
       const access = await accessOf(flags);
       const { output } = flags;
@@ -165,13 +165,13 @@ async function statusOf(
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
   const groups = readMetric(text, 'apex_groups') > 1 ? reading(text, 'apex_groups_held') : null;
-  const { clusterName } = (typeof config === 'string' ? null : fieldsIn(config.body)) ?? {};
+  const { clusterName } = fieldsOfPage(config);
   const etcdKeys = reading(text, 'apex_etcd_keys');
   const isFenced = /^apex_standby_phase\{.*\} 1$/m.test(text);
   const page = isFenced ? await httpGet(address, '/api/v1/status', timeoutMs, access) : '';
-  const { standby } = (typeof page === 'string' ? null : fieldsIn(page.body)) ?? {};
+  const { standby } = fieldsOfPage(page);
   const cluster = clusterIn(health);
-  const { version } = (typeof health === 'string' ? null : fieldsIn(health.body)) ?? {};
+  const { version } = fieldsOfPage(health);
   const status: NodeStatus = {
     address: addressText(address),
     node: numberIn(health, 'node'),

@@ -85,7 +85,7 @@ export function register(program: Command): void {
   user
     .command('list')
     .description('show the users and their rights')
-    .addOption(outputOption('table on a terminal, else raw'))
+    .addOption(outputOption())
     .action(list);
   for (const command of user.commands) {
     withAccess(command.addOption(nodesOption()).addOption(timeoutOption(TIMEOUT_MS))).addOption(

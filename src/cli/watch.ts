@@ -1,13 +1,19 @@
 /** `kv watch KEY` and `kv watch --prefix PREFIX`: prints changes as they happen. */
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../core/protocol/resp/watching.ts';
 import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
-import { databaseNumber, integerWithin, outputOption, timeoutOption } from './options/arguments.ts';
+import {
+  databaseNumber,
+  integerWithin,
+  outputOption,
+  textParser,
+  timeoutOption,
+} from './options/arguments.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
 import { Watcher } from './watch/watcher.ts';
 
@@ -23,10 +29,8 @@ interface WatchFlags extends ClusterFlags {
   readonly output?: 'text' | 'jsonl';
 }
 
-function cursor(text: string): string {
-  if (readCursor(text) !== null) return text;
-  throw new InvalidArgumentError('Expected a cursor such as 3f9c2a71:1042, or a revision.');
-}
+const isCursor = (text: string): boolean => readCursor(text) !== null;
+const cursor = textParser('a cursor such as 3f9c2a71:1042, or a revision', isCursor);
 
 export function register(program: Command): void {
   const command = program

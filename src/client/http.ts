@@ -2,6 +2,7 @@
 
 import http from 'node:http';
 import type { Failure } from '../base/errors.ts';
+import type { Fields } from '../base/json.ts';
 import { fieldsIn } from '../base/json.ts';
 import { GATEWAY_SERVER } from '../core/protocol/http/responses.ts';
 import { readAddress } from '../core/roster/record.ts';
@@ -21,7 +22,7 @@ import type { HttpResponse, Outgoing } from './http-request.ts';
 import { readWhole, sendRequest } from './http-request.ts';
 import { reasonOf as socketReasonOf } from './socket-error.ts';
 
-const HTTP_PORT_OFFSET = 2000;
+export const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;
 
 /** What to do when no node answers. */
@@ -208,3 +209,7 @@ export function readinessIn(page: HttpResponse | string): Readiness | string {
   const isOurs = page.status === 200 || page.status === 503;
   return isOurs ? readReadiness(page) : `HTTP status ${page.status}`;
 }
+
+/** The fields of a page of JSON. There are none if the node gave no such page. */
+export const fieldsOfPage = (page: HttpResponse | string): Fields =>
+  (typeof page === 'string' ? null : fieldsIn(page.body)) ?? {};

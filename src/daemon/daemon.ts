@@ -41,7 +41,7 @@ import { checksOf, isReady } from '../operator/health/health.ts';
 import type { Host, Surroundings } from '../operator/host.ts';
 import type { OperatorSide } from '../operator/server.ts';
 import { serveHttp } from '../operator/server.ts';
-import { restoreWarnings } from '../operator/standby/warnings.ts';
+import { restoreWarnings } from '../operator/standby/own-view.ts';
 import { bufferBytes, storesOf } from '../operator/status/memory-purposes.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { ReaderPort } from '../ports/reader.ts';

@@ -29,6 +29,7 @@ import { Logins } from './http/logins.ts';
 import { Members } from './http/members.ts';
 import { type AnonymousFrom, isMemberOrigin } from './http/origins.ts';
 import type { Exchange, Route } from './http/route.ts';
+import { FIGURES, READING } from './http/route.ts';
 import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys/keys.ts';
 import { branches, indexes, range } from './keys/ranges.ts';
 import { Watches } from './keys/watches.ts';
@@ -66,11 +67,9 @@ export interface ApiOptions {
   readonly browsers: BrowserOptions | undefined;
 }
 
-const READING = ['GET', 'HEAD'];
-const OPEN = { methods: READING, needs: 'nothing', isShared: false } as const;
-const FIGURES = { methods: READING, needs: 'user', isShared: true } as const;
+const OPEN = { methods: READING, needs: 'nothing' } as const;
 const LOGS = { methods: READING, needs: 'logs', isShared: true } as const;
-const DATA = { methods: READING, needs: 'keys', isShared: false } as const;
+const DATA = { methods: READING, needs: 'keys' } as const;
 
 export class Api {
   readonly authorizer: Authorizer;

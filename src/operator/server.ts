@@ -13,13 +13,13 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { hashToHex } from '../base/hash.ts';
-import { NOBODY } from '../base/units.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
 import { acceptTls, tlsRefusal } from '../runtime/tls/http.ts';
 import { Api, type ApiOptions } from './api.ts';
 import type { History } from './dashboard/history.ts';
+import { positionOf } from './groups/view.ts';
 import { type Check, checksOf, isReady } from './health/health.ts';
 import { phaseNames } from './health/phase-names.ts';
 import { refusalsOf } from './health/refusals.ts';
@@ -172,15 +172,11 @@ function health({ node, version, surroundings, warnings }: Host): Answer {
 }
 
 /** `stateHash` is that of the state at `appliedIndex`: replicas agree on the pair. */
-function groupHealth({ id, raft, store }: Group): object {
+function groupHealth(group: Group): object {
+  const { raft, store } = group;
   const { voters, outgoing, learners } = currentConfiguration(raft);
   return {
-    group: id,
-    role: raft.role,
-    leader: raft.leader === NOBODY ? null : raft.leader,
-    term: raft.currentTerm,
-    commitIndex: raft.commitIndex,
-    appliedIndex: store.appliedIndex,
+    ...positionOf(group),
     stateHash: hashToHex(store.chainHigh, store.chainLow),
     configuration: { voters, outgoing, learners },
   };

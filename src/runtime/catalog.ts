@@ -21,10 +21,6 @@ export const hasSeveralGroups = (node: NodeState): boolean =>
 export const replicasWithKeys = (node: NodeState): Group[] =>
   node.groups.slice(Number(hasSeveralGroups(node)));
 
-/** Their number. */
-export const heldGroups = (node: NodeState): number =>
-  node.groups.length - Number(hasSeveralGroups(node));
-
 /** The groups that may each fill a quota on this node. Group 0 is one once it has etcd's keys. */
 export const fillingGroups = (node: NodeState): number =>
   node.groups.length -

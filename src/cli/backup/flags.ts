@@ -15,6 +15,7 @@ import { escapeControls } from '../../terminal/quoting.ts';
 import { type Moment, parseMoment, timeText } from '../../terminal/time.ts';
 import { ALLOW_FLAG } from '../../transfer/safety/complete-source.ts';
 import { parserOf } from '../options/arguments.ts';
+import { SIGNAL_STATUS } from '../serve/signals.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
 const S3_HEADING = 'S3:';
@@ -151,10 +152,7 @@ export function writtenText(path: string, { manifest, bytes, standby }: Written)
 /** The first signal aborts, so that a partial file is removed. The second ends the process. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController();
-  for (const [signal, status] of [
-    ['SIGINT', 130],
-    ['SIGTERM', 143],
-  ] as const) {
+  for (const [signal, status] of Object.entries(SIGNAL_STATUS)) {
     process.on(signal, () => (stop.signal.aborted ? process.exit(status) : stop.abort(status)));
   }
   return stop.signal;

@@ -33,14 +33,8 @@ export async function subscribe(
   action: Subscribe,
   listener: Listener,
 ): Promise<Refused | null> {
-  let connection: RespConnection;
-  try {
-    connection = await connector.openResp();
-  } catch (error) {
-    if (error instanceof CommandError) return refused(error.code, error.detail);
-    if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);
-    throw error;
-  }
+  const connection = await connector.openResp().catch(refusalOfLoss);
+  if ('kind' in connection) return connection;
   const { signal } = listener;
   const close = (): void => connection.close();
   const pinging = setInterval(() => connection.write(PING), PING_EVERY_MS);
@@ -96,4 +90,11 @@ export function refusalIn(error: RespReply): Refused {
   const [code, ...words] = Buffer.from(error.value!).toString().split(' ');
   const kind = code === 'UNCERTAIN' ? code : 'UNAVAILABLE';
   return { ...refused(kind, words.join(' ')), code: code! };
+}
+
+/** The reply for a connection that could not be opened, or was lost. Any other error is thrown again. */
+export function refusalOfLoss(error: unknown): Refused {
+  if (error instanceof CommandError) return refused(error.code, error.detail);
+  if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);
+  throw error;
 }

@@ -1,11 +1,9 @@
-/** BLPOP and the other blocking commands wait on a connection of their own: a native call cannot. */
-import { CommandError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
-import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
+import type { RespConnection } from '../../client/resp-connection.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { RawReply } from './connect.ts';
 import { type Reply, refused, replyOfCall } from './reply.ts';
-import { type Listener, refusalIn } from './subscription.ts';
+import { type Listener, refusalIn, refusalOfLoss } from './subscription.ts';
 
 /** How long a reply that is on its way may take after the user has stopped. */
 const LAST_REPLY_MS = 2000;
@@ -33,9 +31,7 @@ export async function wait(
     if (error !== undefined) return refusalIn(error);
     return listener.signal.aborted ? null : await replyOn(connection, what, listener);
   } catch (error) {
-    if (error instanceof CommandError) return refused(error.code, error.detail);
-    if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);
-    throw error;
+    return refusalOfLoss(error);
   } finally {
     connection?.close();
   }

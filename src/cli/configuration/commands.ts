@@ -12,7 +12,7 @@ export function addFileCommands(config: Command): void {
       '[file]',
       'the configuration file (default: --config; without one, only flags and environment variables are checked)',
     )
-    .addOption(outputOption('table on a terminal, else raw'))
+    .addOption(outputOption())
     .action(async (file: string | undefined, _, command: Command) => {
       if (file !== undefined) command.setOptionValueWithSource('config', file, 'cli');
       await (await import('./check.ts')).check(command);

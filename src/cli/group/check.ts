@@ -20,6 +20,7 @@ import { isFailure, MemberApi } from '../member/cluster.ts';
 import { readSurvey } from '../memory.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from '../options/access-flags.ts';
 import { addresses, outputOption, timeoutOption, valueParser } from '../options/arguments.ts';
+import { httpOption } from '../options/http-nodes.ts';
 import { spreadPrefixesParser, tagPatternsParser } from '../serve/groups.ts';
 import { candidatesIn, proposalText } from './proposal.ts';
 
@@ -65,13 +66,9 @@ export function addCheck(group: Command): void {
       spreadPrefixesParser,
     )
     .addOption(nodesOption())
-    .option(
-      '--http <addresses>',
-      "the nodes' HTTP addresses (default: client ports + 2000)",
-      addresses,
-    )
+    .addOption(httpOption())
     .addOption(timeoutOption(TIMEOUT_MS))
-    .addOption(outputOption('table on a terminal, else raw'));
+    .addOption(outputOption());
   withAccess(command).action((flags: Flags) => runTransfer((progress) => check(flags, progress)));
 }
 

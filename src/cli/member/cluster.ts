@@ -5,10 +5,10 @@ import type { Unserved } from '../../client/failover.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import { type HttpCall, HttpCaller } from '../../client/http-caller.ts';
 import type { GroupsView } from '../../operator/groups/types.ts';
+import { GROUPS_PATH } from '../../operator/groups/types.ts';
 import type { MembersView } from '../../operator/membership/types.ts';
+import { MEMBERS_PATH } from '../../operator/membership/types.ts';
 
-export const MEMBERS_PATH = '/api/v1/members';
-const GROUPS_PATH = '/api/v1/groups';
 const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */
 const RETRY_FOR_MS = 10_000;

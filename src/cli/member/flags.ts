@@ -14,7 +14,7 @@ import { nodesIn, withNodeFlags } from '../options/http-nodes.ts';
 import { isFailure, MemberApi } from './cluster.ts';
 
 export const withClusterFlags = (command: Command): Command =>
-  withNodeFlags(command).addOption(outputOption('table on a terminal, else raw'));
+  withNodeFlags(command).addOption(outputOption());
 
 export async function openCluster(command: Command): Promise<{ api: MemberApi; form: OutputForm }> {
   const flags = command.opts<AccessFlags & { readonly output?: OutputForm }>();

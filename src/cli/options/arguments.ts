@@ -58,7 +58,7 @@ export const integerWithin = (low: number, high: number) =>
 
 export const databaseNumber = integerWithin(0, DATABASES - 1);
 
-export function outputOption(otherwise: string): Option {
+export function outputOption(otherwise = 'table on a terminal, else raw'): Option {
   const option = new Option('-o, --output <form>', `output format (default: ${otherwise})`);
   return option.choices(OUTPUT_FORMS);
 }

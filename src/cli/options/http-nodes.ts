@@ -1,5 +1,5 @@
 /** How a command names the nodes that it asks over HTTP: by client address, or with --http. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressOf } from '../../client/http.ts';
 import { nodesOption, withAccess } from './access-flags.ts';
@@ -13,15 +13,15 @@ export function withNodes(command: Command): Command {
 
 /** The same without the argument. */
 export function withNodeFlags(command: Command): Command {
-  command
-    .addOption(nodesOption())
-    .option(
-      '--http <addresses>',
-      "the nodes' HTTP addresses (default: client ports + 2000)",
-      addresses,
-    );
-  return withAccess(command);
+  return withAccess(command.addOption(nodesOption()).addOption(httpOption()));
 }
+
+/** `purpose` continues the description, after a comma of its own. */
+export const httpOption = (purpose = ''): Option =>
+  new Option(
+    '--http <addresses>',
+    `the nodes' HTTP addresses${purpose} (default: client ports + 2000)`,
+  ).argParser(addresses);
 
 /** The HTTP addresses that a command `withNodes` was given. */
 export function nodesOf(command: Command): readonly Address[] {

@@ -164,27 +164,31 @@ export function serveOptions(): Option[] {
     )
       .choices(NET_THREADS)
       .default('auto'),
-    new Option('--direct-reads <mode>', 'let the native helper answer simple reads from memory')
-      .choices(['on', 'off'])
-      .default('on'),
-    new Option(
+    onOffOption(
+      '--direct-reads <mode>',
+      'let the native helper answer simple reads from memory',
+      'on',
+    ),
+    onOffOption(
       '--warm-up <mode>',
       'compile the code of requests after the start, while the node is idle',
-    )
-      .choices(['on', 'off'])
-      .default('off'),
+      'off',
+    ),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),
-    new Option('--aio <mode>', 'let the native disk write the log through Linux AIO')
-      .choices(['on', 'off'])
-      .default('on'),
-    new Option('--sync-in-turn <mode>', 'let a sole voter wait for quick syncs on its main thread')
-      .choices(['on', 'off'])
-      .default('on'),
+    onOffOption('--aio <mode>', 'let the native disk write the log through Linux AIO', 'on'),
+    onOffOption(
+      '--sync-in-turn <mode>',
+      'let a sole voter wait for quick syncs on its main thread',
+      'on',
+    ),
     ...serveSettingOptions(),
   ];
 }
+
+const onOffOption = (flags: string, description: string, usual: 'on' | 'off'): Option =>
+  new Option(flags, description).choices(['on', 'off']).default(usual);
 
 /** It takes a value, so that a variable such as APEX_DEBUG=false is false. */
 const switchOption = (flags: string, description: string): Option =>

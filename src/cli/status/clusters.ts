@@ -1,10 +1,9 @@
-/** Whether the nodes that a command was given belong to one cluster. */
-import { fieldsIn } from '../../base/json.ts';
+import { fieldsOfPage } from '../../client/http.ts';
 import type { HttpResponse } from '../../client/http-request.ts';
 
 /** The cluster's id in a node's `/health`. Null: the node has none yet, or has not answered. */
 export function clusterIn(health: HttpResponse | string): string | null {
-  const { cluster } = (typeof health === 'string' ? null : fieldsIn(health.body)) ?? {};
+  const { cluster } = fieldsOfPage(health);
   return typeof cluster === 'string' && /^[0-9a-f]+$/.test(cluster) ? cluster : null;
 }
 

@@ -47,7 +47,7 @@ export function registerRevoking(tls: Command): void {
     .action(unrevoke);
   command('revoked')
     .description('show the revoked certificates')
-    .addOption(outputOption('table on a terminal, else raw'))
+    .addOption(outputOption())
     .action(list);
 }
 

@@ -7,6 +7,7 @@
  *    serves the read. For a minute it then waits for no further record.
  */
 
+import { remember } from '../../base/recent.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import type { Host } from '../host.ts';
@@ -49,9 +50,7 @@ export class BackupNotes {
         groups: new Set(),
         recorded: this.#write(caller, what, name),
       };
-      this.#rounds.delete(name);
-      this.#rounds.set(name, round);
-      if (this.#rounds.size > ROUNDS_MAX) this.#rounds.delete(this.#rounds.keys().next().value!);
+      remember(this.#rounds, [name, round], ROUNDS_MAX);
     }
     round.groups.add(group);
     if (now >= this.#impatientUntil) await round.recorded;

@@ -6,12 +6,14 @@
  * 3. A later page needs no record if this node has just handed out its cursor for the same deletion.
  *    Any other cursor gets a new one, so no request can avoid it.
  */
+
+import { remember } from '../../base/recent.ts';
 import { denialOf } from '../../core/access/check.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { WORD_BYTES_MAX } from '../../core/features/audit/actions.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { type Answer, json, LOGIN_ENDED, refusal } from '../http/answer.ts';
+import { type Answer, json, LOGIN_ENDED, malformed, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { KeyExchange } from '../keys/keys.ts';
@@ -43,9 +45,9 @@ export class Deletions {
     const pattern = bytesParameter(search, 'pattern');
     const from = query.get('cursor') ?? '0';
     if (pattern === null || pattern.length === 0 || pattern.length > WORD_BYTES_MAX) {
-      return refusal(400, 'MALFORMED', `name a pattern of 1 to ${WORD_BYTES_MAX} bytes`);
+      return malformed(`name a pattern of 1 to ${WORD_BYTES_MAX} bytes`);
     }
-    if (!/^\d{1,20}$/.test(from)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+    if (!/^\d{1,20}$/.test(from)) return malformed('this is not a cursor');
     const scan = ['SCAN', from, 'MATCH', pattern, 'COUNT', VISITS_PER_STEP];
     const page = await connector.client.call(scan, { db, raw: true });
     const [next, keys] = page as unknown as [Uint8Array, Uint8Array[]];
@@ -69,8 +71,7 @@ export class Deletions {
   }
 
   #expect(step: string): void {
-    const expected = this.#expected.set(step, this.#clock.now() + PAUSE_MS_MAX);
-    if (expected.size > RUNNING_MAX) expected.delete(expected.keys().next().value!);
+    remember(this.#expected, [step, this.#clock.now() + PAUSE_MS_MAX], RUNNING_MAX);
   }
 }
 

@@ -5,7 +5,7 @@ import { RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { type Answer, json, refusal } from '../http/answer.ts';
+import { json, malformed } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Exchange, Route } from '../http/route.ts';
@@ -53,5 +53,3 @@ async function listTrail({ node, connectors }: Parts, { query }: Exchange, calle
   const flags = ['--nodes', nodes.join(','), ...login];
   return json(200, await readTrail(connectors.of(caller).client, { count, kind, flags }));
 }
-
-const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);

@@ -3,7 +3,7 @@
  * before it acts, so that no failure leaves an action without one.
  */
 
-import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
+import { ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { SINCE } from '../../core/capabilities.ts';
 import type { Kind } from '../../core/features/audit/actions.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
@@ -12,6 +12,7 @@ import { settingsOf } from '../../runtime/catalog.ts';
 import type { OpenLocal, Sources } from '../host.ts';
 import { type Answer, unavailable } from '../http/answer.ts';
 import type { Actor } from '../http/callers.ts';
+import { localClient } from '../http/connectors.ts';
 
 /** Enough for an election. */
 const TIMEOUT_MS = 8000;
@@ -37,12 +38,8 @@ export class TrailWriter {
 
   async #send({ user, address }: Actor, words: readonly Word[], db: number) {
     if ((settingsOf(this.#node)?.featureLevel ?? SINCE.auditTrail) < SINCE.auditTrail) return null;
-    const client = new ApexClient('this-node:1', {
-      openStream: () => this.#open(null, { address, user: user.name }),
-      environment: false,
-      redirects: false,
-      timeoutMs: stretched(TIMEOUT_MS, this.#node.config),
-    });
+    const open = () => this.#open(null, { address, user: user.name });
+    const client = localClient(open, stretched(TIMEOUT_MS, this.#node.config));
     try {
       await client.call(words, { db });
       return null;

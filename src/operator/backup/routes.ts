@@ -30,6 +30,7 @@ import {
   type Answer,
   errorBody,
   json,
+  malformed,
   refusal,
   STREAM_HEADERS,
   unavailable,
@@ -147,7 +148,7 @@ export class BackupRoutes {
   async #inGroup(exchange: Exchange, caller: Caller, serve: Serve): Promise<Answer | null> {
     const { node } = this.#sources;
     const id = numberIn(exchange, 'group') as GroupId | null;
-    if (id === null) return refusal(400, 'MALFORMED', 'the query needs a group');
+    if (id === null) return malformed('the query needs a group');
     const group = this.#replicaOf(id);
     if (group === null) return unavailable(`this node does not serve group ${id}`);
     if (exchange.query.get('cluster') !== node.cluster) {
@@ -221,7 +222,7 @@ export class BackupRoutes {
   async #snapshot(group: Group, exchange: Exchange, caller: Caller): Promise<Answer | null> {
     const { node, directory, ask } = this.#sources;
     const index = numberIn(exchange, 'index');
-    if (index === null) return refusal(400, 'MALFORMED', 'the query needs an index');
+    if (index === null) return malformed('the query needs an index');
     const { raft, store, files } = group;
     const file = raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex);
     if (file === null || file.status === 'damaged') {
@@ -253,7 +254,7 @@ export class BackupRoutes {
   async #log(group: Group, exchange: Exchange, caller: Caller): Promise<Answer | null> {
     const [after, term] = [numberIn(exchange, 'after'), numberIn(exchange, 'term')];
     if (after === null || term === null) {
-      return refusal(400, 'MALFORMED', 'the query needs after and term');
+      return malformed('the query needs after and term');
     }
     await this.#notes.record(caller, 'LOG', group.id);
     if (exchange.response.destroyed) return null;

@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
-import { type Answer, json, MISSING, refusal } from '../http/answer.ts';
+import { type Answer, DONE, MISSING, malformed, refusal, wrongType } from '../http/answer.ts';
 import { type Found, findAgain, hasNames, readNamed } from './reading.ts';
 import type { StoredKey } from './stored-key.ts';
 import {
@@ -22,16 +22,12 @@ const SCORE = /^[+-]?(inf|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i;
 const BASE64 = /^[A-Za-z\d+/]*={0,2}$/;
 const REMOVING = { hash: 'HDEL', set: 'SREM', zset: 'ZREM' };
 
-const DONE = json(200, {});
-export const noCollection = (type: string): Answer =>
-  refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
 export const CHANGED = refusal(
   412,
   'CONDITION_FAILED',
   'the element was changed, moved or removed since it was listed',
 );
 
-const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);
 const taken = (what: string): Answer =>
   refusal(412, 'CONDITION_FAILED', `this ${what} exists already`);
 const nameIn = (type: CollectionType): string => (type === 'hash' ? 'field' : 'member');
@@ -95,7 +91,7 @@ async function edit(key: StoredKey, change: Edit, match: Uint8Array | null): Pro
     const facts = await key.facts();
     if (facts === null) return CHANGED;
     const { type, size, revision } = facts;
-    if (!isCollection(type)) return noCollection(type);
+    if (!isCollection(type)) return wrongType(type);
     const old = await findAgain(key, { type, match }, change);
     if (old === null) return CHANGED;
     const isRemoval = change.op === 'remove';

@@ -5,7 +5,7 @@
  * deletes the old key if that has not changed. So a failure may leave two keys, but never none.
  */
 import { type ApexClient, ApexError } from '../../../clients/js/apex_kv.mjs';
-import { type Answer, json, MISSING, refusal } from '../http/answer.ts';
+import { type Answer, DONE, MISSING, malformed, refusal } from '../http/answer.ts';
 import { bytesParameter } from '../http/key-text.ts';
 import type { InDatabase } from '../keys/keys.ts';
 
@@ -17,13 +17,12 @@ interface Change {
 }
 
 const TAKEN = refusal(412, 'CONDITION_FAILED', 'a key with the new name exists already');
-const DONE = json(200, {});
 
 export const copying =
   (op: Change['op']): InDatabase =>
   async ({ search, connector: { client } }, db) => {
     const [key, to] = [bytesParameter(search, 'key'), bytesParameter(search, 'to')];
-    if (key === null || to === null) return refusal(400, 'MALFORMED', 'name ?key= and ?to=');
+    if (key === null || to === null) return malformed('name ?key= and ?to=');
     try {
       return await withinGroup(client, { op, db, key, to });
     } catch (error) {

@@ -4,7 +4,15 @@ import { setImmediate } from 'node:timers/promises';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
 import { spanOf } from '../../core/commands/collection.ts';
 import { compactText, JSON_TYPE } from '../../core/features/json/public.ts';
-import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../http/answer.ts';
+import {
+  type Answer,
+  DONE,
+  LOGIN_ENDED,
+  MISSING,
+  malformed,
+  refusal,
+  wrongType,
+} from '../http/answer.ts';
 import { bytesParameter } from '../http/key-text.ts';
 import { conditionOf, expiryOf, type KeyExchange, VALUE_LIMIT, valueAnswer } from '../keys/keys.ts';
 import { StoredKey } from './stored-key.ts';
@@ -14,11 +22,9 @@ const ATTEMPTS_MAX = 16;
 const SLICE_WORK = 512 * 1024;
 const CHANGED = refusal(412, 'CONDITION_FAILED', 'the key has another revision');
 
-const otherType = (type: string): Answer => refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
-
 export async function document(exchange: KeyExchange, db: number): Promise<Answer> {
   const name = bytesParameter(exchange.search, 'key');
-  if (name === null) return refusal(400, 'MALFORMED', 'name a key with ?key=');
+  if (name === null) return malformed('name a key with ?key=');
   const key = new StoredKey(exchange.connector.client, db, name);
   return await (exchange.request.method === 'PUT' ? replace(key, exchange) : read(key));
 }
@@ -28,7 +34,7 @@ async function read(key: StoredKey): Promise<Answer> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const facts = await key.facts();
     if (facts === null) return MISSING;
-    if (facts.type !== JSON_TYPE) return otherType(facts.type);
+    if (facts.type !== JSON_TYPE) return wrongType(facts.type);
     const replies = await key.change([['JSON.GET', key.name]], facts.revision);
     if (replies !== null)
       return valueAnswer(replies[0] as Buffer, facts.revision, facts.ttlMs ?? 0);
@@ -44,19 +50,19 @@ async function replace(key: StoredKey, exchange: KeyExchange): Promise<Answer> {
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition !== 'object' || condition?.is !== 'revision')
-    return refusal(400, 'MALFORMED', 'If-Match takes the revision of the key, or 0 for a new key');
-  if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+    return malformed('If-Match takes the revision of the key, or 0 for a new key');
+  if (expiry === null) return malformed('ttlMs is a positive integer or "keep"');
   const revision = Number(condition.revision);
   const facts = revision === 0 ? null : await key.facts();
   if ((facts?.revision ?? 0) !== revision) return CHANGED;
-  if (facts !== null && facts.type !== JSON_TYPE) return otherType(facts.type);
+  if (facts !== null && facts.type !== JSON_TYPE) return wrongType(facts.type);
   const commands: Word[][] = [['JSON.SET', key.name, '$', text]];
   if (expiry.ttlMs !== undefined) commands.push(['PEXPIRE', key.name, expiry.ttlMs]);
   else if (expiry.keepTtl !== true && facts?.ttlMs) commands.push(['PERSIST', key.name]);
   // A transaction goes on after a command that fails, so a bad text would still change the expiry.
   const fault = commands.length > 1 ? await faultIn(text) : null;
-  if (fault !== null) return refusal(400, 'MALFORMED', fault);
-  return (await key.change(commands, revision)) === null ? CHANGED : json(200, {});
+  if (fault !== null) return malformed(fault);
+  return (await key.change(commands, revision)) === null ? CHANGED : DONE;
 }
 
 /** Returns why JSON.SET refuses the text, or null. It pauses, so that the node serves others meanwhile. */

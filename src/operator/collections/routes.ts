@@ -1,11 +1,11 @@
 /** /api/v1/describe and /api/v1/elements. keys.ts has the rules that all routes for keys share. */
 
 import { attempt } from '../../base/attempt.ts';
-import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../http/answer.ts';
+import { type Answer, json, LOGIN_ENDED, MISSING, malformed, wrongType } from '../http/answer.ts';
 import { bytesParameter, decodeKey } from '../http/key-text.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import type { KeyExchange } from '../keys/keys.ts';
-import { applyChange, CHANGED, noCollection } from './changes.ts';
+import { applyChange, CHANGED } from './changes.ts';
 import { elementOf, findAgain, isStart, readGroups, readPage } from './reading.ts';
 import { StoredKey } from './stored-key.ts';
 import {
@@ -31,7 +31,7 @@ export async function describeKeys(exchange: KeyExchange, db: number): Promise<A
   const { keys } = read.sent as { keys?: unknown };
   const isValid = Array.isArray(keys) && keys.every((key) => typeof key === 'string');
   if (!isValid || keys.length > DESCRIBED_KEYS_MAX) {
-    return refusal(400, 'MALFORMED', `keys is a list of at most ${DESCRIBED_KEYS_MAX} names`);
+    return malformed(`keys is a list of at most ${DESCRIBED_KEYS_MAX} names`);
   }
   const { client } = exchange.connector;
   const facts = keys.map((key) => new StoredKey(client, db, decodeKey(key)).facts());
@@ -41,7 +41,7 @@ export async function describeKeys(exchange: KeyExchange, db: number): Promise<A
 export async function elements(exchange: KeyExchange, db: number): Promise<Answer> {
   const { request, search, query, connector } = exchange;
   const name = bytesParameter(search, 'key');
-  if (name === null) return refusal(400, 'MALFORMED', 'name a key with ?key=');
+  if (name === null) return malformed('name a key with ?key=');
   const match = bytesParameter(search, 'match');
   if (request.method !== 'POST')
     return await read(new StoredKey(connector.client, db, name), query, match);
@@ -58,7 +58,7 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
   const facts = await key.facts();
   if (facts === null) return MISSING;
   const { type, size } = facts;
-  if (!isCollection(type)) return noCollection(type);
+  if (!isCollection(type)) return wrongType(type);
   const [ref, from] = [query.get('ref'), query.get('from')];
   if (ref !== null) {
     const found = await findAgain(key, { type, match }, { ref, digest: query.get('digest') ?? '' });
@@ -66,7 +66,7 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
   }
   if (from !== null && !isStart(type, from)) {
     const start = type === 'stream' ? 'an id, such as 1700000000000-0' : 'a whole number from 0 on';
-    return refusal(400, 'MALFORMED', `a page starts at ${start}`);
+    return malformed(`a page starts at ${start}`);
   }
   const { found, next } = await readPage(key, { type, from, match });
   const names = type === 'hash' ? found.map(({ words }) => words[0]!) : [];
@@ -92,5 +92,5 @@ async function readJson(
   if ('status' in body) return body;
   if (!isAllowed()) return LOGIN_ENDED;
   const read = attempt(() => ({ sent: Object(JSON.parse(body.toString())) }));
-  return read ?? refusal(400, 'MALFORMED', 'the body is not JSON');
+  return read ?? malformed('the body is not JSON');
 }

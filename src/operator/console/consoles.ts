@@ -7,9 +7,10 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
+import { remember } from '../../base/recent.ts';
 import { splitCommands } from '../../client/command-text.ts';
 import type { Connector } from '../../client/connector.ts';
-import { type Answer, json, LOGIN_ENDED, refusal } from '../http/answer.ts';
+import { type Answer, json, LOGIN_ENDED, malformed, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Exchange } from '../http/route.ts';
@@ -59,9 +60,9 @@ export class Consoles {
   async run(exchange: Exchange, caller: Caller): Promise<Answer | null> {
     const body = await exchange.transfer.readBody(LINE_LIMIT);
     if ('status' in body) return body;
-    if (!isUtf8(body)) return refusal(400, 'MALFORMED', 'the line is not UTF-8; write "\\xHH"');
+    if (!isUtf8(body)) return malformed('the line is not UTF-8; write "\\xHH"');
     const [line, another] = splitCommands(body.toString().replace(/\n$/, ''));
-    if (another !== undefined) return refusal(400, 'MALFORMED', 'send one command in each request');
+    if (another !== undefined) return malformed('send one command in each request');
     if (!caller.isValid()) return LOGIN_ENDED;
     if (this.#running.size >= RUNNING_MAX) {
       return refusal(503, 'OVERLOADED', `${RUNNING_MAX} consoles run a command or a subscription`);
@@ -95,8 +96,7 @@ export class Consoles {
   }
 
   #keep(key: string, interpreter: Interpreter): void {
-    const sessions = this.#sessions.set(key, interpreter);
-    if (sessions.size > SESSIONS_MAX) sessions.delete(sessions.keys().next().value!);
+    remember(this.#sessions, [key, interpreter], SESSIONS_MAX);
   }
 }
 

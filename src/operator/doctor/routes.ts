@@ -6,6 +6,7 @@
  */
 import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
+import type { NodeState } from '../../node/state.ts';
 import { fillingGroups, settingsOf } from '../../runtime/catalog.ts';
 import { groupsView } from '../groups/view.ts';
 import { emptyScopeText, fillsOf } from '../health/fill.ts';
@@ -18,7 +19,6 @@ import { type StatusSources, statusOf } from '../status/status.ts';
 import { machineFacts, type RecentSyncs } from './machine.ts';
 import { clockOffset, closedPorts, tlsFacts } from './probes.ts';
 import type { ClusterExamination, Examination, ExaminedMember, Reach } from './types.ts';
-import type { NodeState } from '../../node/state.ts';
 
 export const DOCTOR_PATH = '/api/v1/doctor';
 const OWN_PATH = '/api/v1/peer/doctor';

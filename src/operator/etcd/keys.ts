@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { fetchWhole } from '../../client/http-request.ts';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
-import { type Answer, json, MISSING, refusal, unavailable } from '../http/answer.ts';
+import { type Answer, json, MISSING, malformed, refusal, unavailable } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { Exchange } from '../http/route.ts';
 import type { EtcdHistory, EtcdKeys, EtcdVersion } from './types.ts';
@@ -51,7 +51,7 @@ function refusalOf({ code, message = '' }: Reply): Answer {
   }
   if (code === GRPC.FAILED_PRECONDITION) return refusal(409, 'FEATURE_LEVEL_TOO_LOW', message);
   const isMalformed = code === GRPC.INVALID_ARGUMENT || code === GRPC.OUT_OF_RANGE;
-  return isMalformed ? refusal(400, 'MALFORMED', message) : unavailable(message);
+  return isMalformed ? malformed(message) : unavailable(message);
 }
 
 export async function etcdKeys({ search }: Exchange, open: Open): Promise<Answer> {
@@ -80,7 +80,7 @@ export async function etcdHistory({ search, query }: Exchange, open: Open): Prom
   const key = bytesParameter(search, 'key');
   const from = query.get('revision') ?? '0';
   if (key === null || !/^\d{1,16}$/.test(from)) {
-    return refusal(400, 'MALFORMED', 'name a key; a revision is a number');
+    return malformed('name a key; a revision is a number');
   }
   const versions: EtcdVersion[] = [];
   let older: number | null = Number(from);

@@ -1,6 +1,5 @@
 /**
  * The JSON of /api/v1/groups, shared with the dashboard. docs/reference/api.md lists the route.
- * Types only.
  */
 import type {
   GroupStatus,
@@ -40,3 +39,5 @@ export interface GroupsView extends Moves {
   readonly groups: readonly GroupPlace[];
   readonly nodes: readonly NodePlace[];
 }
+
+export const GROUPS_PATH = '/api/v1/groups';

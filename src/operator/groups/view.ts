@@ -75,3 +75,13 @@ function onlyGroup({ swim }: NodeState, { id, raft, store }: Group) {
   const policy = { replicas: voters.length, healing: 'off', healAfterMs: null } as const;
   return { ...policy, ...still, groups: [group], nodes };
 }
+
+/** Where a replica stands in Raft. /health and /api/v1/status begin each group with these fields. */
+export const positionOf = ({ id, raft, store }: Group) => ({
+  group: id,
+  role: raft.role,
+  leader: raft.leader === NOBODY ? null : raft.leader,
+  term: raft.currentTerm,
+  commitIndex: raft.commitIndex,
+  appliedIndex: store.appliedIndex,
+});

@@ -10,8 +10,7 @@ import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.t
 import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
 import { hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
-import { standbyOf } from '../standby/own-view.ts';
-import { restoreWarnings } from '../standby/warnings.ts';
+import { restoreWarnings, standbyOf } from '../standby/own-view.ts';
 
 export const REFUSAL_REASONS = ['quota', 'disk', 'restoring', 'following', 'sealed'] as const;
 

@@ -78,36 +78,11 @@ export class Authorizer {
     const isPrivate = needs !== 'user' && needs !== 'settings';
     const reason = isPrivate ? this.#whyForbidden(request, caller, rule) : null;
     if (reason !== null) return refusal(403, 'HTTP_FORBIDDEN', reason);
-    const { name, rights } = caller.user;
-    if (needs === 'user' || needs === 'keys') return caller;
-    if (needs === 'backup') {
-      if (mayBackUp(rights)) return caller;
-      this.#callers.forbid(request, caller, needs);
-      return refusal(403, 'FORBIDDEN', `backups need the right backup, which ${name} lacks`);
-    }
-    if (needs === 'refusals') {
-      if (maySeeRefusals(rights)) return caller;
-      this.#callers.forbid(request, caller, needs);
-      return refusal(
-        403,
-        'FORBIDDEN',
-        `refusals need the right to run ACL LOG, which ${name} lacks`,
-      );
-    }
-    const commands = needs === 'settings' ? ['config|set'] : rule.commands;
-    const denied = commands?.find((command) => !mayRun(rights, command));
-    if (rights.has(RIGHT.ADMIN) && denied !== undefined) {
-      this.#callers.forbid(request, caller, subject);
-      return refusal(
-        403,
-        'FORBIDDEN',
-        `${subject} need the command ${denied}, which ${name} lacks`,
-      );
-    }
-    if (rights.has(RIGHT.ADMIN) && (needs !== 'logs' || rights.seesEverything)) return caller;
+    const lacked = lackedRight(caller.user.rights, rule);
+    if (lacked === null) return caller;
     this.#callers.forbid(request, caller, subject);
-    const wanted = rights.has(RIGHT.ADMIN) ? 'to see all keys and channels' : 'admin';
-    return refusal(403, 'FORBIDDEN', `${subject} need the right ${wanted}, which ${name} lacks`);
+    const what = needs === 'backup' ? 'backups' : subject;
+    return refusal(403, 'FORBIDDEN', `${what} need ${lacked}, which ${caller.user.name} lacks`);
   }
 
   #whyForbidden(request: IncomingMessage, caller: Caller, rule: Rule): string | null {
@@ -129,6 +104,21 @@ export class Authorizer {
       ? null
       : `a change needs the header ${CHANGE_HEADER}`;
   }
+}
+
+/** Names what the user lacks for the rule. Null: the user has all that it needs. */
+function lackedRight(rights: Rights, { needs, commands }: Rule): string | null {
+  if (needs === 'user' || needs === 'keys') return null;
+  if (needs === 'backup') return mayBackUp(rights) ? null : 'the right backup';
+  if (needs === 'refusals') return maySeeRefusals(rights) ? null : 'the right to run ACL LOG';
+  if (!rights.has(RIGHT.ADMIN)) return 'the right admin';
+  const denied = (needs === 'settings' ? ['config|set'] : commands)?.find(
+    (it) => !mayRun(rights, it),
+  );
+  if (denied !== undefined) return `the command ${denied}`;
+  return needs !== 'logs' || rights.seesEverything
+    ? null
+    : 'the right to see all keys and channels';
 }
 
 const SUBJECTS: Partial<Record<Rule['needs'], string>> = {

@@ -38,8 +38,14 @@ export function refusal(status: number, code: ErrorCode, detail: string): Answer
   return json(status, errorBody(code, detail));
 }
 
+export const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);
 export const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
 
+/** The dashboard opens another view by the detail's last word, so that stays the reply of TYPE. */
+export const wrongType = (type: string): Answer =>
+  refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
+
+export const DONE = json(200, {});
 export const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
 export const LOGIN_ENDED = refusal(401, 'AUTH_REQUIRED', 'the login has ended');
 

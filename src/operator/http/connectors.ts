@@ -6,9 +6,9 @@
  */
 import type { Duplex } from 'node:stream';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import { remember } from '../../base/recent.ts';
 import type { Connector } from '../../client/connector.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
-import type { Behalf } from '../../core/protocol/authors.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { OpenLocal } from '../host.ts';
@@ -59,25 +59,20 @@ export class LocalConnectors {
   #clientOf(user: string | null, address: string | null): ApexClient {
     const key = `${user ?? ''} ${address ?? ''} ${this.#timeoutMs}`;
     const behalf = address === null ? null : { address, user: null };
-    const client = this.#clients.get(key) ?? this.#newClient(user, behalf);
-    this.#clients.delete(key);
-    this.#clients.set(key, client);
+    const open = () => this.#open(user, behalf);
+    const client = this.#clients.get(key) ?? localClient(open, this.#timeoutMs);
     if (this.#isClosed) void client.close();
-    if (this.#clients.size > CLIENTS_MAX) {
-      const [name, oldest] = this.#clients.entries().next().value!;
-      this.#clients.delete(name);
-      void oldest.close();
-    }
+    void remember(this.#clients, [key, client], CLIENTS_MAX)?.close();
     return client;
   }
+}
 
-  /** Its session retries a write exactly once across a change of leader. */
-  #newClient(user: string | null, behalf: Behalf | null): ApexClient {
-    return new ApexClient('this-node:1', {
-      openStream: () => this.#open(user, behalf),
-      environment: false,
-      redirects: false,
-      timeoutMs: this.#timeoutMs,
-    });
-  }
+/** A client of this node. Its session retries a write exactly once across a change of leader. */
+export function localClient(openStream: () => Duplex, timeoutMs: number): ApexClient {
+  return new ApexClient('this-node:1', {
+    openStream,
+    environment: false,
+    redirects: false,
+    timeoutMs,
+  });
 }

@@ -26,3 +26,8 @@ export interface Route extends Rule {
     caller: Caller | null,
   ) => Answer | null | Promise<Answer | null>;
 }
+
+export const READING = ['GET', 'HEAD'];
+
+/** The rule of a route that any user may read, and other nodes too. */
+export const FIGURES = { methods: READING, needs: 'user', isShared: true } as const;

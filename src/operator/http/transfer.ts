@@ -10,7 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
-import { type Answer, COMMON_HEADERS, refusal } from './answer.ts';
+import { type Answer, COMMON_HEADERS, malformed, refusal } from './answer.ts';
 
 /** Each `PROGRESS_BYTES` of a body must arrive within this time. */
 export const STALL_MS = 10_000;
@@ -28,7 +28,7 @@ const STALLED = refusal(
   'HTTP_TIMEOUT',
   `less than ${PROGRESS_BYTES / 1024} KiB of the body arrived in ${STALL_MS / 1000} s`,
 );
-const CUT_OFF = refusal(400, 'MALFORMED', 'the connection closed before the end of the body');
+const CUT_OFF = malformed('the connection closed before the end of the body');
 
 export class Transfer {
   readonly #response: ServerResponse;

@@ -23,7 +23,17 @@ import type { Rights } from '../../core/access/rights.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from '../http/answer.ts';
+import {
+  type Answer,
+  json,
+  LOGIN_ENDED,
+  MISSING,
+  malformed,
+  refusal,
+  unavailable,
+  withHeaders,
+  wrongType,
+} from '../http/answer.ts';
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
 import type { Exchange } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
@@ -101,7 +111,7 @@ export async function oneKey(exchange: KeyExchange, db: number, rights: Rights):
   const { request, rest, search, connector } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
-  if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
+  if (key === null) return malformed('name a key, or list keys at /api/v1/keys');
   const isReading = request.method === 'GET' || request.method === 'HEAD';
   return await (isReading ? read(db, key, connector, rights) : change(db, key, exchange));
 }
@@ -111,13 +121,13 @@ export async function listKeys(
   db: number,
 ): Promise<Answer> {
   const cursor = query.get('cursor') ?? '0';
-  if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+  if (!/^\d{1,20}$/.test(cursor)) return malformed('this is not a cursor');
   const prefix = bytesParameter(search, 'prefix') ?? '';
   const pattern = bytesParameter(search, 'pattern') ?? undefined;
   const count = Number(query.get('count') ?? VISITS_DEFAULT);
   const type = query.get('type');
   if (type !== null && !SCANNED_TYPES.includes(type)) {
-    return refusal(400, 'MALFORMED', `type is one of ${SCANNED_TYPES.join(', ')}`);
+    return malformed(`type is one of ${SCANNED_TYPES.join(', ')}`);
   }
   const filter = { prefix, pattern, count, db };
   const page = await (type === null
@@ -137,8 +147,7 @@ async function read(
   if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
   const { results } = await connector.client.transaction([], reads, { db });
   const [entry, ttl] = results;
-  // The dashboard opens another view by the detail's last word, so that stays the reply of TYPE.
-  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
+  if (entry?.type) return wrongType(entry.type);
   if (!entry?.value) return MISSING;
   return valueAnswer(entry.value, entry.revision, Number(ttl?.value));
 }
@@ -163,8 +172,8 @@ async function change(
   if (!isAllowed()) return LOGIN_ENDED;
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
-  if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
-  if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+  if (typeof condition === 'string') return malformed(condition);
+  if (expiry === null) return malformed('ttlMs is a positive integer or "keep"');
   const command: Command =
     request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
   const conditions = condition === null ? [] : [{ key, ...condition }];
@@ -186,7 +195,7 @@ async function change(
 export function databaseIn(query: URLSearchParams): number | Answer {
   const text = query.get('db') ?? '0';
   const db = /^\d{1,2}$/.test(text) ? Number(text) : DATABASES;
-  return db < DATABASES ? db : refusal(400, 'MALFORMED', 'db is a number from 0 to 15');
+  return db < DATABASES ? db : malformed('db is a number from 0 to 15');
 }
 
 /** A string says what is wrong. A condition that we cannot check must not be ignored. */
@@ -213,7 +222,7 @@ export function expiryOf(text: string | null): PutExpiry | null {
 function refusalOf({ code, detail }: ApexError | AccessError): Answer {
   if (isErrorCode(code))
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
-  if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
+  if (code === 'BAD_ARGUMENT') return malformed(detail);
   if (code === 'COMMAND_FAILED') {
     // The routes send only commands that this version knows.
     if (readRefusal(detail).code === 'UNKNOWN_COMMAND')
@@ -221,7 +230,7 @@ function refusalOf({ code, detail }: ApexError | AccessError): Answer {
     // Many errors of the search commands start with no code.
     const [, word, text = detail] = /^([A-Z]+) (.*)/s.exec(detail) ?? [];
     if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');
-    return word === 'NOPERM' ? refusal(403, 'FORBIDDEN', text) : refusal(400, 'MALFORMED', text);
+    return word === 'NOPERM' ? refusal(403, 'FORBIDDEN', text) : malformed(text);
   }
-  return refusal(503, 'UNAVAILABLE', detail);
+  return unavailable(detail);
 }

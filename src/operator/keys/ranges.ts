@@ -11,7 +11,7 @@ import {
   removeIndex,
 } from '../../client/ranges.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
-import { type Answer, json, refusal } from '../http/answer.ts';
+import { type Answer, DONE, json, malformed, refusal } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { KeyExchange } from './keys.ts';
 import type { Branches, IndexView, RangeView } from './types.ts';
@@ -23,7 +23,7 @@ export async function range(
   db: number,
 ): Promise<Answer> {
   const limit = query.get('limit') ?? '100';
-  if (!/^\d{1,9}$/.test(limit)) return refusal(400, 'MALFORMED', 'limit is a number');
+  if (!/^\d{1,9}$/.test(limit)) return malformed('limit is a number');
   const isOn = (name: string): boolean => !['false', '0', null].includes(query.get(name));
   const { rows, hasMore, count, revisions } = await readRange(connector.client, {
     db,
@@ -89,10 +89,10 @@ export async function indexes(
     return json(200, { indexes: (await listIndexes(client)).map(viewOf) });
   }
   const prefix = bytesParameter(search, 'prefix');
-  if (prefix === null) return refusal(400, 'MALFORMED', 'name a prefix; prefix= means all keys');
+  if (prefix === null) return malformed('name a prefix; prefix= means all keys');
   if (request.method === 'DELETE') {
     await removeIndex(client, db, prefix);
-    return json(200, {});
+    return DONE;
   }
   await addIndex(client, db, prefix);
   const index = await findIndex(client, db, prefix);

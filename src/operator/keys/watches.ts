@@ -18,7 +18,7 @@ import { RespConnection } from '../../client/resp-connection.ts';
 import { isResumable, type WatchStep, watchOn } from '../../client/watch.ts';
 import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
-import { errorBody, refusal, STREAM_HEADERS } from '../http/answer.ts';
+import { errorBody, malformed, refusal, STREAM_HEADERS } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { Exchange } from '../http/route.ts';
 import { databaseIn } from './keys.ts';
@@ -41,7 +41,7 @@ const STATUS_OF_CODE: Partial<Record<ErrorCode, number>> = {
 function optionsOf({ search, query, request }: Exchange) {
   const [key, prefix] = [bytesParameter(search, 'key'), bytesParameter(search, 'prefix')];
   if ((key === null) === (prefix === null)) {
-    return refusal(400, 'MALFORMED', 'name either a key or a prefix');
+    return malformed('name either a key or a prefix');
   }
   const database = databaseIn(query);
   if (typeof database !== 'number') return database;

@@ -20,13 +20,23 @@ import { foreignPeers } from '../../runtime/members/foreign-peers.ts';
 import { standingText } from '../../runtime/members/standing.ts';
 import { planWithMoves } from '../groups/plan.ts';
 import type { Sources } from '../host.ts';
-import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../http/answer.ts';
+import {
+  type Answer,
+  DONE,
+  errorBody,
+  json,
+  LOGIN_ENDED,
+  refusal,
+  unavailable,
+} from '../http/answer.ts';
 import { addressOf, type Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
 import type { Exchange, Route } from '../http/route.ts';
+import { FIGURES } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import type { MemberPlan, MembersView } from './types.ts';
+import { MEMBERS_PATH } from './types.ts';
 import {
   Estimates,
   levelAdvice,
@@ -36,7 +46,6 @@ import {
   nodeReport,
 } from './view.ts';
 
-export const MEMBERS_PATH = '/api/v1/members';
 const REPORT_PATH = '/api/v1/peer/members';
 const TRANSFER_PATH = '/api/v1/peer/leader/';
 const TRANSFER_WITHIN_MS = 5000;
@@ -70,7 +79,6 @@ export class MemberRoutes {
 
   routes(): Route[] {
     const { node, moving } = this.#sources;
-    const reading = { methods: ['GET', 'HEAD'], needs: 'user', isShared: true } as const;
     const changing = (act: (body: Fields, who: Who) => Promise<Answer>) =>
       ({
         methods: ['POST'],
@@ -80,13 +88,13 @@ export class MemberRoutes {
     const transfer = ({ rest }: Exchange): Answer => {
       const target = readId(rest);
       if (target !== null) this.#transferOwn(target);
-      return json(200, {});
+      return DONE;
     };
     return [
-      { ...reading, path: MEMBERS_PATH, answer: () => this.#list() },
+      { ...FIGURES, path: MEMBERS_PATH, answer: () => this.#list() },
       { ...changing((body, who) => this.#change(body, who)), path: MEMBERS_PATH },
       { ...changing((body, who) => this.#lead(body, who)), path: `${MEMBERS_PATH}/leader` },
-      { ...reading, path: REPORT_PATH, answer: () => json(200, nodeReport(node, moving())) },
+      { ...FIGURES, path: REPORT_PATH, answer: () => json(200, nodeReport(node, moving())) },
       { methods: ['PUT'], needs: 'peer', path: `${TRANSFER_PATH}*`, answer: transfer },
     ];
   }

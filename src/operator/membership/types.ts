@@ -1,4 +1,4 @@
-/** The JSON of /api/v1/members. docs/reference/api.md lists the routes. Types only. */
+/** The JSON of /api/v1/members. docs/reference/api.md lists the routes. */
 import type { Moves } from '../groups/types.ts';
 
 export type MemberRole = 'voter' | 'learner';
@@ -73,3 +73,5 @@ export interface MemberPlan {
   readonly steps: readonly MemberStep[];
   readonly isRecorded: boolean;
 }
+
+export const MEMBERS_PATH = '/api/v1/members';

@@ -1,5 +1,6 @@
 /** Merges the wanted members with the leaders' reports. */
 
+import { sum } from '../../base/sums.ts';
 import type { NodeId } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
@@ -16,7 +17,6 @@ import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups, settingsOf } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
 import { groupsView } from '../groups/view.ts';
-import { sum } from '../status/status.ts';
 import type { MemberProgress, MemberState, MembersView, MemberView } from './types.ts';
 
 /** What one node tells the others. */

@@ -2,7 +2,7 @@
 
 import { isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
-import { heldGroups, replicasWithKeys } from '../../runtime/catalog.ts';
+import { replicasWithKeys } from '../../runtime/catalog.ts';
 import { isHealingStopped } from '../groups/troubles.ts';
 import type { GroupPlace, GroupsView } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
@@ -39,7 +39,7 @@ export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState
   ofAll(
     'apex_groups_held',
     'The number of groups with keys of which this node holds a replica.',
-    () => heldGroups(node),
+    () => replicasWithKeys(node).length,
   );
   ofAll(
     'apex_groups_led',

@@ -11,6 +11,7 @@
 
 import { Histogram, type Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
+import { sumOf } from '../../base/sums.ts';
 import { NOBODY } from '../../base/units.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
 import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
@@ -219,17 +220,17 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     () => counts.earlier.misses + counts.misses,
   );
   counter('apex_evicted_keys_total', "Keys that this node's replicas evicted to free memory.", () =>
-    sumOver(node, ({ store }) => store.evictedKeys),
+    sumOf(node.groups, ({ store }) => store.evictedKeys),
   );
   counter(
     'apex_redeliver_returned_elements_total',
     "Popped elements that this node's replicas put back, because their replies may not have arrived.",
-    () => sumOver(node, ({ store }) => store.returnedElements),
+    () => sumOf(node.groups, ({ store }) => store.returnedElements),
   );
   counter(
     'apex_redeliver_dropped_elements_total',
     "Popped elements that this node's replicas could not put back, because their key had expired or had another type.",
-    () => sumOver(node, ({ store }) => store.droppedElements),
+    () => sumOf(node.groups, ({ store }) => store.droppedElements),
   );
   counter(
     'apex_turn_reads_total',
@@ -283,14 +284,14 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
 function registerGauges({ gauge }: Series, sources: MetricSources): void {
   const { node, freeBytes, surroundings } = sources;
   const raft = () => catalogOf(node)?.raft;
-  const total = (read: (group: Group) => number) => (): number => sumOver(node, read);
+  const total = (read: (group: Group) => number) => (): number => sumOf(node.groups, read);
   const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
   const quota = (): number =>
     (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, fillingGroups(node));
   gauge(
     'apex_redeliver_held_elements',
     "Popped elements that this node's replicas hold until their replies have reached the clients.",
-    () => sumOver(node, ({ store }) => heldElements(store)),
+    () => sumOf(node.groups, ({ store }) => heldElements(store)),
   );
   gauge('apex_ready', 'Whether the node is ready, as /readyz reports it.', () =>
     Number(isReady(checksOf(node, surroundings()))),
@@ -516,11 +517,8 @@ function registerAccess({ counter, gauge }: Series, { node }: MetricSources): vo
   );
 }
 
-const sumOver = ({ groups }: NodeState, read: (group: Group) => number): number =>
-  groups.reduce((sum, group) => sum + read(group), 0);
-
 const lagOf = (node: NodeState, peer: number): number =>
-  sumOver(node, ({ raft }) => {
+  sumOf(node.groups, ({ raft }) => {
     const progress = raft.leading?.progress.find(({ member }) => member.id === peer);
     return progress === undefined ? 0 : Math.max(0, raft.commitIndex - progress.matchIndex);
   });

@@ -5,7 +5,7 @@ import {
   type RawReply,
   type Word,
 } from '../../../clients/js/apex_kv.mjs';
-import { type Answer, json, refusal } from '../http/answer.ts';
+import { type Answer, json, malformed } from '../http/answer.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
 import type { KeyExchange } from '../keys/keys.ts';
 import {
@@ -29,7 +29,7 @@ export async function search({ query, search, connector }: KeyExchange): Promise
   const name = bytesParameter(search, 'index');
   if (name === null) return json(200, await listIndexes(client));
   const from = query.get('from') ?? '0';
-  if (!/^\d{1,9}$/.test(from)) return refusal(400, 'MALFORMED', 'from is a whole number');
+  if (!/^\d{1,9}$/.test(from)) return malformed('from is a whole number');
   return json(200, await findMatches(client, name, query.get('query') ?? '*', from));
 }
 

@@ -12,15 +12,16 @@ import type { Settings } from '../../core/types.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import { GROUPS_PATH } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
 import { type Answer, errorBody, json } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
 import type { Route } from '../http/route.ts';
+import { FIGURES } from '../http/route.ts';
 import { sendChanges } from './setting-route.ts';
 
-export const GROUPS_PATH = '/api/v1/groups';
 const SETTINGS_PATH = '/api/v1/peer/settings';
 const LOOK_EVERY_MS = 50;
 
@@ -52,10 +53,9 @@ export class GroupRoutes {
   }
 
   routes(): Route[] {
-    const reading = { methods: ['GET', 'HEAD'], needs: 'user', isShared: true } as const;
     return [
-      { ...reading, path: GROUPS_PATH, answer: () => this.#list() },
-      { ...reading, path: SETTINGS_PATH, answer: () => json(200, this.#ledSettings()) },
+      { ...FIGURES, path: GROUPS_PATH, answer: () => this.#list() },
+      { ...FIGURES, path: SETTINGS_PATH, answer: () => json(200, this.#ledSettings()) },
     ];
   }
 

@@ -2,6 +2,7 @@
 
 import { SINCE } from '../../core/capabilities.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
+import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
 import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
 import { readFollowReport } from '../../core/features/follow/standby.ts';
@@ -53,7 +54,7 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
 }
 
 /** Anyone may read the health pages, so these do not name the source. */
-export function standbyWarnings(node: NodeState): string[] {
+function standbyWarnings(node: NodeState): string[] {
   const view = standbyOf(node);
   if (view === null) return [];
   const reason = view.phase === 'sealed' ? 'is sealed' : 'follows a source';
@@ -63,4 +64,12 @@ export function standbyWarnings(node: NodeState): string[] {
     `READ_ONLY: ${writers} are refused, because this cluster ${reason}`,
     ...(trouble === null ? [] : [`${trouble.code}: ${trouble.detail}`]),
   ];
+}
+
+/** A node that is being restored or follows a source stays ready, since the tool must reach it. It warns instead. */
+export function restoreWarnings(node: NodeState): string[] {
+  const states = node.groups.map(({ store }) => incompletenessOf(store));
+  const isClosed = states.includes('awaiting') || states.includes('restoring');
+  if (isClosed) return ['RESTORING: clients are refused until a restore ends'];
+  return standbyWarnings(node);
 }

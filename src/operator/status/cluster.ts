@@ -1,9 +1,9 @@
 /** /api/v1/cluster: the statuses of all nodes, merged into one view. */
 import { DURATION_EDGES } from '../../base/histograms/durations.ts';
+import { sum } from '../../base/sums.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { newestView } from '../standby/view.ts';
 import { clusterProblems } from './problems.ts';
-import { sum } from './status.ts';
 import type { ClusterView, GroupStatus, NodeAddress, NodeStatus, NodeView } from './types.ts';
 
 /** `others` are the statuses that peers gave. Those from another cluster are ignored. */

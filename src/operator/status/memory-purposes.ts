@@ -6,14 +6,12 @@
  */
 
 import { getHeapStatistics } from 'node:v8';
+import { sumOf } from '../../base/sums.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storeFootprint } from '../../core/engine/table/footprint.ts';
 import { logMemoryBytes } from '../../node/entries/unload.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { MemoryByPurpose } from './types.ts';
-
-const sumOf = <Item>(items: readonly Item[], bytesOf: (item: Item) => number): number =>
-  items.reduce((sum, item) => sum + bytesOf(item), 0);
 
 /** The stores of the node's replicas, and those that it loads at its start. */
 export const storesOf = ({ groups, loading }: NodeState): StoreState[] => [

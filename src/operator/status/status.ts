@@ -1,6 +1,6 @@
 /** /api/v1/status: one node's state, read from its counters when someone asks. */
 import type { Distribution } from '../../base/histograms/distribution.ts';
-import { NOBODY } from '../../base/units.ts';
+import { sum } from '../../base/sums.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
 import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -9,7 +9,7 @@ import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
-import { idsOf } from '../groups/view.ts';
+import { idsOf, positionOf } from '../groups/view.ts';
 import { fillRatioOf } from '../health/fill.ts';
 import { checksOf, isReady } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
@@ -89,7 +89,8 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
   };
 }
 
-function groupStatus({ id, raft, store }: Group): GroupStatus {
+function groupStatus(group: Group): GroupStatus {
+  const { raft, store } = group;
   const { voters, learners } = currentConfiguration(raft);
   const lags = (raft.leading?.progress ?? []).flatMap(({ member, matchIndex }) => {
     if (member.id === raft.config.self.id) return [[member.id, 0]];
@@ -97,12 +98,7 @@ function groupStatus({ id, raft, store }: Group): GroupStatus {
     return matchIndex === 0 ? [] : [[member.id, Math.max(0, raft.commitIndex - matchIndex)]];
   });
   return {
-    group: id,
-    role: raft.role,
-    leader: raft.leader === NOBODY ? null : raft.leader,
-    term: raft.currentTerm,
-    commitIndex: raft.commitIndex,
-    appliedIndex: store.appliedIndex,
+    ...positionOf(group),
     voters: idsOf(voters),
     learners: idsOf(learners),
     evictedKeys: store.evictedKeys,
@@ -132,6 +128,3 @@ function histogramOf(parts: readonly Distribution[]): Histogram {
     sumMicros: sum(parts.map((part) => part.sum)),
   };
 }
-
-export const sum = (values: readonly number[]): number =>
-  values.reduce((total, value) => total + value, 0);

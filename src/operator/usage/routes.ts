@@ -14,7 +14,7 @@ import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import type { GroupPlace } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
-import { type Answer, json, refusal, unavailable } from '../http/answer.ts';
+import { type Answer, json, malformed, refusal, unavailable } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import { bytesParameter, encodeKey } from '../http/key-text.ts';
@@ -148,10 +148,10 @@ function scopeIn({ query, search }: Exchange): Omit<Scope, 'to'> | Answer {
   if (db !== null && typeof db !== 'number') return db;
   const prefix = bytesParameter(search, 'prefix') ?? new Uint8Array(0);
   if (prefix.length > NAME_BYTES_MAX) {
-    return refusal(400, 'MALFORMED', `a prefix has at most ${NAME_BYTES_MAX} bytes here`);
+    return malformed(`a prefix has at most ${NAME_BYTES_MAX} bytes here`);
   }
   const cursor = query.get('cursor') ?? '0';
   const isCursor = /^\d{1,10}$/.test(cursor) && Number(cursor) < HASHES;
-  if (!isCursor) return refusal(400, 'MALFORMED', 'this is not a cursor');
+  if (!isCursor) return malformed('this is not a cursor');
   return { db, prefix, from: Number(cursor) };
 }

@@ -7,7 +7,7 @@ import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import { CHANGE_HEADER, denial } from '../http/access.ts';
-import { type Answer, json, refusal } from '../http/answer.ts';
+import { type Answer, DONE, json, malformed, refusal } from '../http/answer.ts';
 import { addressOf, type Callers } from '../http/callers.ts';
 import { encodeKey } from '../http/key-text.ts';
 import { isLogin, LOGINS_PATH, type Logins } from '../http/logins.ts';
@@ -50,10 +50,9 @@ export function loginRoutes(parts: Parts): Route[] {
       path: `${LOGINS_PATH}*`,
       methods: ['GET', 'PUT'],
       needs: 'peer',
-      isShared: false,
       answer: share,
     },
-    { path: CHECK_PATH, methods: ['GET'], needs: 'nothing', isShared: false, answer: check },
+    { path: CHECK_PATH, methods: ['GET'], needs: 'nothing', answer: check },
   ];
 }
 
@@ -73,7 +72,7 @@ async function logIn({ callers, logins, log }: Parts, exchange: Exchange): Promi
   const { request, transfer } = exchange;
   const { user, password } = await objectIn(transfer);
   if (typeof user !== 'string' || typeof password !== 'string') {
-    return refusal(400, 'MALFORMED', 'send a JSON object of at most 4 KiB with user and password');
+    return malformed('send a JSON object of at most 4 KiB with user and password');
   }
   const caller = await callers.byPassword(request, user, Buffer.from(password));
   if ('code' in caller) return denial(caller, request);
@@ -87,7 +86,7 @@ async function logOut({ callers, logins }: Parts, { request }: Exchange): Promis
   const caller = await callers.identify(request);
   if ('code' in caller) return denial(caller, request);
   if (caller.proof === 'token') await logins.end(caller.id);
-  return json(200, {});
+  return DONE;
 }
 
 /** Empty if the body is anything else. */

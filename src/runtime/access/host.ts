@@ -85,8 +85,7 @@ function tryLocalSecret({ directory, log }: AccessOptions): string | null {
   try {
     return directory === null ? null : writeLocalSecret(directory);
   } catch (error) {
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
-    log.warn(line, 'cannot write the secret for the flag --local of `kv user`');
+    log.warnOfFile(error, 'cannot write the secret for the flag --local of `kv user`');
     return null;
   }
 }

@@ -7,6 +7,7 @@
  *    while, or a guesser would not wait for the answer. None is refused, so nobody is locked out.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { remember } from '../../base/recent.ts';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import type { Clock } from '../clock.ts';
@@ -65,7 +66,7 @@ export class Passwords {
         ? this.#matchLocal(job.secrets[0]!, host)
         : await this.#match(job, job.secrets[0]!, host);
     if (match === null) return null;
-    if (match === '') remember(this.#suspects, caller, clock.now() + SUSPECT_MS);
+    if (match === '') remember(this.#suspects, [caller, clock.now() + SUSPECT_MS], REMEMBERED_MAX);
     if (clock.now() < (this.#suspects.get(caller) ?? 0)) {
       const leftMs = Math.max(0, began + FAILURE_DELAY_MS - clock.now());
       await new Promise<void>((resolve) => clock.after(leftMs, resolve));
@@ -95,7 +96,7 @@ export class Passwords {
       const run = async (): Promise<string> => {
         // An earlier task may have settled it.
         const hash = isOpen() ? await this.#derive(digest, salt) : '';
-        if (hashes.includes(hash)) remember(this.#tags, hash, tag);
+        if (hashes.includes(hash)) remember(this.#tags, [hash, tag], REMEMBERED_MAX);
         return hash;
       };
       const id = `${hashes} ${salt} ${tag.toString('hex')}`;
@@ -117,7 +118,7 @@ export class Passwords {
       const known = await this.#match(others, secret, host);
       const hash = known === '' ? await this.#queue.add(task) : known;
       if (hash === null) return null;
-      remember(this.#tags, hash, tag);
+      remember(this.#tags, [hash, tag], REMEMBERED_MAX);
       answer.push(hash);
     }
     return answer;
@@ -130,11 +131,4 @@ export class Passwords {
   #tagOf(digest: Buffer): Buffer {
     return createHmac('sha256', this.#key).update(digest).digest();
   }
-}
-
-/** Forgets the oldest entry of a full map. */
-function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
-  map.delete(key);
-  map.set(key, value);
-  if (map.size > REMEMBERED_MAX) map.delete(map.keys().next().value!);
 }

@@ -113,6 +113,16 @@ export class DaemonLog {
     return DaemonLog.to(nowhere, options);
   }
 
+  /** Logs a warning that has no event of its own. */
+  warnOfNode(text: string): void {
+    this.warn({ component: 'node', event: 'node.warning' }, text);
+  }
+
+  /** Logs that a file could not be read or written, and that the node goes on. */
+  warnOfFile(err: unknown, text: string): void {
+    this.warn({ component: 'disk', event: 'node.warning', err }, text);
+  }
+
   joinCluster(cluster: string): void {
     this.#source.cluster = cluster;
   }

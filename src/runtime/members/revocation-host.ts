@@ -76,8 +76,7 @@ export class RevocationHost {
       this.#saved = revoked;
     } catch (error) {
       this.#saveAt = now + RETRY_MS;
-      const line = { component: 'disk', event: 'node.warning', err: error } as const;
-      log.warn(line, `cannot write ${REVOKED_FILE}; after a restart, ${UNTIL_CAUGHT_UP}`);
+      log.warnOfFile(error, `cannot write ${REVOKED_FILE}; after a restart, ${UNTIL_CAUGHT_UP}`);
     }
     this.#saving = null;
   }
@@ -92,9 +91,8 @@ function loadRevoked(directory: string, log: DaemonLog): RevokedKeys {
     if (Number.isSafeInteger(revision) && digests.every(isKeyDigest)) return { revision, digests };
     throw new Error('it has no list of keys');
   } catch (error) {
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (!isMissing) log.warn(line, `ignored ${path}; ${UNTIL_CAUGHT_UP}`);
+    if (!isMissing) log.warnOfFile(error, `ignored ${path}; ${UNTIL_CAUGHT_UP}`);
     return { revision: 0, digests: [] };
   }
 }

@@ -114,8 +114,7 @@ export class RosterHost {
       this.#savedRevision = revision;
     } catch (error) {
       this.#saveAt = now + RETRY_MS;
-      const line = { component: 'disk', event: 'node.warning', err: error } as const;
-      log.warn(line, `cannot write ${ROSTER_FILE}; a restart now may need --peers`);
+      log.warnOfFile(error, `cannot write ${ROSTER_FILE}; a restart now may need --peers`);
     }
     this.#saving = null;
   }

@@ -42,9 +42,8 @@ export class SavedOutage {
     this.#saving = this.#saving
       .then(() => saveJson(this.#directory, OUTAGE_FILE, { saysLoading }))
       .catch((error) => {
-        const line = { component: 'disk', event: 'node.warning', err: error } as const;
-        this.#log.warn(
-          line,
+        this.#log.warnOfFile(
+          error,
           `could not save ${OUTAGE_FILE}; the next start may use the old outage-reply`,
         );
       });

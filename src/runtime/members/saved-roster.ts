@@ -22,8 +22,7 @@ export function loadRoster(directory: string, log: DaemonLog): SavedRoster | nul
     throw new Error('it has no list of members');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
-    log.warn(line, `ignored ${path}; using --peers until a member calls`);
+    log.warnOfFile(error, `ignored ${path}; using --peers until a member calls`);
     return null;
   }
 }

@@ -25,9 +25,9 @@ export function loadSecret(directory: string, log: DaemonLog): PeerSecret {
     if (!/^[0-9a-f]{64}$/i.test(text)) throw new Error('it must have 64 hexadecimal digits');
     secret.value = Buffer.from(text, 'hex');
   } catch (error) {
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (!isMissing) log.warn(line, `ignored ${path}; this node asks its peers for the secret`);
+    if (!isMissing)
+      log.warnOfFile(error, `ignored ${path}; this node asks its peers for the secret`);
   }
   return secret;
 }

@@ -158,8 +158,7 @@ export class SecretHost {
         this.#saved = value;
       },
       (err: unknown) => {
-        const line = { component: 'disk', event: 'node.warning', err } as const;
-        log.warn(line, `cannot write ${SECRET_FILE}; a restart now may need an admin's login`);
+        log.warnOfFile(err, `cannot write ${SECRET_FILE}; a restart now may need an admin's login`);
         setTimeout(() => this.#save(), SAVE_AGAIN_MS).unref();
       },
     );

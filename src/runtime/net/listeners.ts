@@ -13,9 +13,9 @@ import http from 'node:http';
 import net from 'node:net';
 import { attempt } from '../../base/attempt.ts';
 import { type Failure, failure } from '../../base/errors.ts';
+import { HTTP_PORT_OFFSET } from '../../client/http.ts';
 
 const GOSSIP_PORT_OFFSET = 1000;
-const HTTP_PORT_OFFSET = 2000;
 export const KEEP_ALIVE_MS = 60_000;
 /** Further connections are closed at once. This limits descriptors; the client limit is lower. */
 export const SOCKETS_MAX = Math.min(16_384, descriptorsLeft());

@@ -79,7 +79,7 @@ test('a node reaches a peer that requires client certificates, and is no user th
     ownPort: 0,
     peerPortOf: () => port,
     urlPattern: null,
-isProven: () => true,
+    isProven: () => true,
     tls: own,
   });
   onTestFinished(() => {

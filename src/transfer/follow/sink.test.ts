@@ -6,7 +6,7 @@ import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
 import { CBOR_ID } from '../../core/features/json/rdb.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import { ENCODING } from '../../core/rdb/format.ts';
-import { restoreWarnings } from '../../operator/standby/warnings.ts';
+import { restoreWarnings } from '../../operator/standby/own-view.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
 import { CommandSink } from './sink.ts';

@@ -4,8 +4,8 @@
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { SINCE } from '../../src/core/capabilities.ts';
+import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/revisions.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/switch-over/revisions.ts';
 import type { Happening } from '../run/chronicle.ts';
 import { withPurityGuards } from '../world/purity.ts';
 import { Streams } from '../world/streams.ts';

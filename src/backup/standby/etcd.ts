@@ -16,7 +16,7 @@ import type { EtcdSpace } from '../../core/features/etcd/space.ts';
 import { STAMPS_MAX, type StampPage } from '../../core/features/follow/etcd.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
-import { REVISION_MARGIN } from '../../core/switch-over/revisions.ts';
+import { REVISION_MARGIN } from '../../core/revisions.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher, refusalIn } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';

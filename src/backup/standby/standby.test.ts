@@ -1,7 +1,7 @@
 /** Real clusters of one node follow each other. test/system/moving has processes, and kills them. */
 import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
-import { CLOCK_ERROR_MS, etcdRevisionAt } from '../../core/switch-over/revisions.ts';
+import { CLOCK_ERROR_MS, etcdRevisionAt } from '../../core/revisions.ts';
 import {
   allOfEtcd,
   beforeChange,

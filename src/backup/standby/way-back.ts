@@ -12,9 +12,9 @@ import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { EMPTIED, REJOINER } from '../../core/features/follow/owners.ts';
+import { REVISION_MARGIN, revisionAt } from '../../core/revisions.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
 import { NO_REVISIONS, sharedRevisions } from '../../core/switch-over/history.ts';
-import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';
 import {
   isFollowing,
   isOfPromotion,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { ask } from '../../backup/testing/etcd-keys.ts';
-import { EPOCH_MS, etcdRevisionAfterFile } from '../../core/switch-over/revisions.ts';
+import { EPOCH_MS, etcdRevisionAfterFile } from '../../core/revisions.ts';
 import { kv } from '../testing/file-commands.ts';
 
 const FILE = new URL('../../transfer/etcd-file/testdata/etcd-3.7.db.gz', import.meta.url);

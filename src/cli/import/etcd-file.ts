@@ -2,7 +2,7 @@
 import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { EXIT } from '../../base/exit.ts';
-import { etcdRevisionAfterFile } from '../../core/switch-over/revisions.ts';
+import { etcdRevisionAfterFile } from '../../core/revisions.ts';
 import { countText } from '../../terminal/progress.ts';
 import { loadEtcdState } from '../../transfer/etcd/load.ts';
 import { START_BYTES, startsAsBolt } from '../../transfer/etcd-file/bolt.ts';

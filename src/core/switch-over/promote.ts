@@ -1,5 +1,5 @@
 /** Opens a standby without its source. */
-import { CLOCK_ERROR_MS, etcdRevisionAt, REVISION_MARGIN, revisionAt } from './revisions.ts';
+import { CLOCK_ERROR_MS, etcdRevisionAt, REVISION_MARGIN, revisionAt } from '../revisions.ts';
 import { ask, demand, read, refuse } from './rounds.ts';
 import type { Procedure, SwitchState } from './state.ts';
 import {

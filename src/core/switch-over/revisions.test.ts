@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EPOCH_MS, etcdRevisionAt, revisionAt } from './revisions.ts';
+import { EPOCH_MS, etcdRevisionAt, revisionAt } from '../revisions.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 const time = EPOCH_MS + 2 * YEAR_MS;

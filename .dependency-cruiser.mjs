@@ -290,6 +290,12 @@ export default {
       { path: '^src/runtime/[^/]+$', pathNot: TEST },
       { path: '^src/runtime/[^/]+/' },
     ),
+    mustNotImport(
+      'server-folders-name-their-facts',
+      "Only the daemon sees the node's whole state. Name the fields with NodeFacts of src/runtime/node-facts.ts.",
+      { path: '^src/(runtime|operator)/', pathNot: ['/node-facts\\.ts$', TEST, '/testing/'] },
+      { path: '^src/node/state\\.ts$' },
+    ),
     ...serverFoldersInOrder('operator', OPERATOR_ORDER),
     mustNotImport(
       'operator-server-is-the-top',

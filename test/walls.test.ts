@@ -169,6 +169,11 @@ const violations: readonly (readonly [string, string, string])[] = [
     'src/operator/health/up.ts',
     "import type { it } from '../http/route.ts';",
   ],
+  [
+    'server-folders-name-their-facts',
+    'src/operator/keys/whole.ts',
+    "import '../../node/state.ts';",
+  ],
   ['operator-server-is-the-top', 'src/operator/keys/up.ts', "import type { it } from '../api.ts';"],
   ['runtime-behind-the-root', 'sim/world/real.ts', "import '../../src/runtime/disk.ts';"],
   ['runtime-behind-the-root', 'sim/cli/real.ts', "import '../../src/runtime/disk.ts';"],

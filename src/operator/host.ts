@@ -6,7 +6,6 @@ import type { Duplex } from 'node:stream';
 import type { NodeId } from '../base/units.ts';
 import type { Behalf } from '../core/protocol/authors.ts';
 import type { AdminRequest } from '../node/contract.ts';
-import type { NodeState } from '../node/state.ts';
 import type { AccessHost } from '../runtime/access/host.ts';
 import type { Clock } from '../runtime/clock.ts';
 import type { DaemonLog } from '../runtime/log/log.ts';
@@ -16,6 +15,7 @@ import type { PeerDiagnosis } from '../runtime/peers/diagnosis.ts';
 import type { PeerLink } from '../runtime/peers/link.ts';
 import type { HelperStatus } from '../runtime/supervision/supervisor.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
+import type { RouteFacts } from './facts.ts';
 
 /** What the runtime knows and the node does not. */
 export interface Surroundings {
@@ -34,7 +34,7 @@ export interface Surroundings {
 export type OpenLocal = (user: string | null, behalf: Behalf | null) => Duplex;
 
 export interface Host {
-  readonly node: NodeState;
+  readonly node: RouteFacts;
   readonly version: string;
   readonly directory: string;
   readonly log: DaemonLog;

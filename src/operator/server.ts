@@ -15,7 +15,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { hashToHex } from '../base/hash.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
-import type { NodeState } from '../node/state.ts';
+import type { NodeFacts } from '../runtime/node-facts.ts';
 import { acceptTls, tlsRefusal } from '../runtime/tls/http.ts';
 import { Api, type ApiOptions } from './api.ts';
 import type { History } from './dashboard/history.ts';
@@ -131,7 +131,7 @@ async function respond(
   }
 }
 
-function live({ failure }: NodeState): Answer {
+function live({ failure }: NodeFacts<'failure'>): Answer {
   return failure === null ? text(200, 'ok\n') : text(503, `${failure.code}: ${failure.detail}\n`);
 }
 

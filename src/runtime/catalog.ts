@@ -1,27 +1,27 @@
 /** Group 0, which every node holds: the only group, or the one with the catalog. */
 import { CATALOG_GROUP, type Settings } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
-import type { NodeState } from '../node/state.ts';
+import type { Replicas } from './node-facts.ts';
 
 /** Null: the node has not created it yet. */
-export function catalogOf({ groups }: NodeState): Group | null {
+export function catalogOf({ groups }: Replicas): Group | null {
   const first = groups[0];
   return first?.id === CATALOG_GROUP ? first : null;
 }
 
 /** The cluster's settings. The leaders of the other groups copy them. */
-export function settingsOf({ groups }: NodeState): Settings | null {
+export function settingsOf({ groups }: Replicas): Settings | null {
   return groups[0]?.id === CATALOG_GROUP ? groups[0].store.settings : null;
 }
 
-export const hasSeveralGroups = (node: NodeState): boolean =>
+export const hasSeveralGroups = (node: Replicas): boolean =>
   (settingsOf(node)?.groupCount ?? 1) > 1;
 
 /** This node's replicas of groups with keys, with or without a vote. */
-export const replicasWithKeys = (node: NodeState): Group[] =>
+export const replicasWithKeys = (node: Replicas): Group[] =>
   node.groups.slice(Number(hasSeveralGroups(node)));
 
 /** The groups that may each fill a quota on this node. Group 0 is one once it has etcd's keys. */
-export const fillingGroups = (node: NodeState): number =>
+export const fillingGroups = (node: Replicas): number =>
   node.groups.length -
   Number(hasSeveralGroups(node) && node.groups[0]?.store.etcd?.isUsed !== true);

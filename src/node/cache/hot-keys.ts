@@ -6,7 +6,7 @@ import { shardOf } from '../../core/engine/table/shard.ts';
 import { type HotCount, HotCounts } from '../../core/features/eviction/hot-counts.ts';
 import { renewUses } from '../../core/features/eviction/uses.ts';
 import { takeDirectReads } from './step.ts';
-import type { CacheView } from './view.ts';
+import type { HotKeysView } from './view.ts';
 
 const COUNTING_MS = 30_000;
 const WINDOW_MS = 10_000;
@@ -27,7 +27,7 @@ export interface HotKey {
  * Returns the most used keys, hottest first. Call it between turns. The first call only starts the
  * counting, which goes on for 30 s after the last. Keys that do not exist are left out.
  */
-export function hotKeys(node: CacheView, most: number): HotKey[] {
+export function hotKeys(node: HotKeysView, most: number): HotKey[] {
   const { cache, groups, now } = node;
   cache.hot ??= { since: now, until: 0 };
   cache.hot.until = now + COUNTING_MS;

@@ -7,7 +7,7 @@ import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
-import type { CacheView } from './view.ts';
+import type { CacheView, HotKeysView } from './view.ts';
 
 /** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
 const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
@@ -36,7 +36,7 @@ export function serveCache(node: CacheView): void {
 }
 
 /** Counts the keys that direct reads have found as used. The reader serves only a cluster with one group. */
-export function takeDirectReads(node: CacheView): void {
+export function takeDirectReads(node: HotKeysView): void {
   const { cache } = node;
   const reader = node.ports.reader ?? null;
   const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;

@@ -1,4 +1,4 @@
-import type { SharedFields } from '../common.ts';
+import type { CommonView, SharedFields } from '../common.ts';
 import type { RaftStepView } from '../replication/view.ts';
 import type { RequestsFields } from '../requests/view.ts';
 import type { LogSpaceView } from '../storage/view.ts';
@@ -8,8 +8,6 @@ export interface CacheFields {
   readonly cache: Cache;
 }
 
-export type CacheView = CacheFields &
-  Pick<SharedFields, 'ports'> &
-  Pick<RequestsFields, 'summary'> &
-  RaftStepView &
-  LogSpaceView;
+export type HotKeysView = CacheFields & Pick<SharedFields, 'ports'> & CommonView;
+
+export type CacheView = HotKeysView & Pick<RequestsFields, 'summary'> & RaftStepView & LogSpaceView;

@@ -23,13 +23,13 @@ import { notificationClasses } from '../feeds/entries.ts';
 import { listMembers } from '../membership/changes.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { redirectAddress } from '../requests/redirect-address.ts';
-import type { DirectoryView, LivenessView } from './view.ts';
+import type { DirectoryView, LivenessView, StoresView } from './view.ts';
 
 export const namedOf = (node: CommonView): NamedSettings =>
   findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
 
 /** The stores of the cluster's settings, as this node has applied them. Null: it has none yet. */
-export function storesOf(node: DirectoryView): Stores | null {
+export function storesOf(node: StoresView): Stores | null {
   const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
   if (settings === null) return null;
   const notifications = classesText(notificationClasses(node));

@@ -14,6 +14,9 @@ export interface DirectoryFields {
 /** What it takes to tell whether another node is up (topology.ts). */
 export type LivenessView = Pick<MembershipFields, 'memberWatch' | 'swim'> & CommonView;
 
+/** For reading the settings, wherever they are stored. */
+export type StoresView = Pick<DirectoryView, 'feeds' | 'pausedJob' | 'placement'> & CommonView;
+
 export type DirectoryView = DirectoryFields &
   Pick<SharedFields, 'cluster' | 'nonce'> &
   Pick<PubsubFields, 'pubsub'> &

@@ -20,7 +20,7 @@ const loadedBytes = (log: Log): number =>
   log.loadedBytes + log.entries.length * ENTRY_OVERHEAD_BYTES;
 
 /** The memory of the node's log: its entries in memory, and the indexes of those on disk. */
-export function logMemoryBytes({ groups, wal }: EntriesView): number {
+export function logMemoryBytes({ groups, wal }: Pick<EntriesView, 'groups' | 'wal'>): number {
   let bytes = wal?.fetchedBytes ?? 0;
   for (const row of wal?.ledger.groups.values() ?? []) bytes += row.entries.memoryBytes;
   for (const group of groups) {

@@ -61,7 +61,7 @@ export function stepFormation(node: MembershipView, event: FormationEvent): void
 }
 
 /** Several groups need the level of the catalog. What cannot be set later is never left out. */
-export function levelToForm({ config: { settings } }: MembershipView): number {
+export function levelToForm({ config: { settings } }: CommonView): number {
   const named = namedChanges(USUAL_NAMED, settings.named);
   const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
   if (settings.awaitsRestore || fixed.length > 0)
@@ -86,7 +86,7 @@ function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
  * released version fails an assertion on a formation entry with a later setting, before it sees the
  * level. The current settings do not show whether that entry has one, because they may have changed.
  */
-export function levelToJoin(node: MembershipView): number {
+export function levelToJoin(node: CommonView): number {
   return findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
 }
 

@@ -18,7 +18,7 @@
  */
 import { type Millis, millis, NOBODY, type NodeId } from '../../base/units.ts';
 import { DATABASES, ETCD } from '../../core/types.ts';
-import type { MembershipView } from './view.ts';
+import type { CallersView, MembershipView } from './view.ts';
 
 const YOUNG_MS = 60_000;
 /** Rules 3 and 4 end this long after the last call. A caller that is refused dials again every few seconds. */
@@ -71,7 +71,7 @@ export function noteEmptyStart({ memberWatch, now }: MembershipView): void {
   memberWatch.callers.youngUntil = millis(now + YOUNG_MS);
 }
 
-const isLone = ({ roster }: MembershipView): boolean => roster.ids.length === 1;
+const isLone = ({ roster }: CallersView): boolean => roster.ids.length === 1;
 
 const hasData = ({ groups }: MembershipView): boolean =>
   groups.some(({ store }) =>
@@ -99,7 +99,7 @@ export function noteCaller(node: MembershipView, id: NodeId, sign: Sign): void {
 }
 
 /** The callers that keep an empty node from forming a cluster (rule 1), sorted. */
-export function suspectedPeers(node: MembershipView): NodeId[] {
+export function suspectedPeers(node: CallersView): NodeId[] {
   const { signs, tlsCallAt } = node.memberWatch.callers;
   const isOver = (id: NodeId): boolean =>
     id === NOBODY && !isLone(node) && node.now - tlsCallAt >= CALL_SILENT_MS;
@@ -111,9 +111,9 @@ const callerOf = (call: Call | null, now: Millis): NodeId | null =>
   call !== null && now < call.until ? call.by : null;
 
 /** The caller that keeps this node out of service (rules 2 and 3), or null. */
-export const claimant = ({ memberWatch, now }: MembershipView): NodeId | null =>
+export const claimant = ({ memberWatch, now }: CallersView): NodeId | null =>
   callerOf(memberWatch.callers.claim, now);
 
 /** The caller that has lately taken this node for a member of another cluster (rule 3), or null. */
-export const foreignCaller = ({ memberWatch, now }: MembershipView): NodeId | null =>
+export const foreignCaller = ({ memberWatch, now }: CallersView): NodeId | null =>
   callerOf(memberWatch.callers.warning, now);

@@ -19,6 +19,7 @@ import {
   writeRecord,
 } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import { HTTP_ADDRESS } from '../config.ts';
 import { type Group, isLeading } from '../group.ts';
@@ -30,7 +31,7 @@ import { checkRevocation } from './revocations.ts';
 import type { HostsView, MembershipView } from './view.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
-export function firstRecord(node: MembershipView): MemberRecord | string {
+export function firstRecord(node: CommonView): MemberRecord | string {
   const group = findGroup(node, CATALOG_GROUP);
   const all = group === null ? [] : allMembers(currentConfiguration(group.raft));
   if (all.length === 0) return 'this node knows no cluster yet';
@@ -43,7 +44,7 @@ export function firstRecord(node: MembershipView): MemberRecord | string {
   return { members, removed: [] };
 }
 
-export const currentRecord = (node: MembershipView): MemberRecord | string =>
+export const currentRecord = (node: CommonView): MemberRecord | string =>
   node.roster.wanted ?? firstRecord(node);
 
 function loggedWords(node: MembershipView, change: MemberChange, record: MemberRecord): string[] {
@@ -96,7 +97,7 @@ export function prepareMemberChange(
 
 /** With several groups, the catalog's votes move to nodes that stay. Null: they do not move. */
 export function plannedVoters(
-  node: MembershipView,
+  node: HostsView,
   record: MemberRecord,
   change: MemberChange,
 ): readonly number[] | null {
@@ -107,7 +108,7 @@ export function plannedVoters(
 
 /** Refuses a change that takes a working replica from every group. A dead node may always go. */
 export function replicaShortage(
-  node: MembershipView,
+  node: HostsView,
   record: MemberRecord,
   change: MemberChange,
 ): Failure | null {

@@ -11,7 +11,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Neighbour } from '../cluster/placement.ts';
 import { findGroup } from '../common.ts';
 import { freshWord } from '../route.ts';
-import type { HostsView, MembershipView } from './view.ts';
+import type { HostsView } from './view.ts';
 
 /** A node without a leader has a turn in every two election timeouts at least. */
 export const PRESENT_TIMEOUTS = 4;
@@ -113,7 +113,7 @@ export function expectedLayout(node: HostsView, record: Placement): Layout {
  * own. Null: there is one group.
  */
 export function plannedMoves(
-  node: MembershipView,
+  node: HostsView,
   members: MemberRecord,
 ): { readonly moves: readonly Move[]; readonly homes: Homes } | null {
   const { record } = node.placement;

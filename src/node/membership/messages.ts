@@ -24,6 +24,7 @@ import {
 } from '../../core/roster/codec.ts';
 import { lineOf } from '../../core/roster/record.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import { isLeading } from '../group.ts';
 import { ANY_STORE } from '../replication/peers.ts';
@@ -37,14 +38,14 @@ function send(node: MembershipView, to: NodeId, type: number, text: string): voi
 }
 
 /** The members that `--peers` leaves out, in a cluster that has no record with their addresses. */
-export function unlistedMembers(node: MembershipView): NodeId[] {
+export function unlistedMembers(node: CommonView): NodeId[] {
   const group = node.roster.record === null ? findGroup(node, CATALOG_GROUP) : null;
   const members = group === null ? [] : allMembers(currentConfiguration(group.raft));
   return [...new Set(members.map(({ id }) => id))].filter((id) => !node.roster.ids.includes(id));
 }
 
 /** Whether the node still needs its seeds. A member asks them only for addresses. */
-export const isCallingSeeds = (node: MembershipView): boolean =>
+export const isCallingSeeds = (node: CommonView): boolean =>
   node.config.joinAs !== null &&
   (node.roster.standing === 'joining' || unlistedMembers(node).length > 0);
 

@@ -16,28 +16,28 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import { keepLink } from './follow.ts';
-import type { MembershipView } from './view.ts';
+import type { CallersView, MembershipView } from './view.ts';
 
 /** Rule 4 applies this many election timeouts after the first refusal. */
 const STRANDED_TIMEOUTS = 40;
 
 /** Whether only an admin may bring this id back. */
-export const isBarred = (node: MembershipView, id: NodeId): boolean =>
+export const isBarred = (node: CallersView, id: NodeId): boolean =>
   node.roster.removedIds.includes(id) && !isBelowBarringLevel(node);
 
-const isBelowBarringLevel = (node: MembershipView): boolean =>
+const isBelowBarringLevel = (node: CallersView): boolean =>
   node.memberWatch.hasCaughtUp &&
   (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? SINCE.barredMembers) <
     SINCE.barredMembers;
 
-export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
+export const refusesPeer = (node: CallersView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);
 
-const isStranded = ({ memberWatch, now, config }: MembershipView): boolean =>
+const isStranded = ({ memberWatch, now, config }: CallersView): boolean =>
   !memberWatch.hasCaughtUp &&
   now - (memberWatch.firstRefusalAt ?? now) >= STRANDED_TIMEOUTS * config.electionTimeoutMs;
 
-const hasVote = ({ groups }: MembershipView, id: NodeId): boolean =>
+const hasVote = ({ groups }: CallersView, id: NodeId): boolean =>
   groups.some(({ raft }) => {
     const { voters, outgoing } = currentConfiguration(raft);
     return [...voters, ...outgoing].some((voter) => voter.id === id);

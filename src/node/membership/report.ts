@@ -10,7 +10,6 @@ import { hasSeveralGroups } from '../common.ts';
 import type { Group } from '../group.ts';
 import { shortfallText, survivesOf } from './plan.ts';
 import { afterDemotion, hasCaughtUp, isResponsive } from './steer.ts';
-import type { MembershipView } from './view.ts';
 
 export interface MemberReport {
   readonly id: number;
@@ -38,7 +37,7 @@ export interface GroupReport {
 }
 
 /** Call it on a leader. */
-export function reportOf(node: MembershipView, group: Group): GroupReport {
+export function reportOf(node: CommonView, group: Group): GroupReport {
   const { raft } = group;
   const configuration = currentConfiguration(raft);
   const { voters, outgoing, learners } = configuration;

@@ -120,13 +120,13 @@ function promoteJoiners(node: MembershipView, group: Group): boolean {
   return true;
 }
 
-function stayingVoters({ roster }: MembershipView, { raft }: Group): Member[] {
+function stayingVoters({ roster }: CommonView, { raft }: Group): Member[] {
   const { voters } = currentConfiguration(raft);
   return voters.filter((voter) => (roster.wishFor(voter) ?? 'voter') === 'voter');
 }
 
 /** The voters once those that should not vote have lost their votes. Null: there are none such. */
-export function afterDemotion(node: MembershipView, group: Group): Situation | null {
+export function afterDemotion(node: CommonView, group: Group): Situation | null {
   const staying = stayingVoters(node, group);
   if (staying.length === currentConfiguration(group.raft).voters.length) return null;
   const able = staying.filter((voter) => hasCaughtUp(node, group, voter));

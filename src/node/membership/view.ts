@@ -32,6 +32,9 @@ export type HostsView = Pick<MembershipFields, 'swim'> &
   Pick<SharedFields, 'placement'> &
   CommonView;
 
+/** For the questions about peers that call this node, or that it refuses. */
+export type CallersView = Pick<MembershipFields, 'memberWatch'> & CommonView;
+
 export type MembershipView = MembershipFields &
   Pick<SharedFields, 'cluster'> &
   Pick<StorageFields, 'adopting'> &

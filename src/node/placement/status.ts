@@ -12,8 +12,8 @@ import {
 import type { Move, Placement } from '../../core/placement/record.ts';
 import { CATALOG_GROUP, type Policy } from '../../core/types.ts';
 import { deadHolders, expectedLayout, isOverdue } from '../membership/hosts.ts';
+import type { HostsView } from '../membership/view.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
-import type { PlacementView } from './view.ts';
 
 export interface GroupStatus {
   readonly id: number;
@@ -80,7 +80,7 @@ export interface PlacementStatus extends Policy {
 }
 
 /** Null: there is one group, or the record is not known yet. */
-export function placementStatus(node: PlacementView): PlacementStatus | null {
+export function placementStatus(node: HostsView): PlacementStatus | null {
   const { record } = node.placement;
   if (record === null) return null;
   const { replicas, healAfterMs, isPaused } = record;
@@ -102,7 +102,7 @@ export function placementStatus(node: PlacementView): PlacementStatus | null {
   };
 }
 
-function nodeStatus(node: PlacementView, host: Host, groups: readonly GroupStatus[]): NodeStatus {
+function nodeStatus(node: HostsView, host: Host, groups: readonly GroupStatus[]): NodeStatus {
   const { id } = host;
   const held = groups.filter(({ voters }) => voters.includes(id));
   const deadSince = node.placement.deadSince.get(id);
@@ -117,7 +117,7 @@ function nodeStatus(node: PlacementView, host: Host, groups: readonly GroupStatu
   };
 }
 
-function moveStatus({ routes }: PlacementView, move: Move): MoveStatus {
+function moveStatus({ routes }: HostsView, move: Move): MoveStatus {
   const { heard } = routes[move.group]!;
   const votes = heard?.configuration.voters.some(({ id }) => id === move.to) === true;
   const step = votes || move.to === NOBODY ? 'swapping' : 'copying';
@@ -146,7 +146,7 @@ function whyBlocked({ hosts, homes, replicas }: Layout): string | null {
 }
 
 function healingOf(
-  node: PlacementView,
+  node: HostsView,
   record: Placement,
   { moves, led }: { readonly moves: readonly Move[]; readonly led: readonly number[] },
 ): HealingState {
@@ -164,7 +164,7 @@ function healingOf(
   return isLeaderless ? 'no-quorum' : 'no-room';
 }
 
-function groupStatus(node: PlacementView, route: Route): GroupStatus {
+function groupStatus(node: HostsView, route: Route): GroupStatus {
   const { id, heard } = route;
   const leader = leaderOf(node, route)?.id ?? null;
   return {

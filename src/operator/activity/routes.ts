@@ -10,7 +10,7 @@ import type { Activity } from '../../core/protocol/resp/activity/activity.ts';
 import type { SlowEntry } from '../../core/protocol/resp/activity/slow-log.ts';
 import type { ClientStatus } from '../../core/protocol/resp/server.ts';
 import { hotKeys } from '../../node/cache/hot-keys.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { HotKeysView } from '../../node/cache/view.ts';
 import { json } from '../http/answer.ts';
 import { encodeKey } from '../http/key-text.ts';
 import type { Members } from '../http/members.ts';
@@ -35,7 +35,7 @@ const SILENT: ErrorBody = {
   remedy: 'Overview shows its state.',
 };
 
-export function activityRoutes(node: NodeState, members: Members): Route[] {
+export function activityRoutes(node: HotKeysView, members: Members): Route[] {
   const rule = {
     methods: ['GET'],
     needs: 'logs',
@@ -49,7 +49,7 @@ export function activityRoutes(node: NodeState, members: Members): Route[] {
   ];
 }
 
-async function clusterActivity(own: NodeState, members: Members): Promise<ClusterActivity> {
+async function clusterActivity(own: HotKeysView, members: Members): Promise<ClusterActivity> {
   const answers = members.all.map(async (member) => {
     const { node } = member;
     if (node === own.config.id) return activityOf(own);
@@ -72,7 +72,7 @@ function merged(keys: readonly HotKeyRates[]): HotKeyRates[] {
     .slice(0, ACTIVITY_MAX.HOT_KEYS);
 }
 
-function activityOf(node: NodeState): NodeActivity {
+function activityOf(node: HotKeysView): NodeActivity {
   const { activity } = node.connections.out.call;
   const { counts, slowLog, clients } = activity;
   clients.updateCounts();

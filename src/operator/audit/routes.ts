@@ -3,8 +3,8 @@ import { readTrail } from '../../client/trail.ts';
 import { isKind, KINDS } from '../../core/features/audit/actions.ts';
 import { RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import type { NodeFacts } from '../../runtime/node-facts.ts';
 import { json, malformed } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
@@ -19,7 +19,7 @@ const COUNT_MAX = KINDS.length * RECORDS_MAX;
 const NODES_MAX = 3;
 
 interface Parts {
-  readonly node: NodeState;
+  readonly node: NodeFacts<'roster'>;
   readonly clock: Clock;
   readonly keys: Keys;
   readonly connectors: LocalConnectors;

@@ -7,21 +7,23 @@ import { ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { SINCE } from '../../core/capabilities.ts';
 import type { Kind } from '../../core/features/audit/actions.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
-import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
+import type { NodeFacts } from '../../runtime/node-facts.ts';
 import type { OpenLocal, Sources } from '../host.ts';
 import { type Answer, unavailable } from '../http/answer.ts';
 import type { Actor } from '../http/callers.ts';
 import { localClient } from '../http/connectors.ts';
 
+type Facts = NodeFacts<'config' | 'groups'>;
+
 /** Enough for an election. */
 const TIMEOUT_MS = 8000;
 
 export class TrailWriter {
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #open: OpenLocal;
 
-  constructor({ node, openLocal }: Sources<NodeState, 'openLocal'>) {
+  constructor({ node, openLocal }: Sources<Facts, 'openLocal'>) {
     this.#node = node;
     this.#open = openLocal;
   }

@@ -3,22 +3,25 @@
  *
  * A node knows only what it has sent since it started, and not whether the reader stored it.
  */
-import type { NodeState } from '../../node/state.ts';
+
+import type { NodeFacts } from '../../runtime/node-facts.ts';
 import { json } from '../http/answer.ts';
 import type { Members } from '../http/members.ts';
 import type { Route } from '../http/route.ts';
 import type { ClusterFetches, GroupFetches } from './types.ts';
 
+type Facts = NodeFacts<'routes'>;
+
 const OWN_PATH = '/api/v1/peer/fetches';
 
 export class Fetches {
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #members: Members;
   /** By group: when it sent a whole snapshot, and when a reader had all of the log. */
   readonly #snapshots = new Map<number, number>();
   readonly #logs = new Map<number, number>();
 
-  constructor(node: NodeState, members: Members) {
+  constructor(node: Facts, members: Members) {
     this.#node = node;
     this.#members = members;
   }

@@ -21,9 +21,9 @@ import { type Group, isLeading } from '../../node/group.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
-import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { BackupNotes } from '../audit/backups.ts';
+import type { BackupFacts } from '../facts.ts';
 import type { Sources } from '../host.ts';
 import { mayBackUp } from '../http/access.ts';
 import {
@@ -55,7 +55,7 @@ const POSITION_WITHIN_MS = 3000;
 const LOOK_EVERY_MS = 5;
 const PEER_POSITION_PATH = '/api/v1/peer/position';
 
-type BackupSources = Sources<NodeState, 'directory' | 'log' | 'ask'>;
+type BackupSources = Sources<BackupFacts, 'directory' | 'log' | 'ask'>;
 
 type Serve = (group: Group, exchange: Exchange, caller: Caller) => Promise<Answer | null>;
 

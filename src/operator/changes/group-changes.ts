@@ -2,7 +2,7 @@
 
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import { healingText, movesLeftText, moveText } from '../groups/texts.ts';
 import type { GroupsView } from '../groups/types.ts';
@@ -20,7 +20,7 @@ interface Seen {
 export class GroupWatch {
   /** Entries that became committed in those groups, as this node saw it. */
   commits = 0;
-  readonly #node: NodeState;
+  readonly #node: HostsView;
   readonly #log: DaemonLog;
   readonly #replicas = new Map<Group, Seen>();
   #move: string | null = null;
@@ -28,7 +28,7 @@ export class GroupWatch {
   /** For how many looks each has lasted. */
   #warnings = new Map<string, number>();
 
-  constructor(node: NodeState, log: DaemonLog) {
+  constructor(node: HostsView, log: DaemonLog) {
     this.#node = node;
     this.#log = log;
   }

@@ -8,8 +8,8 @@
  */
 import { NOBODY } from '../../base/units.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
+import type { StepFacts } from '../facts.ts';
 import { mergeSteps, type Step, snapshotStep, startSteps, stepText } from '../health/steps.ts';
 
 const QUIET_MS = 2000;
@@ -24,7 +24,7 @@ interface Backlog {
 }
 
 export class ProgressLog {
-  readonly #node: NodeState;
+  readonly #node: StepFacts;
   readonly #log: Pick<DaemonLog, 'info'>;
   /** A replica has none while it gets a snapshot. */
   readonly #backlogs = new WeakMap<Group, Backlog>();
@@ -33,7 +33,7 @@ export class ProgressLog {
   /** The last lines about this work. Null: it has not been reported. */
   #reported: { readonly names: string; readonly at: number } | null = null;
 
-  constructor(node: NodeState, log: Pick<DaemonLog, 'info'>) {
+  constructor(node: StepFacts, log: Pick<DaemonLog, 'info'>) {
     this.#node = node;
     this.#log = log;
   }

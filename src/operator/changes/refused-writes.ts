@@ -2,10 +2,13 @@
 import type { LogIndex } from '../../base/units.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { LogSpaceView } from '../../node/storage/view.ts';
 import { ConditionLog } from '../../runtime/log/conditions.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
+import type { NodeFacts } from '../../runtime/node-facts.ts';
 import { type Refusal, refusalsOf } from '../health/refusals.ts';
+
+type Facts = LogSpaceView & NodeFacts<'pausedJob'>;
 
 const LOOK_EVERY_MS = 1000;
 /** A burst of OVERLOADED is ordinary back-pressure. It counts once this many looks in a row have seen it. */
@@ -24,7 +27,7 @@ const END_TEXTS: Readonly<Record<Refusal['reason'] | 'overloaded', string>> = {
 };
 
 export class RefusalWatch {
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #log: ConditionLog;
   /** When `look` is due. The daemon tests it, which spares each turn a call. */
   lookAt = 0;
@@ -34,7 +37,7 @@ export class RefusalWatch {
   #recovered: Map<Group['id'], LogIndex> | null = null;
   #firstLookAt: number | null = null;
 
-  constructor(node: NodeState, log: DaemonLog) {
+  constructor(node: Facts, log: DaemonLog) {
     this.#node = node;
     this.#log = new ConditionLog(log);
   }

@@ -8,10 +8,10 @@ import type { Policy, Settings } from '../../core/types.ts';
 import type { Phase } from '../../node/charts/lifecycle.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import type { PeerDiagnosis } from '../../runtime/peers/diagnosis.ts';
+import type { ChangeFacts } from '../facts.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { explainNoLeader, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
@@ -29,7 +29,7 @@ const DISK_STALLED =
   'the disk is stalled: if this node leads, it transfers leadership to a node with more of the log';
 
 export interface WatchOptions {
-  readonly node: NodeState;
+  readonly node: ChangeFacts;
   readonly log: DaemonLog;
   readonly asked: Asked;
   readonly diagnosePeers: () => PeerDiagnosis;
@@ -39,14 +39,14 @@ export interface WatchOptions {
 }
 
 /** False: `stateCheck` finds nothing. */
-function mayBeUnsound({ groups }: NodeState): boolean {
+function mayBeUnsound({ groups }: ChangeFacts): boolean {
   for (const { rebuild, hashes } of groups)
     if (rebuild !== null || hashes.tiedIndex > 0) return true;
   return false;
 }
 
 export class Watch {
-  readonly #node: NodeState;
+  readonly #node: ChangeFacts;
   readonly #log: DaemonLog;
   readonly #options: WatchOptions;
   readonly #groups: GroupWatch;

@@ -6,8 +6,8 @@
  */
 import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
-import type { NodeState } from '../../node/state.ts';
 import { fillingGroups, settingsOf } from '../../runtime/catalog.ts';
+import type { StatusFacts } from '../facts.ts';
 import { groupsView } from '../groups/view.ts';
 import { emptyScopeText, fillsOf } from '../health/fill.ts';
 import type { Sources } from '../host.ts';
@@ -26,7 +26,7 @@ const EXAMINE_WITHIN_MS = 8000;
 /** One or two lost datagrams are normal. */
 const SILENT_AFTER_PINGS = 3;
 
-type DoctorSources = StatusSources & Sources<NodeState, 'tls' | 'directory' | 'links'>;
+type DoctorSources = StatusSources & Sources<StatusFacts, 'tls' | 'directory' | 'links'>;
 
 type Probed = Pick<Examination, 'machine' | 'reach'>;
 

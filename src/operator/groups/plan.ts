@@ -12,12 +12,12 @@ import {
   type Situation,
   survivesOf,
 } from '../../node/membership/plan.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import { moveText } from './texts.ts';
 
 /** `now` is about group 0. A step names its group's voters after it, and what all groups survive. */
 export function planWithMoves(
-  node: NodeState,
+  node: HostsView,
   record: MemberRecord,
   change: MemberChange,
   now: Situation,

@@ -7,9 +7,9 @@ import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import { HOME_GROUP } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import { placementStatus } from '../../node/placement/status.ts';
 import type { Route } from '../../node/route.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, settingsOf } from '../../runtime/catalog.ts';
 import type { GroupPlace, GroupsView } from './types.ts';
 
@@ -17,11 +17,11 @@ import type { GroupPlace, GroupsView } from './types.ts';
 const SILENT_TIMEOUTS_MAX = 10;
 
 /** Whether a leader of this group with keys has announced itself lately. */
-export const isAnnounced = ({ now, config }: NodeState, { heard }: Route): boolean =>
+export const isAnnounced = ({ now, config }: HostsView, { heard }: Route): boolean =>
   heard !== null && now - heard.at <= SILENT_TIMEOUTS_MAX * config.electionTimeoutMs;
 
 /** Null: the node does not know the cluster's groups yet. */
-export function groupsView(node: NodeState): GroupsView | null {
+export function groupsView(node: HostsView): GroupsView | null {
   const settings = settingsOf(node);
   if (settings === null) return null;
   const common = { self: node.config.id, quota: settings.quotaBytes };
@@ -46,7 +46,7 @@ export function groupsView(node: NodeState): GroupsView | null {
 export const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
 
 /** Nobody announces the only group. So its load is unknown here, and gossip says who is able. */
-function onlyGroup({ swim }: NodeState, { id, raft, store }: Group) {
+function onlyGroup({ swim }: HostsView, { id, raft, store }: Group) {
   const isUp = ({ id: node }: Member): boolean => isLive(swim?.members.get(node)?.state ?? 'alive');
   const configuration = currentConfiguration(raft);
   const voters = idsOf(configuration.voters);

@@ -7,7 +7,9 @@ import { SINCE } from '../../core/capabilities.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import type { RaftState } from '../../core/raft/state.ts';
 import { clusterTime, previousStamp } from '../../core/raft/time.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { NodeFacts } from '../../runtime/node-facts.ts';
+
+type Facts = NodeFacts<'groups' | 'now' | 'wall'>;
 
 export interface ClockFinding {
   /** Null: there is nothing to compare with. */
@@ -24,7 +26,7 @@ const FAR: ClockFinding = {
 };
 
 /** Says that log time is ahead of the clocks, which were set back. Null: it is not. */
-export function clockJump({ groups, wall, now }: NodeState): string | null {
+export function clockJump({ groups, wall, now }: Facts): string | null {
   let aheadMs = 0;
   for (const { raft, store } of groups) {
     // From this level on the leader corrects it at once.
@@ -44,7 +46,7 @@ export function clockJump({ groups, wall, now }: NodeState): string | null {
   );
 }
 
-export function checkClock(node: NodeState): ClockFinding {
+export function checkClock(node: Facts): ClockFinding {
   const jump = clockJump(node);
   if (jump !== null) return { isSkewed: true, detail: jump };
   const findings = node.groups.map(({ raft }) => checkGroup(node, raft));
@@ -56,7 +58,7 @@ export function checkClock(node: NodeState): ClockFinding {
   return { isSkewed: finding.isSkewed, detail: `${finding.detail}; ${corrected}` };
 }
 
-function checkGroup({ wall, now }: NodeState, raft: RaftState): ClockFinding {
+function checkGroup({ wall, now }: Facts, raft: RaftState): ClockFinding {
   const { leading } = raft;
   if (leading === null) {
     if (raft.isClockSkewed) return FAR;

@@ -2,8 +2,8 @@
 import { SINCE } from '../../core/capabilities.ts';
 import { clientKeys, type StoreState } from '../../core/engine/state.ts';
 import { type Fill, fillOf } from '../../core/features/eviction/fill.ts';
-import type { NodeState } from '../../node/state.ts';
 import { hasSeveralGroups, replicasWithKeys } from '../../runtime/catalog.ts';
+import type { Replicas } from '../../runtime/node-facts.ts';
 import { listText } from '../groups/texts.ts';
 import { FILL_WARNING, fillText, type GroupFill } from './fill-texts.ts';
 
@@ -14,7 +14,7 @@ export const fillRatioOf = (store: StoreState): number =>
   store.settings === null ? 0 : ratioOf(fillOf(store));
 
 /** Group 0 is always among them, because it has etcd's keys. */
-export const fillsOf = ({ groups }: NodeState): GroupFill[] =>
+export const fillsOf = ({ groups }: Replicas): GroupFill[] =>
   groups.flatMap(({ id: group, store }) => {
     if (store.settings === null) return [];
     const fill = fillOf(store);
@@ -23,7 +23,7 @@ export const fillsOf = ({ groups }: NodeState): GroupFill[] =>
   });
 
 /** They have no exact figures, so that the dashboard can merge those of several nodes. */
-export function fillWarnings(node: NodeState): string[] {
+export function fillWarnings(node: Replicas): string[] {
   const warnings: string[] = [];
   const high = fillsOf(node).filter(({ ratio }) => ratio > FILL_WARNING);
   for (const [limit, fills] of Map.groupBy(high, (fill) => fill.limit)) {
@@ -41,7 +41,7 @@ export function fillWarnings(node: NodeState): string[] {
 const OUTSIDE_QUEUES = "is unlike those of a job queue. maxmemory-prefixes '*' lets all keys go";
 
 /** Null: the node has no keys, eviction is off, or some key is in its scope. */
-export function emptyScopeText(node: NodeState): string | null {
+export function emptyScopeText(node: Replicas): string | null {
   const stores = replicasWithKeys(node).flatMap(({ store }) =>
     clientKeys(store) > 0 ? store : [],
   );

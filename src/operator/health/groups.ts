@@ -11,18 +11,18 @@ import { majorityOf } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Configuration } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import { type Route, servingReplica } from '../../node/route.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
 import { troublesOf } from '../groups/troubles.ts';
 import { groupsView, isAnnounced } from '../groups/view.ts';
 import type { Check } from './health.ts';
 
-const routesWithKeys = (node: NodeState): Route[] =>
+const routesWithKeys = (node: HostsView): Route[] =>
   hasSeveralGroups(node) ? node.routes.slice(1) : [];
 
-export function groupsCheck(node: NodeState, linksDown: readonly number[]): Check {
+export function groupsCheck(node: HostsView, linksDown: readonly number[]): Check {
   const name = 'groups';
   const { record } = node.placement;
   if (record === null) return { name, isGood: false, detail: 'the groups are being placed' };
@@ -41,7 +41,7 @@ export function groupsCheck(node: NodeState, linksDown: readonly number[]): Chec
 }
 
 /** The replicas with keys that must keep up: those with a vote and a leader to follow. */
-export const followingReplicas = (node: NodeState): Group[] =>
+export const followingReplicas = (node: HostsView): Group[] =>
   routesWithKeys(node)
     .flatMap((route) => servingReplica(route) ?? [])
     .filter(({ raft }) => raft.leader !== NOBODY);
@@ -50,7 +50,7 @@ export const followingReplicas = (node: NodeState): Group[] =>
  * A node need not vote in any group. But one that replaces a lost store is not ready while that
  * store still has a vote, so that an operator does not replace the next node too early.
  */
-export function groupsVote(node: NodeState): Check {
+export function groupsVote(node: HostsView): Check {
   const name = 'vote';
   const self = node.self!;
   const catalog = currentConfiguration(catalogOf(node)!.raft);
@@ -69,7 +69,7 @@ export function groupsVote(node: NodeState): Check {
 }
 
 /** A node that is cut off would call every group lost, so it says nothing. */
-export function groupWarnings(node: NodeState): string[] {
+export function groupWarnings(node: HostsView): string[] {
   if (!hasSeveralGroups(node) || catalogOf(node)!.raft.leader === NOBODY) return [];
   return troublesOf(groupsView(node)).map(({ code, detail }) => `${code}: ${detail}`);
 }

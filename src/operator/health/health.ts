@@ -15,11 +15,11 @@ import type { Group } from '../../node/group.ts';
 import { levelToForm } from '../../node/membership/bootstrap.ts';
 import { unlistedMembers } from '../../node/membership/messages.ts';
 import { levelKnownBy } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
 import { foreignText, listOf } from '../../runtime/members/foreign-peers.ts';
 import { calledText, isLearnerForGood, standingText } from '../../runtime/members/standing.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../../runtime/peers/diagnosis.ts';
+import type { HealthFacts } from '../facts.ts';
 import type { Surroundings } from '../host.ts';
 import { checkClock } from './clock-check.ts';
 import { followingReplicas, groupsCheck, groupsVote } from './groups.ts';
@@ -48,7 +48,7 @@ export interface Check {
 }
 
 /** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */
-export function checksOf(node: NodeState, around: Surroundings): Check[] {
+export function checksOf(node: HealthFacts, around: Surroundings): Check[] {
   const voteCheck = vote(node);
   const spaceCheck = diskSpace(node);
   return [
@@ -73,7 +73,7 @@ export function checksOf(node: NodeState, around: Surroundings): Check[] {
 
 export const isReady = (checks: readonly Check[]): boolean => checks.every(({ isGood }) => isGood);
 
-function serving(node: NodeState): Check {
+function serving(node: HealthFacts): Check {
   const { phase, failure } = node;
   const isStopping = node.stopping !== null;
   const outside = phase === 'serving' ? standingText(node) : null;
@@ -88,7 +88,7 @@ function serving(node: NodeState): Check {
   return { name: 'serving', isGood, detail };
 }
 
-function phaseText({ phase, repair, storedIdentity }: NodeState): string {
+function phaseText({ phase, repair, storedIdentity }: HealthFacts): string {
   if (repair === null) return phaseNames(phase).phase;
   if (storedIdentity?.isSetBack === true) return `${REPAIR_NAMES.phase}: ${AWAITS_DISCARD}`;
   const { missing, config } = repair;
@@ -98,7 +98,7 @@ function phaseText({ phase, repair, storedIdentity }: NodeState): string {
 
 const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
 
-function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check {
+function leader(node: HealthFacts, { linksDown, diagnosis }: Surroundings): Check {
   const name = 'leader';
   const id = catalogOf(node)?.raft.leader ?? NOBODY;
   if (id === NOBODY) {
@@ -108,7 +108,7 @@ function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check 
 }
 
 /** The cluster accepts commands once every initial member holds entry 1. */
-function formed(node: NodeState): Check {
+function formed(node: HealthFacts): Check {
   const name = 'formed';
   const group = catalogOf(node);
   if (group === null) return { name, isGood: false, detail: 'no group yet' };
@@ -122,7 +122,7 @@ function formed(node: NodeState): Check {
  * A replacement store is not ready until it is a full voter. Otherwise an operator might replace
  * the next node too early and lose the quorum.
  */
-function vote(node: NodeState): Check {
+function vote(node: HealthFacts): Check {
   if (hasSeveralGroups(node)) return groupsVote(node);
   if (isLearnerForGood(node)) return { name: 'vote', isGood: true, detail: 'a learner needs none' };
   const isOurs = ({ store }: Member): boolean => store === node.self?.store;
@@ -151,7 +151,7 @@ export function unformedFailure({ raft }: Group): Failure {
 
 /** Why there is no leader, as far as this node knows. The text starts with an error code. */
 export function explainNoLeader(
-  node: NodeState,
+  node: HealthFacts,
   linksDown: readonly NodeId[],
   { problems, unknownTo }: PeerDiagnosis = NO_PROBLEMS,
 ): string {
@@ -211,7 +211,7 @@ export function explainNoLeader(
 
 /** Tells an election in progress from a lost quorum. */
 function explainElection(
-  node: NodeState,
+  node: HealthFacts,
   linksDown: readonly NodeId[],
   cause: string | null,
 ): string {
@@ -252,7 +252,7 @@ function explainReplacement(raft: RaftState, { id, store }: Member): string | nu
 
 /** Null: as far as we know the store is there. */
 function explainAbsence(
-  { formation, config, self, now }: NodeState,
+  { formation, config, self, now }: HealthFacts,
   { id, store }: Member,
   linksDown: readonly NodeId[],
 ): string | null {
@@ -267,7 +267,7 @@ function explainAbsence(
     : 'the node runs with another store';
 }
 
-function quorum(node: NodeState, now: number): Check {
+function quorum(node: HealthFacts, now: number): Check {
   const name = 'quorum';
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   const group = catalogOf(node);
@@ -280,7 +280,7 @@ function quorum(node: NodeState, now: number): Check {
 }
 
 /** Raft knows when it last heard another leader. The node also knows when it led itself. */
-function leaderlessText({ leaderContactAt }: NodeState, { raft }: Group, now: number): string {
+function leaderlessText({ leaderContactAt }: HealthFacts, { raft }: Group, now: number): string {
   const at = Math.max(leaderContactAt ?? 0, raft.lastLeaderContact);
   if (at === 0) return 'no leader since this node started';
   return `no leader for ${Math.floor(Math.max(0, now - at))} ms`;
@@ -300,7 +300,7 @@ function quietMs({ raft }: Group, now: number): number {
   return Math.max(0, now - (contacts[Math.floor(voters.length / 2)] ?? now));
 }
 
-function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
+function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Check {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   let lag = 0;
   let isLate = false;
@@ -322,14 +322,14 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
 }
 
 /** Low space passes, because reads and deletes still work. With no space the log stalls. */
-function diskSpace(node: NodeState): Check {
+function diskSpace(node: HealthFacts): Check {
   const { level, freeBytes } = node.space;
   const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
   return { name: 'space', isGood: level !== 'exhausted', detail };
 }
 
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
-export function stateCheck(node: NodeState): Check {
+export function stateCheck(node: HealthFacts): Check {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
     // The replica is being filled, because it has returned after a drop or is far behind.
     if (rebuild?.code === 'UNAVAILABLE') return [];
@@ -351,12 +351,12 @@ function synced({ now, lastSyncedAt }: Surroundings): Check {
 }
 
 /** Always passes: a node with a wrong clock serves, but does not campaign. */
-function clock(node: NodeState): Check {
+function clock(node: HealthFacts): Check {
   return { name: 'clock', isGood: true, detail: checkClock(node).detail };
 }
 
 /** Always passes: the other node may be the misconfigured one. */
-function cluster(node: NodeState, { links }: Surroundings): Check {
+function cluster(node: HealthFacts, { links }: Surroundings): Check {
   return {
     name: 'cluster',
     isGood: true,
@@ -369,7 +369,7 @@ function cluster(node: NodeState, { links }: Surroundings): Check {
  * and an operator who stops the next node would take the cluster down. For the same reason,
  * a node that has just started must first be connected with every live peer, in both directions.
  */
-function peers(node: NodeState, around: Surroundings): Check {
+function peers(node: HealthFacts, around: Surroundings): Check {
   const { config } = node;
   const { linksDown } = around;
   const isHeardBy = ({ id }: Member): boolean =>
@@ -396,7 +396,7 @@ function peers(node: NodeState, around: Surroundings): Check {
  * Null: no live peer is awaited. The kernel of a frozen peer still accepts connections, so gossip
  * must declare it dead. A suspicion is not enough: a peer that cannot reach us causes those too.
  */
-function explainAwaited({ swim }: NodeState, around: Surroundings): string | null {
+function explainAwaited({ swim }: HealthFacts, around: Surroundings): string | null {
   const waits = around.diagnosis.awaited
     .filter((id) => isLive(swim?.members.get(id)?.state ?? 'dead'))
     .map((id) =>

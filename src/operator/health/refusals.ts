@@ -5,9 +5,9 @@
  */
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
 import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
 import { lacksQuota, remembersRefusal } from '../../node/storage/quota-alarm.ts';
+import type { LogSpaceView } from '../../node/storage/view.ts';
 import { hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
 import { restoreWarnings, standbyOf } from '../standby/own-view.ts';
@@ -21,11 +21,11 @@ export interface Refusal {
 }
 
 /** `recent`: also a quota that has refused a write in the last seconds, and has room again. */
-export function refusalsOf(node: NodeState, span: 'now' | 'recent' = 'now'): Refusal[] {
+export function refusalsOf(node: LogSpaceView, span: 'now' | 'recent' = 'now'): Refusal[] {
   return [quotaRefusal(node, span), diskRefusal(node), closure(node)].flatMap((it) => it ?? []);
 }
 
-function quotaRefusal(node: NodeState, span: 'now' | 'recent'): Refusal | null {
+function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | null {
   const isFull = (group: Group): boolean =>
     lacksQuota(group.store) ||
     exceedsQuotaMax(group, OPERATION.PUT) ||
@@ -40,7 +40,7 @@ function quotaRefusal(node: NodeState, span: 'now' | 'recent'): Refusal | null {
   return { reason: 'quota', text };
 }
 
-function diskRefusal(node: NodeState): Refusal | null {
+function diskRefusal(node: LogSpaceView): Refusal | null {
   if (!lacksDiskSpace(node)) return null;
   const { level, freeBytes } = node.space;
   const text =
@@ -52,7 +52,7 @@ function diskRefusal(node: NodeState): Refusal | null {
 }
 
 /** The cluster is closed on purpose. */
-function closure(node: NodeState): Refusal | null {
+function closure(node: LogSpaceView): Refusal | null {
   const text = restoreWarnings(node).find((it) => /^(RESTORING|READ_ONLY):/.test(it));
   if (text === undefined) return null;
   if (text.startsWith('RESTORING')) return { reason: 'restoring', text };

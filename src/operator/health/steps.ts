@@ -5,8 +5,8 @@ import { SHARDS } from '../../core/engine/table/shard.ts';
 import type { Scan } from '../../core/snapshots/scan.ts';
 import type { Group } from '../../node/group.ts';
 import type { Loading } from '../../node/snapshots/view.ts';
-import type { NodeState } from '../../node/state.ts';
 import { sizeText } from '../../terminal/progress.ts';
+import type { StepFacts } from '../facts.ts';
 import { listText } from '../groups/texts.ts';
 
 /** Programs match the names, so they never change. */
@@ -28,7 +28,7 @@ export interface Step {
 }
 
 /** The steps of a node that does not serve yet. */
-export function startSteps({ phase, wal, loading }: NodeState): Step[] {
+export function startSteps({ phase, wal, loading }: StepFacts): Step[] {
   if (phase === 'loading') return loading.flatMap(loadStep);
   const recovery = wal?.recovery ?? null;
   if (phase !== 'recovering' || recovery === null) return [];

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { type Failure, failure } from '../../base/errors.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
-import type { NodeState } from '../../node/state.ts';
 import { securityOf } from '../../runtime/tls/http.ts';
+import type { CallerFacts } from '../facts.ts';
 import type { Host, Sources } from '../host.ts';
 import { TOKEN_HEADER } from '../status/types.ts';
 import { digestOf, type Logins, proofOf, userOf } from './logins.ts';
@@ -43,12 +43,12 @@ const FAILURES = {
 } as const;
 
 export class Callers {
-  readonly #node: NodeState;
+  readonly #node: CallerFacts;
   readonly #access: Host['access'];
   readonly #users: Users;
   readonly #logins: Logins;
 
-  constructor({ node, access }: Sources<NodeState, 'access'>, logins: Logins) {
+  constructor({ node, access }: Sources<CallerFacts, 'access'>, logins: Logins) {
     this.#node = node;
     this.#access = access;
     this.#users = node.connections.logins.users;

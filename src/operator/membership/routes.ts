@@ -14,10 +14,10 @@ import { readId } from '../../core/roster/record.ts';
 import { isLeading, isTransferring } from '../../node/group.ts';
 import { currentRecord } from '../../node/membership/changes.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import { foreignPeers } from '../../runtime/members/foreign-peers.ts';
 import { standingText } from '../../runtime/members/standing.ts';
+import type { MemberFacts } from '../facts.ts';
 import { planWithMoves } from '../groups/plan.ts';
 import type { Sources } from '../host.ts';
 import {
@@ -58,7 +58,7 @@ const BODY_LIMIT: BodyLimit = {
 };
 const BAD_BODY = 'the body is an object with one of add, remove and move';
 
-type MemberSources = Sources<NodeState, 'log' | 'ask' | 'moving' | 'links'>;
+type MemberSources = Sources<MemberFacts, 'log' | 'ask' | 'moving' | 'links'>;
 
 const refused = ({ code, detail }: Failure): Answer =>
   refusal(code === 'BAD_MEMBER_CHANGE' ? 400 : 409, code, detail);

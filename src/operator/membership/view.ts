@@ -13,8 +13,8 @@ import { levelToJoin } from '../../node/membership/bootstrap.ts';
 import { nodesText } from '../../node/membership/plan.ts';
 import { type GroupReport, type MemberReport, reportOf } from '../../node/membership/report.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups, settingsOf } from '../../runtime/catalog.ts';
+import type { MemberFacts } from '../facts.ts';
 import { listText } from '../groups/texts.ts';
 import { groupsView } from '../groups/view.ts';
 import type { MemberProgress, MemberState, MembersView, MemberView } from './types.ts';
@@ -38,7 +38,7 @@ type Foreign = ReadonlyMap<number, string>;
 
 const RAISE = `\`kv config set feature-level ${SINCE.memberChanges}\``;
 
-export function nodeReport(node: NodeState, moving: readonly number[]): NodeReport {
+export function nodeReport(node: MemberFacts, moving: readonly number[]): NodeReport {
   const catalog = findGroup(node, CATALOG_GROUP);
   return {
     node: node.config.id,
@@ -51,7 +51,7 @@ export function nodeReport(node: NodeState, moving: readonly number[]): NodeRepo
 }
 
 /** Null: the feature level is high enough. A follower hears only from some of the members. */
-export function levelAdvice(node: NodeState): string | null {
+export function levelAdvice(node: MemberFacts): string | null {
   const group = findGroup(node, CATALOG_GROUP);
   const level = group?.store.settings?.featureLevel ?? SINCE.memberChanges;
   if (group === null || level >= SINCE.memberChanges) return null;
@@ -105,7 +105,7 @@ export class Estimates {
 }
 
 /** Without a record, the flags name the members. A removed one is listed while a group has it. */
-function linesOf(node: NodeState, groups: readonly GroupReport[]): MemberLine[] {
+function linesOf(node: MemberFacts, groups: readonly GroupReport[]): MemberLine[] {
   const { roster } = node;
   const placed = groups.flatMap(({ members }) => members.map(({ id }) => id));
   const local = allMembers(currentConfiguration(catalogOf(node)!.raft)).map((it) => it.id);
@@ -124,12 +124,12 @@ function linesOf(node: NodeState, groups: readonly GroupReport[]): MemberLine[] 
 }
 
 /** With several groups only some members vote in group 0, and the placement names them. */
-const votesInCatalog = ({ placement: { record } }: NodeState, id: number): boolean =>
+const votesInCatalog = ({ placement: { record } }: MemberFacts, id: number): boolean =>
   record === null || record.homes[CATALOG_GROUP]!.some((home) => home === id);
 
 /** `report` is the member's place in group 0. */
 function stateOf(
-  node: NodeState,
+  node: MemberFacts,
   { id, role, moved, since }: MemberLine,
   report: MemberReport | undefined,
   reports: readonly NodeReport[],
@@ -150,7 +150,7 @@ function stateOf(
 }
 
 /** Without the leader's report, this node's own configuration must do. */
-function ownStateOf(node: NodeState, { id, role }: MemberLine): MemberState {
+function ownStateOf(node: MemberFacts, { id, role }: MemberLine): MemberState {
   if (role === 'leaving') return 'leaving';
   const configuration = currentConfiguration(catalogOf(node)!.raft);
   const isIn = (half: readonly { readonly id: number }[]) => half.some((it) => it.id === id);
@@ -173,7 +173,7 @@ function whyWaiting({ id, address, state, isReachable }: MemberView, foreign: Fo
 }
 
 /** Null: the member's version knows the cluster's feature level, or has not named its own. */
-function whyTooOld(node: NodeState, { id }: MemberView): string | null {
+function whyTooOld(node: MemberFacts, { id }: MemberView): string | null {
   const [known, needed] = [node.levels.ofId(id as NodeId), levelToJoin(node)];
   if (known === null || known >= needed) return null;
   return `node ${id} knows feature levels up to ${known}, and the cluster runs at ${needed}; upgrade that node`;
@@ -181,7 +181,7 @@ function whyTooOld(node: NodeState, { id }: MemberView): string | null {
 
 /** The node must have group 0. */
 export function membersView(
-  node: NodeState,
+  node: MemberFacts,
   reports: readonly NodeReport[],
   estimates: Estimates,
   foreign: Foreign,

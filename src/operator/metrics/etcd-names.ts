@@ -9,9 +9,9 @@ import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { logicalBytes } from '../../core/engine/state.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../../core/protocol/grpc/methods.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';
+import type { EtcdFacts } from '../facts.ts';
 import type { Series } from './series.ts';
 
 const MICROS = 1e6;
@@ -34,17 +34,17 @@ const TYPE_NAMES = {
 const API_METHODS = METHODS.filter(({ path }) => !path.startsWith('/grpc.health.'));
 
 interface Sources {
-  readonly node: NodeState;
+  readonly node: EtcdFacts;
   readonly links: () => readonly PeerLink[];
   /** The durations of the disk's syncs, in seconds. */
   readonly syncs: Distribution;
 }
 
-const calledMethods = ({ etcd }: NodeState): Method[] =>
+const calledMethods = ({ etcd }: EtcdFacts): Method[] =>
   etcd === null ? [] : API_METHODS.filter(({ number }) => etcd.replies.calls[number]! > 0);
 
 /** Rule 1. */
-export const isEtcdInUse = (node: NodeState): boolean =>
+export const isEtcdInUse = (node: EtcdFacts): boolean =>
   catalogOf(node)?.store.etcd?.isUsed === true || calledMethods(node).length > 0;
 
 export function registerEtcdNames(series: Series, sources: Sources): void {
@@ -100,7 +100,7 @@ function registerServer({ counter, gauge, histogram }: Series, { node, syncs }: 
 }
 
 /** Other keys share the quota. Without their part, the size divided by this tells how full it is. */
-function quotaOf(node: NodeState): number {
+function quotaOf(node: EtcdFacts): number {
   const store = catalogOf(node)?.store;
   if (store === undefined || store.settings === null) return node.config.settings.quotaBytes;
   const roomBytes = store.etcd?.roomBytes ?? store.settings.quotaBytes - logicalBytes(store);

@@ -1,7 +1,7 @@
 /** Metrics of the groups with keys and their placement, from when the node knows them. */
 
 import { isLeading } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import { replicasWithKeys } from '../../runtime/catalog.ts';
 import { isHealingStopped } from '../groups/troubles.ts';
 import type { GroupPlace, GroupsView } from '../groups/types.ts';
@@ -19,7 +19,7 @@ const HEALING_STATES = [
   'no-quorum',
 ] as const satisfies readonly GroupsView['healing'][];
 
-export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState): void {
+export function registerGroupMetrics({ counter, gauge }: Series, node: HostsView): void {
   const viewOf = oncePerTurn(node);
   const ofAll = (name: string, help: string, read: (view: GroupsView) => Reading): void =>
     gauge(name, help, () => {
@@ -117,7 +117,7 @@ export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState
 }
 
 /** A scrape collects each series by itself, and a view runs the planner. */
-function oncePerTurn(node: NodeState): () => GroupsView | null {
+function oncePerTurn(node: HostsView): () => GroupsView | null {
   let last: { readonly at: number; readonly view: GroupsView | null } | null = null;
   return () => {
     if (last?.at !== node.now) last = { at: node.now, view: groupsView(node) };

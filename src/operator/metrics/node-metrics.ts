@@ -5,7 +5,7 @@ import { publishedMessages } from '../../core/engine/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { MetricFacts } from '../facts.ts';
 import { each, fieldsOf, type Series } from './series.ts';
 
 const MICROS = 1e6;
@@ -13,7 +13,7 @@ const MEMBER_STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left
 /** Used until the node has opened its log. */
 const NO_FLUSHES = new Distribution(FLUSH_ENTRIES_EDGES);
 
-export function registerNodeMetrics(series: Series, node: NodeState): void {
+export function registerNodeMetrics(series: Series, node: MetricFacts): void {
   const { counter, gauge, histogram } = series;
   registerDurations(series, node);
   histogram(
@@ -43,7 +43,7 @@ export function registerNodeMetrics(series: Series, node: NodeState): void {
   registerWatches(series, node);
 }
 
-function registerDurations({ histogram }: Series, node: NodeState): void {
+function registerDurations({ histogram }: Series, node: MetricFacts): void {
   histogram(
     'apex_request_duration_seconds',
     'Time from reading a request to writing its result on this node, without refusals.',
@@ -65,7 +65,7 @@ function registerDurations({ histogram }: Series, node: NodeState): void {
   );
 }
 
-function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
+function registerPubSub({ counter, gauge }: Series, node: MetricFacts): void {
   const { subscribers, fanOut, outgoing } = node.pubsub;
   gauge(
     'apex_pubsub_subscribers',
@@ -97,7 +97,7 @@ function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
   );
 }
 
-function registerWatches({ counter, gauge }: Series, { watch }: NodeState): void {
+function registerWatches({ counter, gauge }: Series, { watch }: MetricFacts): void {
   const { watchers, trackers, history } = watch;
   gauge(
     'apex_watchers',

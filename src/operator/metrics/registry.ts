@@ -23,10 +23,10 @@ import { reservedBytes } from '../../core/wal/state.ts';
 import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
 import { memberLevels } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, fillingGroups, settingsOf } from '../../runtime/catalog.ts';
 import { memoryLimitBytes } from '../../runtime/memory/limit.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';
+import type { MetricFacts } from '../facts.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady } from '../health/health.ts';
 import { REFUSAL_REASONS, refusalsOf } from '../health/refusals.ts';
@@ -50,7 +50,7 @@ const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leade
 const REFUSALS = ['login-failed', 'login-missing', 'forbidden', 'revoked'] as const;
 
 type MetricSources = Sources<
-  NodeState,
+  MetricFacts,
   | 'version'
   | 'log'
   | 'tls'
@@ -517,7 +517,7 @@ function registerAccess({ counter, gauge }: Series, { node }: MetricSources): vo
   );
 }
 
-const lagOf = (node: NodeState, peer: number): number =>
+const lagOf = (node: MetricFacts, peer: number): number =>
   sumOf(node.groups, ({ raft }) => {
     const progress = raft.leading?.progress.find(({ member }) => member.id === peer);
     return progress === undefined ? 0 : Math.max(0, raft.commitIndex - progress.matchIndex);

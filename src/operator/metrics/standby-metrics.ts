@@ -1,10 +1,11 @@
 /** The metrics of a standby. All are 0 in a cluster that takes writes. */
-import type { NodeState } from '../../node/state.ts';
+
+import type { Replicas } from '../../runtime/node-facts.ts';
 import { standbyOf } from '../standby/own-view.ts';
 import { isImporterUp, STANDBY_PHASES, type StandbyView } from '../standby/view.ts';
 import { each, type Series } from './series.ts';
 
-export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void {
+export function registerStandbyMetrics({ gauge }: Series, node: Replicas): void {
   const ofStandby = (read: (view: StandbyView) => number | boolean) => () => {
     const view = standbyOf(node);
     return view !== null && view.phase !== 'sealed' && read(view);

@@ -44,8 +44,8 @@ import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { authorAt } from '../../node/proposals/own-entries.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
+import type { SettingFacts } from '../facts.ts';
 import { listText } from '../groups/texts.ts';
 import { unformedFailure } from '../health/health.ts';
 import type { Sources } from '../host.ts';
@@ -58,7 +58,7 @@ import { BODY_LIMIT, refusalOf } from './setting-route.ts';
 
 const LOOK_EVERY_MS = 10;
 
-type ConfigEndpoint = Sources<NodeState, 'log' | 'ask'> & { readonly groups: GroupRoutes };
+type ConfigEndpoint = Sources<SettingFacts, 'log' | 'ask'> & { readonly groups: GroupRoutes };
 
 export async function answerConfig(
   endpoint: ConfigEndpoint,
@@ -88,7 +88,7 @@ export async function answerConfig(
   });
 }
 
-function inForce(node: NodeState): Answer {
+function inForce(node: SettingFacts): Answer {
   const stores = storesOf(node);
   if (stores === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
   const shown = assignmentsIn(valuesIn(stores)).filter(
@@ -101,7 +101,11 @@ function refusal(status: number, code: ErrorCode, detail: string): Answer {
   return json(status, { code, detail });
 }
 
-function isAllowed({ roster }: NodeState, { headers }: IncomingMessage, caller: Caller): boolean {
+function isAllowed(
+  { roster }: SettingFacts,
+  { headers }: IncomingMessage,
+  caller: Caller,
+): boolean {
   if (headers[CHANGE_HEADER] === undefined || headers.origin !== undefined) return false;
   if (isProven(caller)) return true;
   const host = URL.parse(`http://${headers.host}`)?.hostname.replace(/^\[|\]$/g, '') ?? '';
@@ -212,7 +216,7 @@ const isLeadingIn = (group: Group, term: Term): boolean =>
   isLeading(group) && group.raft.currentTerm === term;
 
 /** With several groups a cluster may be large, so that a caller does not list all of its nodes. */
-function notLeader(node: NodeState, group: Group | null): Answer {
+function notLeader(node: SettingFacts, group: Group | null): Answer {
   const leader = group === null || group.raft.leader === NOBODY ? null : group.raft.leader;
   const detail = leader === null ? 'there is no leader' : `node ${leader} leads`;
   const address = leader !== null && hasSeveralGroups(node) && node.roster.addresses.get(leader);

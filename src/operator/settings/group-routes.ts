@@ -11,7 +11,7 @@ import { type SettingChange, settingValue } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { SettingFacts } from '../facts.ts';
 import { GROUPS_PATH } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
 import { type Answer, errorBody, json } from '../http/answer.ts';
@@ -42,11 +42,11 @@ export const includesChanges = (settings: Settings, changes: readonly SettingCha
   );
 
 export class GroupRoutes {
-  readonly #node: NodeState;
+  readonly #node: SettingFacts;
   readonly #members: Members;
   readonly #connectors: LocalConnectors;
 
-  constructor(node: NodeState, members: Members, connectors: LocalConnectors) {
+  constructor(node: SettingFacts, members: Members, connectors: LocalConnectors) {
     this.#node = node;
     this.#members = members;
     this.#connectors = connectors;

@@ -8,8 +8,8 @@ import { REPORT_RECORD } from '../../core/features/follow/phases.ts';
 import { readFollowReport } from '../../core/features/follow/standby.ts';
 import { hasDiverged } from '../../core/switch-over/history.ts';
 import { marksIn } from '../../core/switch-over/marks.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
+import type { Replicas } from '../../runtime/node-facts.ts';
 import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
 
 const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: null };
@@ -24,7 +24,7 @@ function isDiverged(position: string): boolean {
 }
 
 /** Null: the cluster takes writes. */
-export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null {
+export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null {
   const fenced = node.groups.filter(({ store }) => isFenced(store));
   if (fenced.length === 0) return null;
   const catalog = catalogOf(node);
@@ -54,7 +54,7 @@ export function standbyOf(node: NodeState, now = Date.now()): StandbyView | null
 }
 
 /** Anyone may read the health pages, so these do not name the source. */
-function standbyWarnings(node: NodeState): string[] {
+function standbyWarnings(node: Replicas): string[] {
   const view = standbyOf(node);
   if (view === null) return [];
   const reason = view.phase === 'sealed' ? 'is sealed' : 'follows a source';
@@ -67,7 +67,7 @@ function standbyWarnings(node: NodeState): string[] {
 }
 
 /** A node that is being restored or follows a source stays ready, since the tool must reach it. It warns instead. */
-export function restoreWarnings(node: NodeState): string[] {
+export function restoreWarnings(node: Replicas): string[] {
   const states = node.groups.map(({ store }) => incompletenessOf(store));
   const isClosed = states.includes('awaiting') || states.includes('restoring');
   if (isClosed) return ['RESTORING: clients are refused until a restore ends'];

@@ -10,11 +10,11 @@ import { sumOf } from '../../base/sums.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storeFootprint } from '../../core/engine/table/footprint.ts';
 import { logMemoryBytes } from '../../node/entries/unload.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { MemoryFacts } from '../facts.ts';
 import type { MemoryByPurpose } from './types.ts';
 
 /** The stores of the node's replicas, and those that it loads at its start. */
-export const storesOf = ({ groups, loading }: NodeState): StoreState[] => [
+export const storesOf = ({ groups, loading }: MemoryFacts): StoreState[] => [
   ...new Set([...groups.map(({ store }) => store), ...loading.map(({ storeState }) => storeState)]),
 ];
 
@@ -23,7 +23,7 @@ function dataBytes(store: StoreState): number {
   return heldBytes + tableBytes + bookkeepingBytes + store.search.vectors.heldBytes;
 }
 
-function buffersOf(node: NodeState) {
+function buffersOf(node: MemoryFacts) {
   const { groups, connections, watch, pubsub } = node;
   return {
     data: sumOf(storesOf(node), dataBytes),
@@ -35,10 +35,10 @@ function buffersOf(node: NodeState) {
 }
 
 /** The bytes that the node knowingly holds outside the heap. None of them is garbage. */
-export const bufferBytes = (node: NodeState): number =>
+export const bufferBytes = (node: MemoryFacts): number =>
   sumOf(Object.values(buffersOf(node)), Number);
 
-export function memoryByPurpose(node: NodeState, residentBytes: number): MemoryByPurpose {
+export function memoryByPurpose(node: MemoryFacts, residentBytes: number): MemoryByPurpose {
   const known = { ...buffersOf(node), heap: getHeapStatistics().total_physical_size };
   return { ...known, other: Math.max(0, residentBytes - sumOf(Object.values(known), Number)) };
 }

@@ -7,8 +7,8 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
-import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
+import type { StatusFacts } from '../facts.ts';
 import { idsOf, positionOf } from '../groups/view.ts';
 import { fillRatioOf } from '../health/fill.ts';
 import { checksOf, isReady } from '../health/health.ts';
@@ -23,7 +23,7 @@ import type { GroupStatus, Histogram, Latency, NodeStatus, SettingsStatus } from
 export const STARTED_AT = Math.floor(performance.timeOrigin);
 
 export type StatusSources = Sources<
-  NodeState,
+  StatusFacts,
   'version' | 'surroundings' | 'warnings' | 'freeBytes'
 >;
 
@@ -62,7 +62,7 @@ export function statusOf(sources: StatusSources): NodeStatus {
   };
 }
 
-function settingsStatus(node: NodeState): SettingsStatus | null {
+function settingsStatus(node: StatusFacts): SettingsStatus | null {
   const settings = settingsOf(node);
   if (settings === null) return null;
   const { quotaBytes: quota, durability, groupCount, named } = settings;
@@ -109,7 +109,7 @@ function groupStatus(group: Group): GroupStatus {
   };
 }
 
-export function latencyOf({ connections, timings }: NodeState): Latency {
+export function latencyOf({ connections, timings }: StatusFacts): Latency {
   const { requests } = connections.latencies;
   // Only reads have a stale variant.
   const reads = new Set(requests.filter(({ isStale }) => isStale).map(({ op }) => op));

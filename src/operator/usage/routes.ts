@@ -9,8 +9,8 @@ import { ACCESS, EVERY_DATABASE } from '../../core/access/rights.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES } from '../../core/types.ts';
+import type { HostsView } from '../../node/membership/view.ts';
 import { servingReplica } from '../../node/route.ts';
-import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../../runtime/catalog.ts';
 import type { GroupPlace } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
@@ -34,12 +34,12 @@ const WALKS_MAX = 8;
 const PEER_WITHIN_MS = 5000;
 
 export class UsageRoutes {
-  readonly #node: NodeState;
+  readonly #node: HostsView;
   readonly #members: Members;
   #walks = 0;
   #lastWalk: Promise<unknown> = Promise.resolve();
 
-  constructor(node: NodeState, members: Members) {
+  constructor(node: HostsView, members: Members) {
     this.#node = node;
     this.#members = members;
   }

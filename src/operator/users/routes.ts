@@ -7,8 +7,8 @@ import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { actsAsAdmin, COMMANDS, mayRun } from '../../core/protocol/resp/table.ts';
+import type { CommonView } from '../../node/common.ts';
 import { offeredLevel } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
 import { maySeeRefusals } from '../http/access.ts';
 import { type Answer, json, refusal } from '../http/answer.ts';
 import { encodeKey } from '../http/key-text.ts';
@@ -40,13 +40,13 @@ const userView = ({ name, isEnabled, isOpen, passwords, rights, etcdKeys }: User
   channels: rights.channels.map(grantView),
 });
 
-function listUsers(node: NodeState, caller: User): UserList {
+function listUsers(node: CommonView, caller: User): UserList {
   const isComplete = mayRun(caller.rights, 'acl|list');
   const users = isComplete ? node.connections.logins.users.all : [caller];
   return { isComplete, showsRefusals: maySeeRefusals(caller.rights), users: users.map(userView) };
 }
 
-function listCommands(node: NodeState, caller: User, name: string): Answer {
+function listCommands(node: CommonView, caller: User, name: string): Answer {
   const isOwn = name === caller.name;
   if (!isOwn && !mayRun(caller.rights, 'acl|list')) {
     const detail = `other users need the command acl|list, which ${caller.name} lacks`;
@@ -65,7 +65,7 @@ function listCommands(node: NodeState, caller: User, name: string): Answer {
   return json(200, { groups: [...groups.values()] } satisfies UserCommands);
 }
 
-function ownRefusals({ config, connections }: NodeState): Refusals {
+function ownRefusals({ config, connections }: CommonView): Refusals {
   const refusals = connections.logins.accessControl.refusals.entries.map((entry) => {
     const { id, reason, context, user, count, updatedMs } = entry;
     const address = /\baddr=(\S*)/.exec(entry.client)?.[1] ?? '';
@@ -75,7 +75,7 @@ function ownRefusals({ config, connections }: NodeState): Refusals {
   return { refusals: refusals.reverse(), silent: [] };
 }
 
-async function allRefusals(node: NodeState, members: Members): Promise<Refusals> {
+async function allRefusals(node: CommonView, members: Members): Promise<Refusals> {
   const { peers } = members;
   const answers = (await members.askPeers(REFUSALS_PATH)) as (Partial<Refusals> | null)[];
   const refusals = [ownRefusals(node), ...answers]
@@ -85,7 +85,7 @@ async function allRefusals(node: NodeState, members: Members): Promise<Refusals>
   return { refusals: refusals.slice(0, REFUSALS_MAX), silent: silent.map((peer) => peer.node) };
 }
 
-export function userRoutes(node: NodeState, members: Members): Route[] {
+export function userRoutes(node: CommonView, members: Members): Route[] {
   const methods = ['GET', 'HEAD'];
   const users: Route['answer'] = (_, caller) => json(200, listUsers(node, caller!.user));
   const commands: Route['answer'] = ({ query }, caller) =>

@@ -17,9 +17,11 @@ import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../../node/group.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import { killedText, type NamedEntry, nameRunningEntry, recoverCommand } from './report.ts';
+
+type Facts = NodeFacts<'groups' | 'phase' | 'running' | 'storeOut'>;
 
 export const NOTE_FILE = 'applying';
 const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
@@ -37,7 +39,7 @@ interface Note {
 export class EntryNote {
   /** `look` has work even if no entry is paused. */
   isActive = true;
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #path: string;
   readonly #boot = attempt(() => fs.readFileSync(BOOT_ID_FILE, 'latin1').trim());
   #descriptor: number | null;
@@ -47,7 +49,7 @@ export class EntryNote {
   #replayEnds: Map<Group['id'], number> | null = null;
 
   /** Logs what the last run has left. Call it before the node's first turn. */
-  constructor(node: NodeState, directory: string, log: DaemonLog) {
+  constructor(node: Facts, directory: string, log: DaemonLog) {
     this.#node = node;
     this.#path = join(directory, NOTE_FILE);
     const { entry, isReplaying } = this.#read();

@@ -9,8 +9,10 @@ import { dirname, join } from 'node:path';
 import { type Failure, failure } from '../../base/errors.ts';
 import { describeEntry } from '../../core/apply/entry-summary.ts';
 import { entryIndex, isEntryBodyIntact, readEntryHeader } from '../../core/entry.ts';
-import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
+import type { NodeFacts } from '../node-facts.ts';
+
+type Facts = NodeFacts<'running' | 'storeOut'>;
 
 const RUNBOOK = 'docs/operate/runbooks.md#an-entry-stops-every-node';
 
@@ -28,7 +30,7 @@ export interface ApplyFailure {
 }
 
 /** Call it only while an entry runs or is paused. */
-export function nameRunningEntry({ running: { group, entry } }: NodeState): NamedEntry {
+export function nameRunningEntry({ running: { group, entry } }: Facts): NamedEntry {
   return { group: group!.id, index: entryIndex(entry!), command: describeEntry(entry!) };
 }
 
@@ -45,11 +47,7 @@ const wayOut = (recover: string): string =>
   `If the other nodes stop there too, \`${recover}\` saves the data without that entry`;
 
 /** Explains an exception of a turn. Returns null unless an intact entry has caused it. */
-export function applyFailure(
-  node: NodeState,
-  directory: string,
-  error: unknown,
-): ApplyFailure | null {
+export function applyFailure(node: Facts, directory: string, error: unknown): ApplyFailure | null {
   const { entry, isPaused, firstWrite } = node.running;
   if (entry === null || isPaused) return null;
   const header = readEntryHeader(entry, 0, entry.length);

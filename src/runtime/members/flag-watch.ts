@@ -14,13 +14,13 @@ import { allMembers } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, readAddress, writeAddress } from '../../core/roster/record.ts';
 import { nodesText } from '../../node/membership/plan.ts';
-import type { NodeState } from '../../node/state.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 import { catalogOf } from '../catalog.ts';
 import { type Condition, ConditionLog } from '../log/conditions.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import { type Inquire, inquiriesOf } from '../peers/inquiry.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import type { ForeignFacts } from './foreign-peers.ts';
 import { foreignText } from './foreign-peers.ts';
 import type { RosterSources } from './roster-host.ts';
 
@@ -31,7 +31,7 @@ const INQUIRE_EVERY_MS_MAX = 8000;
 type Sources = RosterSources & { readonly tls?: NodeTls | null };
 
 export class FlagWatch {
-  readonly #node: NodeState;
+  readonly #node: ForeignFacts;
   readonly #peers: DaemonNet['peers'];
   readonly #sources: Sources;
   readonly #log: ConditionLog;
@@ -47,7 +47,7 @@ export class FlagWatch {
   /** The last address in the record that was tested, and whether it leads to this node. */
   #tested: { readonly address: string; readonly isReached: boolean } | null = null;
 
-  constructor(node: NodeState, peers: DaemonNet['peers'], sources: Sources) {
+  constructor(node: ForeignFacts, peers: DaemonNet['peers'], sources: Sources) {
     this.#node = node;
     this.#peers = peers;
     this.#sources = sources;
@@ -185,13 +185,13 @@ export class FlagWatch {
 }
 
 /** The members of a cluster that has never changed them. It is empty for any other cluster. */
-function foundersOf(node: NodeState): number[] {
+function foundersOf(node: ForeignFacts): number[] {
   const catalog = node.roster.record === null ? catalogOf(node) : null;
   return catalog === null ? [] : allMembers(currentConfiguration(catalog.raft)).map(({ id }) => id);
 }
 
 /** This needs no answer, so it also holds while the nodes of `--join` are down or older. */
-function ignoredJoinText(node: NodeState): string | null {
+function ignoredJoinText(node: ForeignFacts): string | null {
   const founders = foundersOf(node);
   if (node.config.joinAs === null || founders.join() !== `${node.config.id}`) return null;
   return (
@@ -200,7 +200,7 @@ function ignoredJoinText(node: NodeState): string | null {
   );
 }
 
-function ignoredPeersText(node: NodeState): string | null {
+function ignoredPeersText(node: ForeignFacts): string | null {
   const founders = foundersOf(node);
   const others = node.config.ids.filter((id) => id !== node.config.id && !founders.includes(id));
   if (founders.length === 0 || others.length === 0) return null;
@@ -210,7 +210,7 @@ function ignoredPeersText(node: NodeState): string | null {
   );
 }
 
-function ignoredLearnerText({ config, roster }: NodeState): string | null {
+function ignoredLearnerText({ config, roster }: ForeignFacts): string | null {
   const line = roster.record && lineOf(roster.record, config.id);
   if (config.joinAs !== 'learner' || line?.role !== 'voter') return null;
   return (

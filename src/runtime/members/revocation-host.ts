@@ -8,9 +8,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isKeyDigest } from '../../core/access/revoked-keys.ts';
 import { refusesPeer } from '../../node/membership/removed-peers.ts';
+import type { CallersView } from '../../node/membership/view.ts';
 import type { RevokedKeys } from '../../node/routing/users.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import type { PeerLinks } from '../peers/connections.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { saveJson } from './saved-file.ts';
@@ -21,7 +22,7 @@ const RETRY_MS = 5000;
 const CHECK_MS = 100;
 
 interface Parts {
-  readonly node: NodeState;
+  readonly node: CallersView & NodeFacts<'userWatch'>;
   readonly peers: Pick<PeerLinks, 'refuseRemoved'>;
   readonly tls: NodeTls;
   readonly directory: string;

@@ -6,14 +6,17 @@ import { readAddress } from '../../core/roster/record.ts';
 import type { Roster, Standing } from '../../node/cluster/roster.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { isCallingSeeds } from '../../node/membership/messages.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { CallersView } from '../../node/membership/view.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import { gossipPortOf } from '../net/listeners.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import type { PeerEndpoint } from '../peers/endpoints.ts';
 import { saveJson } from './saved-file.ts';
 import { ROSTER_FILE } from './saved-roster.ts';
 import { standingText } from './standing.ts';
+
+type Facts = CallersView & NodeFacts<'cluster'>;
 
 const RETRY_MS = 5000;
 
@@ -43,7 +46,7 @@ export function endpointsIn(
 }
 
 export class RosterHost {
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #net: DaemonNet;
   readonly #sources: RosterSources;
   #version: number;
@@ -53,7 +56,7 @@ export class RosterHost {
   #saving: Promise<void> | null = null;
   #saveAt = 0;
 
-  constructor(node: NodeState, net: DaemonNet, sources: RosterSources) {
+  constructor(node: Facts, net: DaemonNet, sources: RosterSources) {
     this.#node = node;
     this.#net = net;
     this.#sources = sources;

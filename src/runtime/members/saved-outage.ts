@@ -9,8 +9,8 @@ import { SINCE } from '../../core/capabilities.ts';
 import { IDENTITY_FILE } from '../../core/identity/state.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { saysLoadingWith } from '../../node/routing/outage.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import { saveJson } from './saved-file.ts';
 
 export const OUTAGE_FILE = 'outage.json';
@@ -35,7 +35,7 @@ export class SavedOutage {
   }
 
   /** Call it after a turn with housekeeping. */
-  look({ connections, userWatch }: NodeState): void {
+  look({ connections, userWatch }: NodeFacts<'connections' | 'userWatch'>): void {
     const { saysLoading } = connections.outage;
     if (saysLoading === this.#saved || !userWatch.isCaughtUp) return;
     this.#saved = saysLoading;

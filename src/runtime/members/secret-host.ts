@@ -24,11 +24,12 @@ import { SINCE } from '../../core/capabilities.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { leastLevel } from '../../node/replication/feature-level.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { LevelView } from '../../node/replication/view.ts';
 import type { AccessHost } from '../access/host.ts';
 import { catalogOf } from '../catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import type { PeerLink } from '../peers/link.ts';
 import {
   type Asker,
@@ -54,7 +55,7 @@ const REMEDY =
   `the file ${SECRET_FILE} from a member's data directory into its own and restart it`;
 
 interface Parts {
-  readonly node: NodeState;
+  readonly node: LevelView & NodeFacts<'cluster' | 'initialMembers' | 'userWatch'>;
   readonly secret: PeerSecret;
   readonly peers: Pick<DaemonNet['peers'], 'links' | 'seeds'>;
   readonly access: Pick<AccessHost, 'logIn' | 'refused'>;

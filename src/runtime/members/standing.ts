@@ -5,7 +5,7 @@ import { includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import { claimant, foreignCaller, suspectedPeers } from '../../node/membership/callers.ts';
-import type { NodeState } from '../../node/state.ts';
+import type { CallersView } from '../../node/membership/view.ts';
 import { shellWord } from '../../terminal/quoting.ts';
 
 /** The remedy for the warning ADDRESS_OUTDATED. */
@@ -20,7 +20,7 @@ const callersText = (ids: readonly NodeId[]): string =>
   ids.map((id) => (id === NOBODY ? 'a node with TLS' : `node ${id}`)).join(', ');
 
 /** Why an empty node forms no cluster although its list may allow it. Null: nobody else has called. */
-export function calledText(node: NodeState): string | null {
+export function calledText(node: CallersView): string | null {
   const callers = suspectedPeers(node);
   if (callers.length === 0) return null;
   return (
@@ -30,7 +30,7 @@ export function calledText(node: NodeState): string | null {
   );
 }
 
-const secondClusterText = ({ config }: NodeState, caller: NodeId, effect: string): string =>
+const secondClusterText = ({ config }: CallersView, caller: NodeId, effect: string): string =>
   `WRONG_CLUSTER: ${callersText([caller])} calls this node as a member of another cluster${effect}. ` +
   'If it has lost its directory, it has formed a second cluster by mistake: ' +
   `stop it, move apex-${config.id} aside, and start it with ${HOW_TO_RETURN}. ` +
@@ -38,13 +38,13 @@ const secondClusterText = ({ config }: NodeState, caller: NodeId, effect: string
   `To keep this cluster instead, ${HOW_TO_SEPARATE}`;
 
 /** The warning of a node that goes on serving although another cluster calls it. Null: none does. */
-export function foreignCallerText(node: NodeState): string | null {
+export function foreignCallerText(node: CallersView): string | null {
   const caller = foreignCaller(node);
   return caller === null ? null : secondClusterText(node, caller, '');
 }
 
 /** Null: it is a member. */
-export function standingText(node: NodeState): string | null {
+export function standingText(node: CallersView): string | null {
   const { roster, config } = node;
   const { id } = config;
   switch (roster.standing) {
@@ -68,7 +68,7 @@ export function standingText(node: NodeState): string | null {
 }
 
 /** Whether it is a learner for good, and in every group. */
-export function isLearnerForGood({ roster, groups, self }: NodeState): boolean {
+export function isLearnerForGood({ roster, groups, self }: CallersView): boolean {
   const isLearner = ({ raft }: Group): boolean =>
     includesMember(currentConfiguration(raft).learners, self!);
   return groups.length > 0 && roster.wishFor(self!) === 'learner' && groups.every(isLearner);

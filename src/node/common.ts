@@ -83,11 +83,11 @@ export interface CommonView {
   self: Member | null;
   /** The replicas on this node, ordered by id. */
   groups: Group[];
-  /** Those of them that may have work in this turn (replicas/sleep.ts). */
+  /** The replicas that may have work in this turn (replicas/sleep.ts). */
   readonly awake: Group[];
-  /** Of the others: no timer is earlier than `wakeAt`, and the sums of their `sleep`. */
+  /** The sleeping replicas: none has a timer before `wakeAt`, and the other two are sums of their `sleep`. */
   readonly sleepers: { wakeAt: number; contentBytes: number; entries: number };
-  /** By id. Once `ring` is known, there is one for every group. */
+  /** The routes, indexed by group id. Once `ring` is known, there is one for every group. */
   readonly routes: Route[];
   ring: Ring | null;
   readonly roster: Roster;
@@ -139,7 +139,7 @@ export function findGroup(node: CommonView, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
 
-/** Call it before the group gets work. */
+/** Wakes the group if it sleeps. Call it before the group gets work. */
 export function wake({ awake, sleepers }: CommonView, group: Group): void {
   const { sleep } = group;
   if (sleep === null) return;
@@ -149,7 +149,10 @@ export function wake({ awake, sleepers }: CommonView, group: Group): void {
   awake.push(group);
 }
 
-/** False too while the node does not know. */
+/** The number of reads and writes since the node's start. */
+export const requestCount = ({ counters }: CommonView): number => counters.gets + counters.puts;
+
+/** This is false as well while the node does not know its groups. */
 export const hasSeveralGroups = ({ ring }: CommonView): boolean => ring?.isSplit === true;
 
 /** Sends an event to the lifecycle chart and updates the phase. */

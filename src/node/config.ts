@@ -32,7 +32,7 @@ export interface ConnectionLimits {
 
 export interface NodeConfig extends RaftTuning {
   readonly id: NodeId;
-  /** The ids in the peer list, including ours. roster.ts has those in force. */
+  /** The ids in the peer list, including ours. cluster/roster.ts has those in force. */
   readonly ids: readonly NodeId[];
   /** Client addresses (`host:port`) by id. REDIRECT uses them if the leader advertises none. */
   readonly addresses: ReadonlyMap<NodeId, string>;

@@ -110,7 +110,7 @@ function servingDeadline(node: NodeState): number {
 }
 
 /** The earliest timer of those that housekeeping serves, and that a steady node has too. */
-export function steadyTimersDeadline(node: NodeState): number {
+function steadyTimersDeadline(node: NodeState): number {
   const { gossipAt, sleepers } = node;
   let earliest = Math.min(wal.deadline(node.wal!), gossipAt, sleepers.wakeAt, sweepDeadline(node));
   for (const group of node.awake) {
@@ -150,7 +150,7 @@ function tickGroups(node: NodeState): void {
   }
 }
 
-/** After the turn's input. */
+/** Decides whether this turn runs housekeeping. Call it after the turn's input. */
 export function beginHousekeeping(node: NodeState): void {
   node.isHousekeeping = node.now >= node.housekeepingAt || node.now >= node.timersAt;
   // Only a request during this turn lowers it before `planHousekeeping`.
@@ -204,7 +204,7 @@ function periodicStepsAt(node: NodeState): number {
   return earliest;
 }
 
-/** Rule 4, for what the groups share. */
+/** Whether the state that all groups share is steady, and needs no housekeeping in every turn (rule 4). */
 export function isNodeSteady(node: NodeState): boolean {
   const { wal, space, diskProgress } = node;
   if (node.stopping !== null || node.cluster === null || node.ring === null) return false;

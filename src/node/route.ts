@@ -66,7 +66,7 @@ export function freshWord({ now, config }: CommonView, { heard, replica }: Route
   return isDeposed || heard.term < replica.raft.currentTerm ? null : heard;
 }
 
-/** It may be this node. Null: none is known. */
+/** The group's leader, which may be this node. Returns null if none is known. */
 export function leaderOf(node: CommonView, route: Route): Member | null {
   const raft = servingReplica(route)?.raft;
   if (raft === undefined) return freshWord(node, route)?.leader ?? null;

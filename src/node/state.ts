@@ -30,7 +30,7 @@ import type { StorageFields } from './storage/view.ts';
 import type { WaitersFields } from './waiters/view.ts';
 import type { WatchFields } from './watch/view.ts';
 
-/** It adds the fields that only the turn uses. */
+/** All views' fields, and those that only the turn uses. */
 export interface NodeState
   extends CommonView,
     SharedFields,

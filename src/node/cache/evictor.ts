@@ -13,6 +13,7 @@
  *    exhausted (core/features/eviction/eviction.ts).
  * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/features/etcd/share.ts).
  */
+
 import { takeFirst } from '../../base/lists.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
@@ -25,8 +26,7 @@ import { writeOrigins } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { hasDiskSpace } from '../storage/disk-space.ts';
-import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { hasSpaceFor } from '../storage/disk-space.ts';
 import { Evictor, type InFlight } from './state.ts';
 import type { CacheView } from './view.ts';
 
@@ -234,6 +234,3 @@ function propose(
     evictor.last = { index, isExhausted };
   } else for (const id of victims.ids) evictor.sweep.chosen.delete(id);
 }
-
-const hasSpaceFor = (node: CacheView, bytes: number): boolean =>
-  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);

@@ -197,7 +197,10 @@ export class Connections {
     if (this.#rows.has(id)) this.abort(id, cause, this.#net.unsentBytes(id) > 0);
   }
 
-  /** Rule 6. The node's own connections have no address. */
+  /**
+   * Reports why the node closes a client (rule 6). It skips the node's own connections, which have
+   * no address.
+   */
   #report({ isClosing, address, protocol }: Connection, cause: CloseCause): void {
     if (isClosing || address === '' || protocol.mode === 'peer') return;
     const [name, user] = [protocol.resp?.name ?? '', protocol.login.user?.name ?? ''];

@@ -80,14 +80,14 @@ export interface Connection {
   /** By this factor its recent replies have exceeded their estimates (intake.ts, rule 5). */
   underestimate: number;
   readonly charges: Charges;
-  /** Its part of the node's total of partial requests. */
+  /** This connection's part of the bytes that the node holds for partial requests. */
   heldBytes: number;
   bytesIn: number;
   bytesOut: number;
   /** These two are for a native client. A Redis client has them in its protocol state. */
   database: number;
   lastCommand: number;
-  /** It has sent a blocking pop (worker-hosts.ts). */
+  /** Whether the client has sent a blocking pop (worker-hosts.ts). */
   isWorker: boolean;
   /** It has spelt a held pop in lower case, which Jedis never does (resetting-clients.ts). */
   popsInLowerCase: boolean;

@@ -84,7 +84,10 @@ export class HttpConnections {
     else this.#counted.set(connection, bytes);
   }
 
-  /** Rule 3. Call it at the end of a flush. */
+  /**
+   * Closes the connections with the most queued bytes, until the node is within its limit (rule 3).
+   * Call it at the end of a flush.
+   */
   evict(): void {
     const connections = this.#connections;
     while (

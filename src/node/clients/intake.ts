@@ -39,7 +39,7 @@ export class Intake {
   sharedAt = 0;
   #lastSenderId = -1;
   readonly #queue = new Set<Connection>();
-  /** One event serves all input. */
+  /** The event for received bytes. It is reused for all input. */
   readonly #received = { kind: 'received' as const, bytes: NO_BYTES as Uint8Array };
   readonly #out: ProtocolOut;
   readonly #partial: PartialRequests;
@@ -100,7 +100,7 @@ export class Intake {
     this.#addWork(connection, work - connection.openWork);
   }
 
-  /** Its only request waits for a key, which is no work. */
+  /** Stops counting the connection's open work, because its only request waits for a key. */
   release(connection: Connection): void {
     connection.charges.clear();
     this.#addWork(connection, -connection.openWork);

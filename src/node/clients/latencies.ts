@@ -86,7 +86,7 @@ export class Latencies {
     return [...this.#requests.filter((row) => row !== null), ...Object.values(this.#etcd)];
   }
 
-  /** For a call of etcd's API. */
+  /** Records the latency of a call of etcd's API. */
   noteEtcd(kind: RequestKind, micros: number): void {
     (kind === 'write' ? this.#puts : this.#gets).note(micros);
     this.#etcd[kind].durations.note(micros);

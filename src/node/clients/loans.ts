@@ -95,7 +95,7 @@ export class Borrower {
   mayBorrow = false;
   /** Why the connection's next read would take a turn, as an index into TURN_REASONS. */
   reason = FIRST;
-  /** For how long the reads that have just returned had waited. */
+  /** How long the reads that the reader has just handed back had waited there. */
   waitedMicros = 0;
   /**
    * The reads that the reader has answered, and their bytes. `Connection.bytesIn` has only the

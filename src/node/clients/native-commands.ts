@@ -14,7 +14,7 @@ const REDIS_NAMES: Readonly<Record<string, string>> = { PUT: 'SET', INCREMENT: '
 export class NativeCommands {
   readonly #activity: Activity;
   readonly #requests: RequestLane;
-  /** Both by command byte. */
+  /** This array and the next are indexed by the command byte. */
   readonly #numbers = new Uint16Array(256);
   readonly #shown: Shown[] = [];
   readonly #view = newCommandView();

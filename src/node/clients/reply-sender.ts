@@ -35,7 +35,7 @@ export class ReplySender {
     this.#intake = intake;
   }
 
-  /** It grows while long EXECs advance. */
+  /** The work spent so far on building EXECs. It grows while a long one advances. */
   get execWork(): number {
     return this.#builder.work;
   }

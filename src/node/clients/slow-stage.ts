@@ -29,7 +29,7 @@ export class SlowStages {
     this.#next = (this.#next + 1) % APPENDS_KEPT;
   }
 
-  /** For a request that is answered in this turn. */
+  /** Names the slowest stage of a request that is answered in this turn. */
   slowest({ arrivedAt, sentAt }: Trace, isAnsweredRead: boolean): string {
     const { turnAt } = this;
     const stages: [stage: string, micros: number][] = [['apply', this.now - turnAt]];

@@ -5,7 +5,7 @@
 import type { Connection } from './connection.ts';
 
 export interface WorkerHost {
-  /** Its connections that have sent a blocking pop. */
+  /** The number of the host's connections that have sent a blocking pop. */
   connections: number;
   /** One of them has sent BRPOP, which takes from the tail of a list. */
   popsTail: boolean;

@@ -28,7 +28,7 @@ import type { NodeConfig } from '../config.ts';
 export type Standing = 'member' | 'joining' | 'leaving' | 'removed' | 'claimed';
 
 export interface SavedRoster {
-  /** As core/roster/codec.ts writes it. */
+  /** The record of members, as core/roster/codec.ts writes it. */
   readonly record: string;
   /** The flags' addresses that a command has replaced. */
   readonly overruled: readonly (readonly [NodeId, string])[];
@@ -45,7 +45,7 @@ export class Roster {
   revision = -1;
   version = 0;
   standing: Standing;
-  /** Sorted. This node is among them, whatever its standing. */
+  /** The members' ids, sorted. This node is among them, whatever its standing. */
   ids: readonly NodeId[] = [];
   /** The ids that were removed, and have not been added again. */
   removedIds: readonly NodeId[] = [];

@@ -19,7 +19,7 @@ const SERVICES_MAX = 64;
 const SERVICE = /^[^\n]{1,128}$/;
 const ADDRESS = /^[!-~]{1,255}:\d{1,5}$/;
 
-/** It forgets the name that was used longest ago. */
+/** Adds the name as the newest. If the set is full, it forgets the name that was used longest ago. */
 function remember(names: Set<string>, name: string, countMax: number): void {
   names.delete(name);
   names.add(name);

@@ -27,7 +27,7 @@ export function send(node: DirectoryView, to: Member, { type, number, text }: Me
   node.peers!.send(to, { channel: CHANNEL.DIRECTORY, type, group: 0 }, [body]);
 }
 
-/** Null: it is malformed. */
+/** Returns null if the message is malformed. */
 export function readMessage(type: number, body: Uint8Array): Message | null {
   if (body.length < HEAD_BYTES) return null;
   const end = HEAD_BYTES + getU32(body, 4);

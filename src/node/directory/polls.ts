@@ -85,7 +85,7 @@ export function advancePolls(node: DirectoryView): void {
   release(node);
 }
 
-/** One call turns no more than the longest list into replies. */
+/** Replies to the requests that have their answers. One call writes about `LIST_BYTES_MAX` at most. */
 function release(node: DirectoryView): void {
   const { connections } = node;
   const { answered } = node.directory;

@@ -40,7 +40,7 @@ export interface DirectoryState {
   isFailoverWanted: boolean;
   polls: Poll[];
   pollsSent: number;
-  /** They have their answers, and wait for a turn with room for the reply. */
+  /** The requests that have their answers, and wait for a turn with room for the reply. */
   readonly answered: { readonly held: Held; readonly answers: Answers }[];
 }
 

@@ -47,7 +47,7 @@ const notWritten = (cause: string): EtcdError => ({
   text: `apex-kv: this node cannot write the snapshot (${cause}); try another node`,
 });
 
-/** Rule 5. Returns null if the file needs no login. */
+/** The saver's login for the file (rule 5). Returns null if the file needs no login. */
 function loginOf({ connections, etcd }: EtcdNode, caller: Caller): FileCaller['login'] {
   const { users } = connections.logins;
   const stranger = users.forEtcd(users.anonymous);
@@ -86,7 +86,7 @@ export class Snapshots {
     else save?.end(notWritten(event.cause));
   }
 
-  /** Rule 3. */
+  /** Returns whether another save may begin. At the limit, it ends an abandoned one (rule 3). */
   #makeRoom({ now }: EtcdNode): boolean {
     for (const save of this.saves.values()) {
       if (this.saves.size === SAVES_MAX && save.isAbandoned(now)) save.end(STALLED);
@@ -116,7 +116,7 @@ class Save implements Stream {
     this.#keys = new FrozenKeys(spaceOf(node));
   }
 
-  /** Rule 4. */
+  /** Waits until this node has caught up with the leader, and then lists the keys (rule 4). */
   start(login: FileCaller['login']): void {
     const node = this.#node;
     const address = node.connections.find(this.call.connection)?.address ?? '';
@@ -146,7 +146,7 @@ class Save implements Stream {
     else this.take();
   }
 
-  /** Rule 2. */
+  /** Fetches the part that the port wants next, if the client is reading (rule 2). */
   take(): void {
     if (this.#wanted === null || !this.call.isWritable) return;
     this.#read(this.#keys.fetch(this.#wanted), (values) => this.#port.supply(this.#file, values));
@@ -167,7 +167,7 @@ class Save implements Stream {
     this.#port.close(this.#file);
   }
 
-  /** Rule 1. */
+  /** Runs a listing or a fetch in slices, and passes its result to `then` (rule 1). */
   #read<Result extends object>(
     steps: Job<Result | EtcdError>,
     then: (result: Result) => void,

@@ -39,7 +39,7 @@ export const newRound = ({ feeds }: HistoryView): number => ++feeds.round;
 export class Barrier {
   readonly #round: number;
   readonly #since: number;
-  /** By group, once its leader has answered. */
+  /** The index that each group's leader has answered with, by group id. */
   readonly #indexes: number[] = [];
 
   constructor(node: HistoryView) {

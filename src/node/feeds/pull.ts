@@ -112,7 +112,7 @@ export function takeAnswer(node: FeedsView, route: Route): number {
   return whole.length;
 }
 
-/** Rule 2. */
+/** Asks all nodes to record the reports that this node wants, so that a new leader has them (rule 2). */
 export function askToRecord(node: FeedsView): void {
   const { feeds, routes, now, config } = node;
   const fields: number[] = [];

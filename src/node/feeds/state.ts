@@ -42,7 +42,7 @@ export interface MessageReaders {
   readonly published: Published[];
   /** The topics that keyspace notifications can reach. Without one, the stores make none. */
   readonly keyspace: { readonly size: number };
-  /** They may have missed a message. */
+  /** Closes all subscribers, because they may have missed a message. */
   closeAll(reason: 'gap' | 'no-leader' | 'lagging'): void;
 }
 
@@ -115,7 +115,7 @@ export class Feed {
   isLeftOut = false;
   /** The open PULL, only while `isRemote`. Null: the next is due. */
   pull: OpenPull | null = null;
-  /** Its answer, until the stores are between two entries. */
+  /** The answer to the feed's pull. It waits here until the stores are between two entries. */
   answer: Uint8Array | null = null;
   /** The start of a large report, and the process, the kinds and the index that it is for. */
   pieces: Uint8Array[] = [];
@@ -144,7 +144,7 @@ export interface Pull {
   readonly afterIndex: number;
   /** So many bytes of the next report have arrived. */
   readonly offset: number;
-  /** It is answered then, even without news. */
+  /** When the pull is answered even without news. */
   readonly dueAt: number;
   /** The applied index up to which it has no news. */
   checkedIndex: number;
@@ -169,7 +169,7 @@ export class Journal {
     while (this.#reports[this.#first]!.at < now - keepsMs) this.dropOldest();
   }
 
-  /** Null: it has none for that entry. */
+  /** The report of the entry at `index`, or null if the journal has none. */
   find(index: number): Report | null {
     const oldest = this.#reports[this.#first]?.report.index ?? Number.POSITIVE_INFINITY;
     return index < oldest ? null : (this.#reports[this.#first + index - oldest]?.report ?? null);
@@ -203,7 +203,7 @@ export class Feeds {
   /** The classes of keyspace notifications, and the catalog that they were read from. */
   notifications = 0;
   catalog: { readonly store: StoreState; readonly changes: number } | null = null;
-  /** It takes the changes of an entry that is recorded. */
+  /** Collects the changes of an entry while that entry is recorded. */
   readonly recorder: History;
   /** Some feed or journal may have work until then. */
   busyUntil = 0;

@@ -12,7 +12,7 @@ import type { FeedsView } from './view.ts';
 const isIdle = ({ feeds, phase }: FeedsView): boolean =>
   feeds.busyUntil === 0 || phase !== 'serving';
 
-/** After the stores. */
+/** Call it after the stores have run. */
 export function serveFeeds(node: FeedsView): void {
   const { feeds, routes } = node;
   feeds.hasWork = false;

@@ -47,7 +47,7 @@ interface HeldBatch {
 
 export class FollowerReads {
   batched = new ReadBatchBuilder();
-  /** Oldest first. A batch stays here while it runs. */
+  /** The held batches, oldest first. A batch stays here while it runs. */
   batches: HeldBatch[] = [];
   bytes = 0;
   readonly asker: Asker;

@@ -53,7 +53,7 @@ export function readsBefore(
   return reads.rows.count === 0 ? null : reads.take();
 }
 
-/** Rule 2. */
+/** Returns a test of whether a read may run here, or must be left to the leader (rule 2). */
 function readFilter(node: ForwardingView, { group }: ForwardStream) {
   const lastRun = new Map<number, number>();
   return (requester: Requester, slot: number): boolean => {

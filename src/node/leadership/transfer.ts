@@ -37,7 +37,7 @@ export function transferLeadership(node: ProposingView, group: Group, target: Me
   continueTransfer(node, group, group.drain);
 }
 
-/** For a leader that cannot answer what it has accepted. */
+/** Transfers leadership without draining, for a leader that cannot answer what it has accepted. */
 export function transferAtOnce(node: ProposingView, group: Group, target: Member): void {
   proposeGroup(node, group);
   group.drain = null;

@@ -22,7 +22,7 @@ const PARTING_TIMEOUTS = 20;
 const partingEnd = ({ config }: MembershipView, since: Millis): number =>
   since + PARTING_TIMEOUTS * config.electionTimeoutMs;
 
-/** After apply. */
+/** Puts a changed record of members into effect. Call it after the stores have run. */
 export function followMembers(node: MembershipView): void {
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const { memberWatch: watch } = node;

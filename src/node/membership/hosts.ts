@@ -18,7 +18,7 @@ export const PRESENT_TIMEOUTS = 4;
 /** A node that has been without the catalog's leader for this long may itself be cut off. */
 const CUT_OFF_TIMEOUTS = 10;
 
-/** Null: the node has been silent for too long. */
+/** The node's last announcement, or null if it has been silent for too long. */
 export function presenceOf({ placement, now, config }: HostsView, id: NodeId): Neighbour | null {
   const presence = placement.nodes.get(id);
   if (presence === undefined) return null;

@@ -100,7 +100,7 @@ function dropRemoved(node: MembershipView, group: Group): boolean {
 }
 
 /** The members that should vote, and whose id has no vote yet. */
-export function awaitedVoters({ roster }: MembershipView, { raft }: Group): MemberLine[] {
+function awaitedVoters({ roster }: MembershipView, { raft }: Group): MemberLine[] {
   const { voters } = currentConfiguration(raft);
   const lines = roster.wanted?.members ?? [];
   return lines.filter(({ id, role }) => role === 'voter' && voters.every((it) => it.id !== id));

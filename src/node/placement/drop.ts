@@ -34,7 +34,10 @@ export function dropReplicas(node: PlacementView): void {
   }
 }
 
-/** Rule 1. A settled leader's entry at its commit index is of its own term. */
+/**
+ * Whether the announced configuration lets this replica be dropped (rule 1). A settled leader's
+ * entry at its commit index is of its own term.
+ */
 function isOut({ raft }: Group, { isSettled, configuration, term, commitIndex }: Heard): boolean {
   if (!isSettled || includesMember(allMembers(configuration), raft.config.self)) return false;
   const isPast = (lastTerm(raft.log) - term || lastIndex(raft.log) - commitIndex) > 0;
@@ -126,7 +129,10 @@ function isBeyond(message: Message, { snapshotTerm, snapshotIndex }: RecoveredGr
   return isAfter(term, Math.max(commitIndex, previousIndex + entries.length));
 }
 
-/** Only a later snapshot gets a mark, which replaces that of the drop. */
+/**
+ * Makes the replica wait for a later snapshot than its own. Only such a one gets a mark in the log,
+ * which replaces the mark of the drop.
+ */
 export function awaitState(node: RaftStepView, group: Group): void {
   beginRebuild(node, group, 'UNAVAILABLE', 'the group is being copied to this node');
   group.rebuild!.minIndex = logIndex(group.raft.snapshotIndex + 1);

@@ -17,7 +17,7 @@ import { leaderOf, type Route, termOf } from '../route.ts';
 
 export interface GroupStatus {
   readonly id: number;
-  /** Null: it has none that this node hears. */
+  /** The group's leader, or null if this node hears none. */
   readonly leader: number | null;
   readonly term: number;
   readonly commitIndex: number;
@@ -42,9 +42,9 @@ export interface NodeStatus {
   readonly groups: readonly number[];
   readonly leads: readonly number[];
   readonly bytes: number;
-  /** Null: unknown. */
+  /** The node's capacity, or null if it is unknown. */
   readonly capacityBytes: number | null;
-  /** Null: it is not dead. */
+  /** For how long the node has been dead, or null if it is not. */
   readonly deadMs: number | null;
 }
 
@@ -68,7 +68,7 @@ export type HealingState =
   | 'no-quorum';
 
 export interface PlacementStatus extends Policy {
-  /** By id. Group 0 has only the catalog. */
+  /** The groups, ordered by id. Group 0 has only the catalog. */
   readonly groups: readonly GroupStatus[];
   readonly nodes: readonly NodeStatus[];
   readonly move: MoveStatus | null;

@@ -55,7 +55,7 @@ export function steerPlacement(node: PlacementView, catalog: Group): void {
 
 interface Wanted {
   readonly ids: readonly number[];
-  /** Of those that are present. */
+  /** The stores of the wanted nodes that are present. */
   readonly stores: readonly Member[];
 }
 

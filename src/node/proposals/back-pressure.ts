@@ -72,7 +72,7 @@ export function forwardedBytes({ served }: ProposalsView): number {
   return bytes;
 }
 
-/** Once a turn. */
+/** Asks the followers that forward much to pause, or tells them to go on. Call it once a turn. */
 export function paceFollowers(node: ProposalsView, mustPause: boolean): void {
   const { served, config, now } = node;
   const askedAt = served.pauseAskedAt;
@@ -106,7 +106,7 @@ export function sendProgress(
   node.peers!.send(to, head, [encodeRequestHead(body)]);
 }
 
-/** Once a turn. A span of 0 ends the limit. */
+/** Reports this node's credit to its leaders. A span of 0 ends the limit. Call it once a turn. */
 export function reportCredit(node: ProposalsView, { isLimiting, bytes, spanMs }: LogCredit): void {
   const { throttle, config, now } = node;
   const { sentAt } = throttle.reports;

@@ -27,8 +27,7 @@ import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { hasDiskSpace } from '../storage/disk-space.ts';
-import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { hasSpaceFor } from '../storage/disk-space.ts';
 import type { LogSpaceView } from '../storage/view.ts';
 import type { ProposalsView, ProposingView } from './view.ts';
 
@@ -58,7 +57,10 @@ export function tickExpiry(node: ProposalsView, group: Group): void {
   if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES)) proposeEmpty(node, group, entries - 1);
 }
 
-/** Rule 2. Call it just before `entry` is proposed. */
+/**
+ * Near the quota, proposes entries that remove expired keys (rule 2). Call it just before `entry`
+ * is proposed.
+ */
 export function makeRoom(node: ProposingView, group: Group, entry: Uint8Array): void {
   const { store, raft } = group;
   const { settings } = store;
@@ -83,9 +85,6 @@ export function makeRoom(node: ProposingView, group: Group, entry: Uint8Array): 
   if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES + entry.length))
     proposeEmpty(node, group, entries);
 }
-
-const hasSpaceFor = (node: LogSpaceView, bytes: number): boolean =>
-  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
 const isBuilding = (store: StoreState): boolean => store.indexes.isBuilding || hasSearchWork(store);
 

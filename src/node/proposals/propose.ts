@@ -194,7 +194,7 @@ function isBacklogged({ now, requestTimeout }: ProposingView, { raft, proposals 
   return waiting.length > 0 && now - waiting[0]!.since >= requestTimeout.patienceMs(0.5);
 }
 
-/** Null: accepted. */
+/** Returns why Raft has refused the entry, or null if it has accepted it. */
 function proposeEntry(
   node: ProposingView,
   group: Group,
@@ -212,7 +212,7 @@ function proposeEntry(
   return outcome.kind === 'refused' ? outcome.reason : null;
 }
 
-export function refusalCode(reason: Refusal | Limit): ErrorCode {
+function refusalCode(reason: Refusal | Limit): ErrorCode {
   switch (reason) {
     case 'disk-full':
       return 'DISK_FULL';

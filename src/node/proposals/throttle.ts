@@ -38,12 +38,12 @@ const WAKE_MS_MAX = 20;
 const ROOMY_SHARE = 3 / 4;
 
 interface Writer {
-  /** Null: the followers. */
+  /** The writer's connection. Null stands for all followers that forward writes. */
   readonly connection: Connection | null;
   readonly since: Millis;
   /** What it wrote in the turn that made it wait. */
   readonly bytes: number;
-  /** It goes on once `paidBytes` has reached this. */
+  /** The writer may go on once the throttle's `paidBytes` has reached this. */
   readonly dueBytes: number;
 }
 
@@ -58,7 +58,7 @@ export interface Throttle {
   readonly reports: CreditReports;
   isOn: boolean;
   readonly turn: TurnWriters;
-  /** Oldest first. */
+  /** The writers that wait, oldest first. */
   readonly waiting: Writer[];
   areFollowersWaiting: boolean;
   /** The log's growth since the throttle is on, and the part of it that the rate has paid for. */
@@ -85,7 +85,7 @@ export const newThrottle = (): Throttle => ({
 
 export const isThrottling = ({ throttle }: ProposalsView): boolean => throttle.isOn;
 
-/** Null: the followers. */
+/** Counts a write of this turn. A null `connection` stands for the followers. */
 export function noteWrite(turn: TurnWriters, connection: Connection | null, bytes: number): void {
   const last = turn.count - 1;
   if (last >= 0 && turn.connection[last] === connection) turn.bytes[last]! += bytes;
@@ -119,7 +119,7 @@ export function measureRoomyLog(node: ProposalsView): boolean {
   return true;
 }
 
-/** After the turn's entries have joined the log. */
+/** Call it after the turn's entries have joined the log. */
 export function throttleWriters(node: ProposalsView): void {
   if (node.wal === null) return;
   const { throttle } = node;

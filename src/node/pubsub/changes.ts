@@ -84,7 +84,7 @@ export class Changes {
     while (reading.length > 0 && this.#tryQueue(node, reading[0]!, routes)) reading.shift();
   }
 
-  /** False: the batch must wait. */
+  /** Returns false if the subscribers' changes must go on waiting. */
   #tryQueue(
     node: PubsubView,
     { barrier, subscribers }: Reading,

@@ -12,7 +12,7 @@ const COUNT_BYTES = 8;
 
 /** Names one message of counts. Its answer repeats it. */
 export interface Head {
-  /** Of the sender's process. */
+  /** The nonce of the sender's process. */
   readonly nonce: number;
   readonly stream: number;
   readonly sequence: number;

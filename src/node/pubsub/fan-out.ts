@@ -26,7 +26,7 @@ const isMessage = (item: Published | Job): item is Published => 'payload' in ite
 
 export class FanOut {
   queuedBytes = 0;
-  /** One for each message and subscription. */
+  /** The number of deliveries: one for each message and subscription. */
   deliveries = 0;
   /** The next item is the last of `#front`. New ones join `#back`. */
   #front: (Published | Job)[] = [];
@@ -67,7 +67,7 @@ export class FanOut {
     this.dropMessages();
   }
 
-  /** Only after all subscribers were closed. */
+  /** Call it only after all subscribers were closed. */
   dropMessages(): void {
     if (this.queuedBytes === 0) return;
     this.#front = this.#front.filter((item) => !isMessage(item));

@@ -22,9 +22,9 @@ const PUSH_MARK = '>'.charCodeAt(0);
 const protocolBit = ({ listener }: Subscriber): number => (listener.isResp3 ? 2 : 1);
 
 export class Outgoing {
-  /** Of all subscribers. A shared piece counts for each. */
+  /** The queued bytes of all subscribers. A shared piece counts for each of them. */
   bytes = 0;
-  /** They have pieces that may be sent, and take turns. */
+  /** The subscribers with pieces that may be sent. They take turns. */
   readonly #ready = new Set<Subscriber>();
   readonly #joined = new Arena();
 

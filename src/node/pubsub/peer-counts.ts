@@ -10,14 +10,14 @@ import type { Member } from '../../core/types.ts';
 import { type Count, encodeCounts, type Head } from './codec.ts';
 import { bytesOf, type Topic, type Topics } from './topics.ts';
 
-/** Both by `bytesOf`. The first bounds the work of a message. */
+/** `bytesOf` measures both limits. The first one bounds the work of a message. */
 const MESSAGE_BYTES_MAX = 512 * 1024;
 const CHANGED_BYTES_SPARE = 16 * 1024 * 1024;
 
 interface InFlight {
   readonly body: Uint8Array;
   readonly round: number;
-  /** It has the last of the changes. */
+  /** Whether the message has the last of the changes. */
   readonly isComplete: boolean;
   readonly since: number;
 }

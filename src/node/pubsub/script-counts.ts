@@ -140,7 +140,7 @@ function namesCommand(args: Arguments): boolean {
   return false;
 }
 
-/** Null: they do not fit. */
+/** Adds up the counts of subscribers. Returns null if they exceed `bytesMax`. */
 function countAll(all: readonly Topics[], bytesMax: number): SubscriberCounts | null {
   const counts = new SubscriberCounts(true);
   let bytes = 1;

@@ -7,9 +7,9 @@
 export type ChannelPart = string | { readonly isKey: boolean; readonly index: number | null };
 
 export interface Interest {
-  /** One of its strings is PUBLISH, SPUBLISH or PUBSUB. */
+  /** Whether one of the script's strings is PUBLISH, SPUBLISH or PUBSUB. */
   readonly namesCommand: boolean;
-  /** It names PUBSUB, or uses the reply of a PUBLISH. */
+  /** Whether the script names PUBSUB, or uses the reply of a PUBLISH. */
   readonly seesCounts: boolean;
   /** It uses the reply of a command whose name is no literal, so an argument may name PUBSUB. */
   readonly callsByName: boolean;

@@ -10,7 +10,7 @@ import type { CountingView, PubsubView } from './view.ts';
 /** A request is parsed in one slice. Beyond this work, further patterns are not counted. */
 const MATCHING_WORK_MAX = 4 * 1024 * 1024;
 
-/** Those of this node and of each peer that has subscribers. */
+/** The topics of this node, and of each peer that has subscribers. */
 export function allTopics(
   { pubsub: { subscribers, remotes } }: CountingView,
   reach: Reach = 'cluster',

@@ -16,7 +16,7 @@ import { mayRun } from '../../core/protocol/resp/table.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { bytesOf, type Topic, Topics } from './topics.ts';
 
-/** By TOPIC. */
+/** The command that subscribes to each kind of `TOPIC`. */
 const SUBSCRIBING = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
 
 /** One connection may use this part of the node's memory for subscriptions. */
@@ -24,7 +24,7 @@ const CONNECTIONS_AT_LIMIT = 4;
 const CLOSE_WORK = 16 * WORK.KEY;
 
 /** lagging: its messages queued up in the node. gap: the node has missed entries. */
-export const CLOSE_REASONS = ['slow', 'lagging', 'gap', 'no-leader', 'rights'] as const;
+const CLOSE_REASONS = ['slow', 'lagging', 'gap', 'no-leader', 'rights'] as const;
 export type CloseReason = (typeof CLOSE_REASONS)[number];
 
 export class Subscriber {
@@ -32,7 +32,7 @@ export class Subscriber {
   readonly names: readonly Set<string>[] = TOPIC_KINDS.map(() => new Set());
   /** The sum of `bytesOf` over `names`. So 0 means that it has no subscription. */
   bytes = 0;
-  /** They cover its subscriptions. */
+  /** The rights against which its subscriptions were last checked. */
   rights: Rights;
   /** The change that it waits for, and whether the reply to it is among its pieces. */
   change: Change | null = null;
@@ -66,7 +66,7 @@ export interface SubscriberEvents {
 
 export class Subscribers {
   readonly topics = new Topics();
-  /** Also those that wait for their first subscription. */
+  /** All subscribers, including those that wait for their first subscription. */
   readonly byConnection = new Map<ConnectionId, Subscriber>();
   readonly leaving = new Set<Subscriber>();
   /** The setting `sentinel-without-login` is on. */
@@ -130,7 +130,7 @@ export class Subscribers {
     return this.#admitsStrangers && login.proof !== 'ended' && isSentinelTopic(name);
   }
 
-  /** With false, it closes the subscribers that have not logged in. */
+  /** Sets whether clients may subscribe without a login. If not, it closes those that have done so. */
   admitStrangers(isOn: boolean): void {
     this.#admitsStrangers = isOn;
     for (const subscriber of isOn ? [] : this.byConnection.values()) {
@@ -154,7 +154,7 @@ export class Subscribers {
     this.#events.changed(topic);
   }
 
-  /** Its user may have changed, or it may have logged in as another. */
+  /** Checks the subscriptions again if the subscriber's user has changed, or it has logged in as another. */
   checkRights(subscriber: Subscriber): void {
     const { rights } = subscriber.listener.login;
     if (rights === subscriber.rights) return;
@@ -178,7 +178,7 @@ export class Subscribers {
     this.#end(subscriber);
   }
 
-  /** It would miss a message, so it gets no later one. */
+  /** Closes the subscriber. Once it would miss a message, it must get no later one. */
   close(subscriber: Subscriber, reason: CloseReason): void {
     if (subscriber.hasLeft) return;
     subscriber.closedFor = reason;
@@ -190,7 +190,7 @@ export class Subscribers {
     for (const subscriber of this.of(topic)) this.close(subscriber, reason);
   }
 
-  /** Those that still wait for their first subscription have missed nothing. */
+  /** Closes the subscribers, except those that wait for their first subscription and so have missed nothing. */
   closeAll(reason: CloseReason): void {
     for (const subscriber of this.byConnection.values()) {
       if (subscriber.bytes > 0) this.close(subscriber, reason);

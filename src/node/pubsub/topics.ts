@@ -14,7 +14,7 @@ export const bytesOf = (kind: TopicKind, name: string): number =>
 export class Topic {
   readonly kind: TopicKind;
   readonly name: string;
-  /** Its subscribers. */
+  /** The number of the topic's subscribers. */
   count = 0;
   #glob: Glob | null = null;
 
@@ -23,7 +23,7 @@ export class Topic {
     this.name = name;
   }
 
-  /** Only for a pattern. `takeWork` follows. */
+  /** Whether the channel matches this topic, which must be a pattern. Call `takeWork` afterwards. */
   matches(channel: Uint8Array): boolean {
     this.#glob ??= new Glob(latin1Bytes(this.name));
     // In Redis, even `*` does not match the empty channel.

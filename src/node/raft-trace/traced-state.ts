@@ -35,7 +35,7 @@ export function eventOf(name: TraceName, traced: TracedState): TraceEvent {
 export const voteOf = (member: Member | null): string => `${member?.id ?? 0}`;
 
 /** A pre-candidate counts as a follower, because pre-votes change no traced state. */
-export function traceRole(role: Role): TraceRole {
+function traceRole(role: Role): TraceRole {
   if (role === 'leader') return 'StateLeader';
   return role === 'candidate' ? 'StateCandidate' : 'StateFollower';
 }

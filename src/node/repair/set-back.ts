@@ -149,7 +149,10 @@ export function receivePositions(node: RepairView, from: Member, positions: Posi
   setBack.dueAt = node.now;
 }
 
-/** Rule 3. A late report of an earlier run also changes nothing. */
+/**
+ * Keeps a peer's reported position, unless its run found a shorter log than is known (rule 3). So a
+ * late report of an earlier run changes nothing.
+ */
 function notePeer(setBack: SetBackWatch, from: Member, { nonce, found, synced }: Positions): void {
   const known = seenOf(setBack, from);
   const reached = nonce === known.nonce ? synced : found;
@@ -203,7 +206,10 @@ export function noteFinding(node: RepairView, finding: string): void {
   node.setBack.finding = finding;
 }
 
-/** Rule 5. It runs in every turn until the identity is durable. */
+/**
+ * Records in the identity that the store was set back, and then fails the node (rule 5). It runs in
+ * every turn until the identity is durable.
+ */
 function giveUpStore(node: RepairView): void {
   if (node.adopting !== null || node.identity.draft !== null) return;
   if (!node.storedIdentity!.isSetBack) {

@@ -90,7 +90,10 @@ function beginTerm({ raft, store, logClock: clock }: Group): void {
   }
 }
 
-/** Rules 2 and 3. */
+/**
+ * The offset from the quorum's clocks to the log's time. It grows if they fall behind, and shrinks
+ * if they jump ahead (rules 2 and 3).
+ */
 function offsetFor(
   { wall, now }: ReplicationView,
   { raft, logClock: { offset, reading } }: Group,

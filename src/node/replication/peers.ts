@@ -68,7 +68,6 @@ export class Peers {
   /** Every frame carries these flags: HAS_USERS and HAS_REVOCATIONS. */
   catalogFlags = 0;
   framesSent = 0;
-  messagesSent = 0;
 
   constructor(net: NetPort, self: Member, advertised: string | null) {
     this.#net = net;
@@ -142,7 +141,6 @@ export class Peers {
       outgoing.writer.begin(outgoing.address, flags);
       outgoing.isOpen = true;
     }
-    this.messagesSent++;
     return outgoing.writer;
   }
 

@@ -37,7 +37,7 @@ const LINE_WORK = 4 * WORK.KEY;
 export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
 const WORD_WORK = 16 * WORK.STEP;
-/** For each byte of a script. */
+/** The work of compiling one byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
 const SCRIPT_WORDS_MAX = 16;
 
@@ -48,7 +48,7 @@ const SCRIPT_WORDS_MAX = 16;
 const EDIT_WORK = 14 * WORK.KEY;
 /** Smaller entries slow a pipeline down, which pays only if another client has sent a request so lately. */
 const SHARED_MS = 100;
-/** For each byte of a JSON text with short strings and numbers. */
+/** The work for one byte of a JSON text with short strings and numbers. */
 const DOCUMENT_BYTE_WORK = 2 * WORK.STEP;
 
 const ADDED_CELL_WORK = WORK.KEY;
@@ -73,7 +73,7 @@ const INDEXED_GROUPS = ['hash', 'json', 'generic'];
 
 const NO_BYTES = new Uint8Array(0);
 
-/** For a row that the node answers itself. */
+/** The work of a request that the node answers itself. */
 export function localWork(node: RequestsView, requests: RequestLane, row: number): number {
   const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
   const isReport = isBlocking || isCall(requests.command[row]!);

@@ -28,7 +28,7 @@ export function receiveLeaderAddress(
   else route.routing.advertised = { term: termOf(route), address };
 }
 
-/** Null: no address is known for `leader`. */
+/** The address to which clients are redirected, or null if none is known for `leader`. */
 export function redirectAddress(node: CommonView, leader: NodeId): string | null {
   if (leader === NOBODY) return null;
   for (const route of node.routes) {

@@ -82,7 +82,7 @@ export class Summary {
   cost = 0;
   /** It has steps or words, and those that write only remove data. */
   isFreeing = false;
-  /** It runs, loads or asks about a script. */
+  /** Whether the request runs, loads or asks about a script. */
   hasScripts = false;
   /** The number of its steps or commands, and the last one. */
   commands = 0;
@@ -102,7 +102,7 @@ export class Summary {
   spanning = 0;
   counting = 0;
   caching = 0;
-  /** Its first command that runs only in a cluster of one group. */
+  /** The request's first command that runs only in a cluster of one group. */
   ofOneGroup: Command | null = null;
   /** The `keyPrefixes` of its commands, and the prefixes of its scans. */
   readonly prefixes: Uint8Array[] = [];
@@ -313,7 +313,7 @@ export class Summary {
     }
   }
 
-  /** The same for valid words. */
+  /** Summarizes a list of commands, which must be valid. */
   #readWords(node: RequestsView | null): void {
     const list = this.#list;
     const { valueAt, valueBytes } = this.#head;

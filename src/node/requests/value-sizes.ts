@@ -37,7 +37,7 @@ export class ValueSizes {
   #largeUntil = 0;
   #hugeUntil = 0;
 
-  /** False: every value is small. */
+  /** Returns false if every value is known to be small. */
   hasLarge({ groups, now }: RequestsView): boolean {
     if (now < this.#largeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
@@ -46,7 +46,7 @@ export class ValueSizes {
     return false;
   }
 
-  /** False: no value has HUGE_BYTES. */
+  /** Returns false if no value has reached `HUGE_BYTES`. */
   hasHuge({ groups, now }: RequestsView): boolean {
     if (now < this.#hugeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
@@ -55,7 +55,7 @@ export class ValueSizes {
     return false;
   }
 
-  /** False: no collection has left its key's record. */
+  /** Returns false if every collection still lies in its key's record. */
   hasTrees({ groups }: RequestsView): boolean {
     for (let at = 0; at < groups.length; at++) if (!groups[at]!.store.pages.isUnused) return true;
     return false;

@@ -145,7 +145,7 @@ export class PostponedReads {
     } else refuseOne(node, read.connection.requester, read.slot, 'UNAVAILABLE');
   }
 
-  /** Those further back go when they come to the front. */
+  /** Drops ended reads near the front of the queue. Those further back go when they come to the front. */
   #dropEnded(): void {
     const { queue } = this;
     for (let at = 0; at < Math.min(queue.length, REPEATED_READS_MAX); ) {

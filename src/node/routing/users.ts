@@ -64,7 +64,7 @@ export interface UserWatch {
   hasRevocations: boolean;
   /** When rule 4 began, or null if it does not apply. */
   closingSince: Millis | null;
-  /** Rule 2. */
+  /** At the boot the log held a change of users, and the node has not caught up since (rule 2). */
   hasPendingChange: boolean;
   /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
   lacksCatalog: boolean;
@@ -101,7 +101,7 @@ const isGuarded = (watch: UserWatch): boolean => watch.exist || watch.hasRevocat
 const hasRecord = ({ userWatch, connections }: RoutingView): boolean =>
   (userWatch.exist ? connections.logins.users : userWatch.revoked).revision > 0;
 
-/** Rules 2 and 4. */
+/** Whether the node admits nobody, because its users or revocations may be outdated (rules 2 and 4). */
 const refusesAll = (watch: UserWatch): boolean =>
   watch.hasPendingChange || watch.lacksCatalog || watch.closingSince !== null;
 
@@ -135,7 +135,7 @@ export function areUsersSettled({
   return watch.isCaughtUp && !watch.hasJustLearnt && watch.closingSince === null;
 }
 
-/** After apply. */
+/** Puts changed users into effect. Call it after the stores have run. */
 export function followUsers(node: RoutingView): void {
   if (node.phase !== 'serving') return;
   const { userWatch: watch } = node;

@@ -9,10 +9,12 @@
  * 4. A leader that does not catch up within the wait gets no further one until it has. So an entry is
  *    applied at most two waits late, and an election finds no backlog.
  */
+
 import { takeFirst } from '../../base/lists.ts';
 import { entryHeaderCrc, entryIndex, entryTerm } from '../../core/entry.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
+import { requestCount } from '../common.ts';
 import type { Group } from '../group.ts';
 import {
   decodeProgress,
@@ -85,12 +87,10 @@ function noteProgress(node: EffectsView, { effects }: Group, progress: LeaderPro
   effects.term = term;
   effects.leaderApplied = applied;
   effects.leaderCommit = commit;
-  if (node.effects.requests === requestsOf(node)) return;
-  node.effects.requests = requestsOf(node);
+  if (node.effects.requests === requestCount(node)) return;
+  node.effects.requests = requestCount(node);
   node.effects.requestAt = node.now;
 }
-
-const requestsOf = ({ counters }: EffectsView): number => counters.gets + counters.puts;
 
 /** Whether the group's next entry waits for its record. That is never so from `waitUntil` on. */
 export function awaitsRecord(node: EffectsView, group: Group): boolean {
@@ -106,7 +106,7 @@ function isNoticed(node: EffectsView, { routing }: Group): boolean {
   const { effects, connections, feeds, now, config } = node;
   const quietSince = now - QUIET_TIMEOUTS * config.electionTimeoutMs;
   if (node.stopping !== null || !connections.logins.users.isKnown) return true;
-  if (effects.requests !== requestsOf(node) || effects.requestAt > quietSince) return true;
+  if (effects.requests !== requestCount(node) || effects.requestAt > quietSince) return true;
   if (connections.loans.borrowers > 0 || (routing.stream?.outstanding.length ?? 0) > 0) return true;
   return feeds.subscribers.isListening || routing.feed.asker.askedAt > quietSince;
 }

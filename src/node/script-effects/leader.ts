@@ -64,7 +64,10 @@ export function sendRecord(node: EffectsView, group: Group, entry: Uint8Array): 
   effects.isReporting = true;
 }
 
-/** Rule 2. Call it after the stores have run, while `isReporting`. */
+/**
+ * Tells the followers how far this leader has applied (rule 2). Call it after the stores have run,
+ * while `isReporting`.
+ */
 export function reportProgress(node: EffectsView): void {
   node.effects.isReporting = false;
   for (const group of node.awake) {

@@ -32,7 +32,7 @@ import type { SnapshotsView } from './view.ts';
 export const mayKeepState = ({ config, groups }: SnapshotsView, { store }: Group): boolean =>
   store.vacated === null && storedBytes(store) * groups.length <= config.oldStateBytesMax;
 
-/** Rule 4. */
+/** Whether the replica's log has the snapshot's last entry, so that it can keep its state (rule 4). */
 export const canApplyInstead = ({ raft }: Group, { index, term }: SnapshotMeta): boolean =>
   !raft.isQuarantined && termAt(raft.log, index) === term;
 
@@ -60,7 +60,10 @@ export function freeState(node: SnapshotsView, group: Group): void {
   stepStore(node, group.store, { kind: 'vacate' });
 }
 
-/** Rule 5. Without a `failure`, the snapshot does not fit the log any more. */
+/**
+ * Ends the load, and asks for another snapshot if the state is lost (rule 5). Without a `failure`,
+ * the snapshot no longer fits the log.
+ */
 export function abortInstall(node: SnapshotsView, group: Group, failure: Failure | null): void {
   stepStore(node, group.store, { kind: 'load-abort' });
   if (!isCatchingUp(group)) return;

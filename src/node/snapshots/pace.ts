@@ -12,7 +12,9 @@
  * 5. A slice stays in memory until it is written, so its size has a limit whatever is owed.
  * 6. Groups that write at once share that limit, and the limit for pre-images.
  */
+
 import { storedBytes } from '../../core/engine/state.ts';
+import { requestCount } from '../common.ts';
 import type { Group } from '../group.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
 import { dueWork } from '../storage/replay-work.ts';
@@ -32,7 +34,7 @@ export function beginPace(node: SnapshotsView, { saving }: Group, isUrgent: bool
     isUrgent,
     logBytes: loggedBytes(node),
     entryBytes: saving.newBytes,
-    requests: requestsOf(node),
+    requests: requestCount(node),
     slicedAt: node.now,
     dueAt: node.now,
     busyAt: node.now,
@@ -47,7 +49,7 @@ export function nextSliceBytes(node: SnapshotsView, group: Group): number {
   const grownBytes = loggedBytes(node) - pace.logBytes;
   // The reader's clients would notice too.
   node.connections.loans.count();
-  if (grownBytes > 0 || requestsOf(node) > pace.requests) pace.busyAt = now;
+  if (grownBytes > 0 || requestCount(node) > pace.requests) pace.busyAt = now;
   const leftBytes = unthrottledBytes(node);
   const isOutrun = 2 * saving.unpaidWork >= dueWork(node, group);
   const isUrgent = pace.isUrgent || saving.isWanted || leftBytes === 0 || isOutrun;
@@ -77,7 +79,7 @@ export function nextSliceBytes(node: SnapshotsView, group: Group): number {
   }
   pace.logBytes += Math.ceil(share * grownBytes);
   pace.entryBytes += Math.ceil(share * entryBytes);
-  pace.requests = requestsOf(node);
+  pace.requests = requestCount(node);
   pace.slicedAt = now;
   pace.dueAt = now;
   const writers = node.awake.reduce((sum, it) => sum + Number(it.store.snapshot !== null), 0);
@@ -98,5 +100,3 @@ export function mustGiveWay({ awake, config }: SnapshotsView, group: Group): boo
   }
   return earlierBytes > 0 && earlierBytes + ownBytes > config.preimageBytesMax;
 }
-
-const requestsOf = ({ counters }: SnapshotsView): number => counters.gets + counters.puts;

@@ -303,7 +303,7 @@ function isDue(node: LogSpaceView, group: Group): boolean {
   return maySnapshot(group) && (!saving.isOutOfSpace || hasSpaceAgain(node, group));
 }
 
-/** By a damaged file, a backup, an operator or the leader's cue (stagger.ts). */
+/** Whether a damaged file, a backup, an operator or the leader's cue (stagger.ts) asks for a snapshot. */
 function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }: Group): boolean {
   if (saving.isDamaged) return true;
   if (saving.backupIndex > snapshotIndex && saving.backupIndex <= appliedIndex) return true;

@@ -27,7 +27,7 @@ const SESSION_AT = 8;
 const FLOOR_AT = 24;
 const NO_PARTS: readonly Part[] = [];
 
-/** 0: it has none. */
+/** The request's session, or 0 if it has none. */
 export const sessionOf = ({ source, at }: RoutedRequest): number =>
   (source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0 ? 0 : getU64(source, at + SESSION_AT);
 

@@ -59,7 +59,7 @@ export class Planner {
   }
 }
 
-/** Rule 3, for a request that has no single group. */
+/** Whether a request that spans groups cannot be split, and so is refused (rule 3). */
 export function mustStayTogether(summary: Summary, operation: number, isExec: boolean): boolean {
   const { commands, spanning, watched, counting, command } = summary;
   if (isTransaction(operation)) return spanning !== 1 || commands !== 1;

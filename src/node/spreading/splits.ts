@@ -66,7 +66,7 @@ function splitKeys({ ring }: SpreadingView, summary: Summary): Spread {
   const { args } = summary;
   const groups: GroupId[] = [];
   const words: Uint8Array[][] = [];
-  /** By key. */
+  /** For each key, the part that has it. */
   const partOf: number[] = [];
   const last = lastKey(summary.command!, args);
   for (let word = 1; word <= last; word++) {

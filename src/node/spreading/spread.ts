@@ -191,7 +191,7 @@ class PartRequester implements Requester {
     return !this.#hasEnded && this.whole.isOpen(slot);
   }
 
-  /** False: it had ended before. */
+  /** Ends the request. Returns false if it had ended before. */
   #end(slot: number): boolean {
     const wasOpen = this.isOpen(slot);
     this.#hasEnded = true;

@@ -32,7 +32,13 @@ import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
+import {
+  hasLogSpace,
+  hasQueueSpace,
+  isSnapshotOutOfSpace,
+  logLimitBytes,
+  reservedBytes,
+} from './log-limits.ts';
 import { forgetRefusals } from './quota-alarm.ts';
 import { limitRetention } from './retention.ts';
 import type { LogSpaceView, StorageView } from './view.ts';
@@ -237,3 +243,7 @@ function quorumHasSpace(
   const configuration = currentConfiguration(group.raft);
   return hasQuorum(configuration, (member) => !shortUntil.has(nameOf(member)));
 }
+
+/** Whether the WAL's queue, the log and the disk all have room for this many bytes. */
+export const hasSpaceFor = (node: LogSpaceView, bytes: number): boolean =>
+  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);

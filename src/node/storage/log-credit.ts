@@ -46,7 +46,7 @@ export interface LogCredit extends Credit {
   /** The credit limits writers (rule 2). */
   isLimiting: boolean;
   isBehind: boolean;
-  /** Rule 4. */
+  /** Writers have used two thirds of the room, so the next snapshot begins at once (rule 4). */
   isShort: boolean;
   roomBytes: number;
   /** When the snapshot fell behind or the one before it ended, and how long that one took. */
@@ -73,7 +73,7 @@ export const newLogCredit = (): LogCredit => ({
   advancedAt: millis(0),
 });
 
-/** Once a turn, after the throttle has measured the log. */
+/** Call it once a turn, after the throttle has measured the log. */
 export function updateLogCredit(
   node: LogSpaceView,
   { fullBytes, fillBytes }: { readonly fullBytes: number; readonly fillBytes: number },

@@ -39,7 +39,7 @@ export function notePinnedLogs(node: CommonView): void {
   }
 }
 
-/** Rules 2 and 3, for a leader's next entry. */
+/** Whether a leader's next entry would take more than its group's share of the log (rules 2 and 3). */
 export function exceedsShare(node: CommonView, group: Group, bytes: number): boolean {
   if (!hasSeveralGroups(node)) return false;
   const { logDiskBytesMax, uncommittedBytesMax } = node.config;

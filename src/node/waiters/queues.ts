@@ -13,9 +13,9 @@ export interface Queue {
   readonly route: Route;
   readonly database: number;
   readonly key: Uint8Array;
-  /** Oldest first. Each has this queue among its `queues`. */
+  /** The waiters for this key, oldest first. Each has this queue among its `queues`. */
   readonly waiters: Set<Waiter>;
-  /** Those of them that wait for a stream. */
+  /** The number of those waiters that wait for a stream. */
   readers: number;
   /**
    * What answered attempts took and this replica still shows: by consumer group, or under '' for
@@ -41,7 +41,7 @@ function bucketOf(key: Uint8Array): number {
 }
 
 export class Queues {
-  /** Their keys may have something for a waiter. */
+  /** The queues whose keys may have something for a waiter. */
   readonly changed = new Set<Queue>();
   /** A queue is here while it has waiters or unapplied attempts. */
   readonly byName = new Map<string, Queue>();

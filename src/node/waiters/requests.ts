@@ -29,7 +29,7 @@ import type { Requester } from '../requester.ts';
 import type { Route } from '../route.ts';
 import type { WaitersView } from './view.ts';
 
-/** It is valid only during the call that gets it. */
+/** A row of results. It is valid only during the call that gets it. */
 export interface Result {
   readonly lane: ResultLane;
   readonly row: number;
@@ -160,7 +160,7 @@ export class Requests implements Requester {
     });
   }
 
-  /** The same for the results in another node's report. */
+  /** Like `noteApplied`, for the results in another node's report. */
   noteReported(
     { config, nonce, forwarded: lane }: WaitersView,
     route: Route,
@@ -173,7 +173,7 @@ export class Requests implements Requester {
     }
   }
 
-  /** Null: the result was too large to keep. */
+  /** Takes the result of an applied write. `result` is null if it was too large to keep. */
   #noteResult(route: Route, number: number, result: Result | null): void {
     const write = this.#writes.get(number);
     if (write?.answeredAt === null && result === null) write.isHidden = true;
@@ -181,7 +181,7 @@ export class Requests implements Requester {
     this.#endLost(route, number);
   }
 
-  /** Rule 2. */
+  /** Ends the lost writes that were sent before the applied one, because they can no longer run (rule 2). */
   #endLost(route: Route, applied: number): void {
     for (const write of this.#lost.get(route)?.writes ?? []) {
       if (write.fence > applied) return;
@@ -206,7 +206,7 @@ export class Requests implements Requester {
     write.applied?.();
   }
 
-  /** False: no read has this number. */
+  /** Answers a read. Returns false if no read has this number. */
   #endRead(number: number, outcome: Result | ErrorCode): boolean {
     const answered = this.#reads.get(number);
     if (answered === undefined) return false;

@@ -25,7 +25,7 @@ import type { WaitersView } from './view.ts';
 import type { Waiter } from './waiter.ts';
 
 export class Waiters implements ChangeReaders {
-  /** Those that have not ended. The sets below and the queues hold no others. */
+  /** The waiters that have not ended. The sets below and the queues hold no others. */
   readonly all = new Set<Waiter>();
   /** The sum of their `bytes`, and how many of them are blocked. */
   bytes = 0;

@@ -26,7 +26,7 @@ export class Waiter implements Waiting {
   readonly database: number;
   readonly bytes: number;
   payload: Uint8Array;
-  /** Those that its command was last checked against. */
+  /** The rights against which its command was last checked. */
   rights: Rights;
   /** One for each key, in the command's order. Empty until it starts. */
   queues: readonly Queue[] = [];
@@ -40,7 +40,7 @@ export class Waiter implements Waiting {
   isBlocked = false;
   /** The one of `queues` that has something for it. Never null during an attempt. */
   wanted: Queue | null = null;
-  /** Its unanswered reads. */
+  /** The number of its reads that have no answer yet. */
   reads = 0;
   /** A write of it may still take an element. */
   isAttempting = false;

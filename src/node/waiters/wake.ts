@@ -39,7 +39,7 @@ export function wake(node: WaitersView, queue: Queue, budget: Budget): void {
 const mayLook = ({ rebuild, store }: Group): boolean =>
   rebuild === null && (store.settings?.featureLevel ?? 0) >= SINCE.blocking;
 
-/** Of several keys, the first in the command wins. */
+/** Lets the waiter try this queue next. Of several keys, the first in the command wins. */
 function offer(waiter: Waiter, queue: Queue): void {
   const { wanted, queues } = waiter;
   if (waiter.isAttempting) return;

@@ -128,7 +128,7 @@ export class Backfills {
   }
 }
 
-/** True: the fetch is over. */
+/** Takes the fetch's next page, if that has arrived. Returns true once the fetch is over. */
 function advance(node: WatchView, { watcher, pages, trail }: Fetch): boolean {
   const { revisions, outlet, request } = watcher;
   const { group, through } = pages;

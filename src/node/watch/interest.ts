@@ -29,10 +29,10 @@ export interface Batch {
   readonly to: number;
   readonly count: number;
   readonly bytes: Uint8Array;
-  /** Those of the last event. */
+  /** The group and the revision of the batch's last event. */
   readonly group: number;
   readonly revision: number;
-  /** False: the next batch has more of that revision. */
+  /** This is false if the next batch has more events of that revision. */
   readonly isWhole: boolean;
   readonly work: number;
   /** The number of changes that were read for it. */
@@ -63,7 +63,7 @@ export class Interest implements Named {
   readonly isPrefix: boolean;
   readonly database: number;
   readonly hasValues: boolean;
-  /** Its watchers, and those of them that have had every change. */
+  /** The number of its watchers. `idle` has those that have had every change. */
   count = 0;
   readonly idle = new Set<Watcher>();
   /** The last batch of this turn. */

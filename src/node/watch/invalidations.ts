@@ -63,7 +63,7 @@ function checkTrackers(node: WatchView): void {
   }
 }
 
-/** True: they have changed. */
+/** Drops the client's whole cache if its rights have changed. Returns whether they have. */
 function checkRights(tracker: Tracker): boolean {
   const { rights } = tracker.observer.login;
   if (rights === tracker.rights) return false;

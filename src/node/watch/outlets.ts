@@ -16,13 +16,13 @@ export const SEND_WORK = 16 * WORK.KEY;
 
 export class Outlet {
   readonly observer: Observer;
-  /** By id. */
+  /** The connection's watchers, by their ids. */
   readonly watchers = new Map<string, Watcher>();
-  /** Those that wait for room. */
+  /** The watchers that wait for room on the connection. */
   readonly stalled = new Set<Watcher>();
   /** What its watchers count towards the limit. */
   bytes = 0;
-  /** They cover its watchers. */
+  /** The rights against which its watchers were last checked. */
   rights: Rights;
   pieces: Uint8Array[] = [];
   pieceBytes = 0;
@@ -40,7 +40,7 @@ export class Outlet {
 
 export class Outlets {
   readonly byConnection = new Map<ConnectionId, Outlet>();
-  /** Those with stalled watchers. */
+  /** The outlets that have stalled watchers. */
   readonly full = new Set<Outlet>();
   readonly #filled = new Set<Outlet>();
   readonly #joined = new Arena();

@@ -120,7 +120,7 @@ function hasRoom({ watch, config: { watcherBytesMax } }: WatchView, { outlet }: 
   return watch.watchers.bytes <= watcherBytesMax && outlet.bytes <= ownMax;
 }
 
-/** Null: the round may wait on. */
+/** Why the round's watchers are refused, or null if the round may go on waiting. */
 function refusalOf(node: WatchView, barrier: Barrier, routes: readonly Route[]): EndCode | null {
   const refusal = barrier.refusal(node);
   if (refusal !== 'UNAVAILABLE') return refusal;

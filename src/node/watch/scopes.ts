@@ -25,7 +25,7 @@ export function faultOfRoute(node: WatchView, route: Route): EndCode | null {
   return fault === null && isFollowed(route, KIND.CHANGES) ? null : 'UNAVAILABLE';
 }
 
-/** The same for the node as a whole. Its catalog says who may see what. */
+/** Why this node can serve no watcher, or null. It needs its catalog, which says who may see what. */
 export function faultOfNode(node: WatchView): EndCode | null {
   if (node.watch.isRestoring) return 'UNAVAILABLE';
   const [catalog] = node.routes;

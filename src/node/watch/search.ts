@@ -141,7 +141,10 @@ export class Search<Watcher> {
     return WORK.KEY + query.name.length;
   }
 
-  /** Rule 1. It stops before the position `end`. */
+  /**
+   * Reads changes up to the position `end`, and notes their places for the watchers that they
+   * concern (rule 1).
+   */
   #read(tier: Tier<Watcher>, history: Searched<Watcher>, end: number, budget: Budget): void {
     const { joined, index, place, full } = tier;
     const placesMax = placesMaxOf(history.watcherCount);
@@ -165,7 +168,7 @@ export class Search<Watcher> {
     }
   }
 
-  /** Rule 4. */
+  /** Takes these queries out of the pass, and has their watchers served at once (rule 4). */
   #release(queries: Set<Query<Watcher>>, history: Searched<Watcher>, budget: Budget): void {
     for (const { watcher, name, trail, tier } of queries) {
       if (budget.isSpent) return;

@@ -35,7 +35,7 @@ export const isWatchIdle = (node: WatchView): boolean =>
   node.phase === 'failed' ||
   node.phase === 'stopped';
 
-/** It runs after the replies. */
+/** Call it after the turn's replies were sent. */
 export function serveWatchers(node: WatchView): void {
   const { watch, connections } = node;
   node.usesWatch = !isWatchIdle(node);
@@ -115,7 +115,10 @@ function stepWatchers(node: WatchView, fault: EndCode | null): void {
 
 const isEnding = ({ watch }: WatchView): boolean => watch.ending !== null || watch.broken.size > 0;
 
-/** Those that still wait for their start have missed nothing. */
+/**
+ * Ends the watchers of groups with a break in their history. A watcher that still waits for its
+ * start has missed nothing.
+ */
 function endBroken(node: WatchView, budget: Budget): void {
   const { watch } = node;
   const [any] = watch.broken.values();

@@ -33,13 +33,13 @@ const bytesOf = (names: readonly { readonly length: number }[]): number =>
 
 export class Trackers {
   readonly byConnection = new Map<ConnectionId, Tracker>();
-  /** They have sent CLIENT TRACKING or a tracked request in this turn. */
+  /** The trackers that have sent CLIENT TRACKING or a tracked request in this turn. */
   readonly asking = new Set<Tracker>();
   /** The ids of new targets of REDIRECT, until all their open commands have slots. */
   readonly newTargets = new Set<number>();
   /** Every tracker with invalidations is here. */
   readonly due = new Set<Tracker>();
-  /** Oldest first. */
+  /** The trackers of each tracked name. The oldest name comes first. */
   names = new Map<string, Set<Tracker>>();
   /** When the caches are dropped next, if the node then still cannot follow the log. */
   dropAt = 0;
@@ -65,7 +65,7 @@ export class Trackers {
     this.#index = new NameIndex(seed);
   }
 
-  /** False: its prefixes do not fit. */
+  /** Applies the client's CLIENT TRACKING. Returns false if its prefixes do not fit. */
   update(observer: Observer): boolean {
     const { connection, tracking } = observer;
     if (tracking === null) {
@@ -116,7 +116,10 @@ export class Trackers {
     };
   }
 
-  /** Rule 3. */
+  /**
+   * Returns a function that registers a script's keys, and invalidates those that have changed
+   * meanwhile (rule 3).
+   */
   noteScripts(observer: Observer, slots: { readonly tail: number }) {
     const tracker = this.byConnection.get(observer.connection)!;
     this.asking.add(tracker);

@@ -9,7 +9,7 @@ import type { Rights } from '../../core/access/rights.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
 import type { Named } from './name-index.ts';
 
-/** With more, the connection is told to drop its whole cache instead. */
+/** With more pending bytes than this, the connection is told to drop its whole cache instead. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 const KEY_BYTES = 64;
 /** NOLOOP forgets older writes, which then cause an invalidation. */
@@ -32,7 +32,7 @@ const ownName = (key: string, revision: number): string => `${revision} ${key}`;
 export class Tracker {
   readonly observer: Observer;
   prefixes: TrackedPrefix[] = [];
-  /** Those under which it has cached. */
+  /** The rights under which the client has filled its cache. */
   rights: Rights;
   hasLeft = false;
   /** An invalidation was dropped, because its target spoke RESP2, had another user or had closed. */

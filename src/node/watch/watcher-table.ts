@@ -28,7 +28,7 @@ const OWN_MATCHES_MAX = 16 * 1024;
 export class Watchers {
   readonly all = new Set<Watcher>();
   readonly outlets = new Outlets();
-  /** Both are served in turn. */
+  /** The watchers in `due` and in `behind` are served in turn. */
   readonly due = new Set<Watcher>();
   readonly behind = new Set<Watcher>();
   readonly search: Search<Watcher>;
@@ -68,7 +68,7 @@ export class Watchers {
     return watcher;
   }
 
-  /** Its position is set, and rule 1 has reached the end of the history. */
+  /** Starts a watcher whose position is set. `follow` must have reached the end of the history. */
   start(watcher: Watcher): void {
     assert(watcher.interest === null, 'watch', 'a watcher starts twice');
     const name = interestName(watcher);
@@ -109,7 +109,7 @@ export class Watchers {
     } else this.behind.add(watcher);
   }
 
-  /** It has had every change. */
+  /** Makes the watcher idle, because it has had every change. */
   rest(watcher: Watcher): void {
     const interest = watcher.interest!;
     watcher.trail = null;
@@ -129,7 +129,10 @@ export class Watchers {
     this.outlets.full.add(watcher.outlet);
   }
 
-  /** Rule 1. False: the history has dropped changes that it had not passed. */
+  /**
+   * Wakes the idle watchers that new changes concern (rule 1). Returns false if the history has
+   * dropped changes that it had not read.
+   */
   follow(budget: Budget): boolean {
     const { start, end } = this.#history;
     const record = this.#record;

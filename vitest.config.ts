@@ -65,7 +65,7 @@ const SLOW = [
 const TOOLS = [
   'bench/{memory/memory,path/path,cost/limits,compare/latency,driver/nodes}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
-  'test/{tree/purity,walls}.test.ts',
+  'test/tree/{purity,walls}.test.ts',
   'test/install/{bootstrap,dev-run,release,static-launcher}.test.ts',
   'test/{checks/engines,deploy/bench-graph,tree/{pure-types,scenarios}}.test.ts',
 ];

@@ -15,7 +15,7 @@ export interface DirectoryFields {
 export type LivenessView = Pick<MembershipFields, 'memberWatch' | 'swim'> & CommonView;
 
 /** For reading the settings, wherever they are stored. */
-export type StoresView = Pick<DirectoryView, 'feeds' | 'pausedJob' | 'placement'> & CommonView;
+export type StoresView = Pick<SharedFields, 'placement'> & HistoryView;
 
 export type DirectoryView = DirectoryFields &
   Pick<SharedFields, 'cluster' | 'nonce'> &

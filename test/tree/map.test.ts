@@ -4,9 +4,9 @@ import { join } from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { NODE_ORDER, OPERATOR_ORDER, RUNTIME_ORDER } from '../.dependency-cruiser.mjs';
+import { NODE_ORDER, OPERATOR_ORDER, RUNTIME_ORDER } from '../../.dependency-cruiser.mjs';
 
-const ROOT = join(import.meta.dirname, '..');
+const ROOT = join(import.meta.dirname, '../..');
 const FILES_MAX = 30;
 /** The map names every folder directly in these. */
 const LISTED = [

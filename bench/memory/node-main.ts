@@ -5,10 +5,11 @@
  * It is a separate composition root, so the daemon needs no benchmark hooks. The parent generates
  * the load, so the figures cover only the node.
  */
+
 import { readFileSync } from 'node:fs';
 import { nodeId } from '../../src/base/units.ts';
-import { contentDigest } from '../../src/core/engine/state.ts';
 import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
+import { contentDigest } from '../../src/core/engine/totals.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
 import { bytesBetween, lastIndex } from '../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';

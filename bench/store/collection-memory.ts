@@ -14,9 +14,9 @@ import {
   fillCollections,
   removeQuarter,
 } from '../../src/core/apply/testing/fixture-collections.ts';
-import { logicalBytes } from '../../src/core/engine/state.ts';
 import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
 import { SHARDS } from '../../src/core/engine/table/shard.ts';
+import { logicalBytes } from '../../src/core/engine/totals.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { defineBenchmark, say } from '../driver/benchmark.ts';
 import * as flag from '../driver/flags.ts';

@@ -5,6 +5,7 @@
  * Commands come in batches of 64, at random places. Both stores take turns, and figures are medians
  * of CPU time. It exits with 1 if reading 10 keys costs over twice as much in the large one.
  */
+
 import { newPrng, nextBelow } from '../../src/base/prng.ts';
 import {
   type Command,
@@ -16,6 +17,7 @@ import {
 } from '../../src/core/apply/testing/fixture.ts';
 import { call } from '../../src/core/apply/testing/fixture-words.ts';
 import { type StoreEvent, timesAt } from '../../src/core/engine/state.ts';
+import { indexesOf } from '../../src/core/features/ranges/key-indexes.ts';
 import { isRead, OPERATION } from '../../src/core/types.ts';
 import { defineBenchmark } from '../driver/benchmark.ts';
 import { type Comparison, contest, reportOf } from '../driver/contest.ts';
@@ -60,7 +62,7 @@ function indexed(count: number) {
   }
   const heldBefore = replica.state.slab.heldBytes;
   const steps = [run(replica, [call('INDEX ADD users/')])];
-  while (replica.state.indexes.isBuilding) steps.push(run(replica, []));
+  while (indexesOf(replica.state).isBuilding) steps.push(run(replica, []));
   const micros = sum(steps) / count;
   const bytes = (replica.state.slab.heldBytes - heldBefore) / count;
   const line =

@@ -54,9 +54,9 @@ export const ACCESS_MUTANTS = mutantsOf('cluster', [
     note: 'a flush leaves no record in the audit trail',
     edits: [
       {
-        file: 'src/core/engine/transactions/run.ts',
-        find: 'noteFlush(context, isOfAll ? null : draft.database);',
-        replace: '',
+        file: 'src/core/features/audit/trail.ts',
+        find: "actions.some((it) => it.kind === 'flush' && it.database === database)",
+        replace: 'true',
       },
     ],
   },

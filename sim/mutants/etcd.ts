@@ -102,7 +102,13 @@ export const ETCD_MUTANTS = mutantsOf('cluster', [
     tier: 'directed',
     violates: ['SMS'],
     note: "other keys take etcd's reserve",
-    edits: [{ file: 'src/core/features/etcd/share.ts', find: ' + reservedBytes;', replace: ';' }],
+    edits: [
+      {
+        file: 'src/core/features/etcd/share.ts',
+        find: 'Math.max(0, limitBytes - this.unreservedQuotaBytes)',
+        replace: '0',
+      },
+    ],
   },
   {
     id: 'ETCD30',

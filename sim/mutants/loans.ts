@@ -183,7 +183,7 @@ export const LOAN_MUTANTS: readonly Mutant[] = [
   }),
   mutant('LOAN30', 'a node lends while it is being restored', {
     file: STEP,
-    find: 'if (!isInsideEntry(store) && isRestoring(store)) return false;',
+    find: 'if (!isInsideEntry(store) && store.fence.isRestoring) return false;',
     replace: '',
   }),
   mutant('LOAN31', 'a leader lends although no state has a majority', {

@@ -9,9 +9,9 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a complete index does not get new keys',
     edits: [
       {
-        file: 'src/core/engine/changes.ts',
-        find: 'if (isNew && indexes.isUsed)',
-        replace: 'if (isNew && indexes.isBuilding)',
+        file: 'src/core/features/ranges/key-indexes.ts',
+        find: 'if (isNew) this.tree.add(index, name);',
+        replace: 'if (isNew) this.isBuilding && this.tree.add(index, name);',
       },
     ],
   },
@@ -35,9 +35,9 @@ export const RANGE_MUTANTS = mutantsOf('cluster', [
     note: 'a search index does not follow the expiry of fields',
     edits: [
       {
-        file: 'src/core/engine/expire-fields.ts',
-        find: 'if (state.search.isUsed &&',
-        replace: 'if (state.search.isBusy &&',
+        file: 'src/core/features/search/index/search-indexes.ts',
+        find: 'progress.phase === PHASE.COMMIT)',
+        replace: 'progress.phase === PHASE.COMMIT || !this.isBusy)',
       },
     ],
   },

@@ -37,7 +37,7 @@ export const SCRIPT_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/scripts/runner.ts',
-        find: 'this.stop = RUN.OUT_OF_FUEL;',
+        find: 'this.#context.progress.stop = RUN.OUT_OF_FUEL;',
         replace: "call.out.error('ERR too slow');",
       },
     ],

@@ -3,7 +3,8 @@
 import type { NodeId } from '../../src/base/units.ts';
 import { SINCE } from '../../src/core/capabilities.ts';
 import { hasPagesToTidy } from '../../src/core/engine/collections/garbage.ts';
-import { earliestDeadline } from '../../src/core/engine/state.ts';
+import { earliestDeadline } from '../../src/core/engine/databases.ts';
+import { indexesOf } from '../../src/core/features/ranges/key-indexes.ts';
 import { hasSearchWork } from '../../src/core/features/search/index/background.ts';
 import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
@@ -30,7 +31,7 @@ const DUE_SOON_MS = 5_000;
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
   const hasPageWork =
-    hasPagesToTidy(group.store) || group.store.indexes.isBuilding || hasSearchWork(group.store);
+    hasPagesToTidy(group.store) || indexesOf(group.store).isBuilding || hasSearchWork(group.store);
   if (hasPageWork && node.space.level !== 'exhausted') return true;
   const stamp = stampOf(node, group);
   const soonMs = stamp > group.store.logTime ? DUE_SOON_MS : 0;

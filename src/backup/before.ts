@@ -4,10 +4,12 @@
  * A time cannot say that. One millisecond may have many entries, an entry has many commands, and each
  * group applies a FLUSHALL at a time of its own.
  */
+
 import type { GroupRevision } from '../client/trail-types.ts';
 import { releaseKey } from '../core/apply/shortcuts/held-key.ts';
 import type { StoreState } from '../core/engine/state.ts';
 import { PHASE } from '../core/engine/transactions/progress.ts';
+import { etcdOf } from '../core/features/etcd/share.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { timeText } from '../terminal/time.ts';
@@ -60,7 +62,7 @@ export async function replicaBefore(archive: Archive, plan: GroupPlan, progress:
 export const planOfEtcdRevisions = (archive: Archive): Plan =>
   planBefore(archive, [{ group: CATALOG_GROUP, revision: Number.MAX_SAFE_INTEGER }]);
 
-const etcdRevisionOf = ({ etcd }: StoreState): number => etcd?.revision ?? 1;
+const etcdRevisionOf = (state: StoreState): number => etcdOf(state)?.revision ?? 1;
 
 /** Returns group 0 as it was before this revision of etcd's keys. It tries the snapshots, newest first. */
 export async function replicaBeforeEtcd(archive: Archive, before: number, progress: Progress) {

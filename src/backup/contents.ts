@@ -29,12 +29,13 @@ import {
 import { logicalBytesOf, type Table } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
 import { storedBytesMax } from '../core/features/etcd/changes.ts';
-import type { RestoredKey } from '../core/features/follow/backup.ts';
+import type { RestoredKey } from '../core/features/etcd/copied.ts';
+import { etcdOf } from '../core/features/etcd/share.ts';
 import { AWAITING_USERS_RECORD } from '../core/features/follow/phases.ts';
 import { revisionIn } from '../core/features/leases/leases.ts';
+import { SHA_BYTES } from '../core/features/scripts/forms.ts';
 import { sourceIn } from '../core/features/scripts/functions/records.ts';
 import { storedLibraries } from '../core/features/scripts/stored-libraries.ts';
-import { SHA_BYTES } from '../core/features/scripts/table.ts';
 import { NOTIFICATIONS_RECORD } from '../core/features/settings/notifications.ts';
 import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
@@ -171,7 +172,8 @@ export interface EtcdItem extends RestoredKey {
 }
 
 /** etcd's present keys, in order. Only group 0 has any. */
-export function* etcdItemsOf({ etcd }: StoreState): Generator<EtcdItem> {
+export function* etcdItemsOf(store: StoreState): Generator<EtcdItem> {
+  const etcd = etcdOf(store);
   if (etcd === null) return;
   const { names, version } = etcd;
   for (let rank = 1; rank <= etcd.keys; rank++) {

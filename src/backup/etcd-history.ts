@@ -1,5 +1,7 @@
 /** Tells what the entries of a replay do to one of etcd's keys. */
+
 import type { StoreState } from '../core/engine/state.ts';
+import { etcdOf } from '../core/features/etcd/share.ts';
 import type { KeyEvent, KeyState } from './history.ts';
 
 export class EtcdKeyTrace {
@@ -16,7 +18,7 @@ export class EtcdKeyTrace {
 
   /** Returns the key's present state, from which `takeChange` goes on. */
   look(): KeyState | null {
-    const version = this.#store.etcd?.version;
+    const version = etcdOf(this.#store)?.version;
     const exists = version?.find(this.#key) === true;
     [this.#mod, this.#lease] = exists ? [version.mod, version.lease()] : [0, 0n];
     if (!exists) return null;
@@ -26,7 +28,7 @@ export class EtcdKeyTrace {
 
   /** Returns how the key has changed since it was last seen, or null. Call it after each step of the store. */
   takeChange(): Omit<KeyEvent, 'time'> | null {
-    const space = this.#store.etcd;
+    const space = etcdOf(this.#store);
     if (space === null) return null;
     const { version, records } = space;
     const hasVersion = version.loadNewest(this.#key);

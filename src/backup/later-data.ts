@@ -1,5 +1,7 @@
 /** Finds the data of a replica for which a target's feature level is too low. */
+
 import type { StoreState } from '../core/engine/state.ts';
+import { searchOf } from '../core/features/search/index/search-indexes.ts';
 import {
   LATER_TYPES,
   type LaterData,
@@ -21,7 +23,7 @@ export function laterTypeAmong(items: Iterable<Item>, level: number): LaterData 
 
 /** Like `laterTypeAmong`, but the replica's search indexes count too. */
 export function laterDataIn(state: StoreState, items: Iterable<Item>, level: number) {
-  const lacksIndexes = state.search.catalog.indexes.length > 0 && level < SEARCH_INDEXES.level;
+  const lacksIndexes = searchOf(state).catalog.indexes.length > 0 && level < SEARCH_INDEXES.level;
   return lacksIndexes ? SEARCH_INDEXES : laterTypeAmong(items, level);
 }
 

@@ -5,8 +5,12 @@
  * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
  */
 
-import { clientKeys, type StoreState } from '../core/engine/state.ts';
+import type { StoreState } from '../core/engine/state.ts';
+import { clientKeys } from '../core/engine/totals.ts';
+import { etcdOf } from '../core/features/etcd/share.ts';
 import { incompletenessOf } from '../core/features/follow/completeness.ts';
+import { indexesOf } from '../core/features/ranges/key-indexes.ts';
+import { searchOf } from '../core/features/search/index/search-indexes.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { type Carriers, namedCarriersIn } from '../transfer/holdings.ts';
@@ -34,11 +38,11 @@ const inCatalog =
 const COUNTERS: Carriers<Counter> = {
   settings: inCatalog(unusualSettingsOf),
   users: inCatalog(restoredUsersOf),
-  indexes: (state, before) => Math.max(before, state.indexes.declared.length),
-  search: (state, before) => before + state.search.catalog.indexes.length,
+  indexes: (state, before) => Math.max(before, indexesOf(state).declared.length),
+  search: (state, before) => before + searchOf(state).catalog.indexes.length,
   functions: inCatalog(librariesOf),
   scripts: (state, before) => Math.max(before, scriptsOf(state).length),
-  etcd: (state, before) => before + (state.etcd?.keys ?? 0),
+  etcd: (state, before) => before + (etcdOf(state)?.keys ?? 0),
   keys: (state, before) => before + clientKeys(state),
   leases: 'with-keys',
 };

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { AccessError } from '../client/access.ts';
 import { ARCHIVE, readTrail, revisionsText } from '../client/trail.ts';
 import type { TrailEntry } from '../client/trail-types.ts';
-import { KINDS, type Kind } from '../core/features/audit/actions.ts';
+import { KINDS, type Kind } from '../core/commands/audit.ts';
 import { RECORDS_MAX } from '../core/features/audit/record.ts';
 import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../terminal/output.ts';
 import { escapeControls } from '../terminal/quoting.ts';

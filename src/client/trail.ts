@@ -6,7 +6,7 @@
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
-import type { Action, Kind } from '../core/features/audit/actions.ts';
+import type { Action, Kind } from '../core/commands/audit.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import { AccessError } from './access.ts';

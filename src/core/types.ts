@@ -213,6 +213,10 @@ export const SCRIPTS = 17;
 export const TRAIL_MARK = 0x40;
 /** The first byte, `!`, of the catalog's records of held pops (features/redelivery). */
 export const HELD_MARK = 0x21;
+/** The name of a held pop's first record is HELD_MARK and a ticket of 16 bytes. */
+export const HELD_NAME_BYTES = 17;
+/** Where that record's value has the number of elements, as a big-endian u32. The catalog's table sums them. */
+export const HELD_ELEMENTS_AT = 8;
 /** The pages of large collections. They do not count towards the quota. */
 export const PAGES = 18;
 /** The records of etcd's keys, only in group 0. */

@@ -1,4 +1,6 @@
 /** Group 0, which every node holds: the only group, or the one with the catalog. */
+import { etcdOf } from '../core/features/etcd/share.ts';
+import type { EtcdSpace } from '../core/features/etcd/space.ts';
 import { CATALOG_GROUP, type Settings } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
 import type { Replicas } from './node-facts.ts';
@@ -21,7 +23,12 @@ export const hasSeveralGroups = (node: Replicas): boolean =>
 export const replicasWithKeys = (node: Replicas): Group[] =>
   node.groups.slice(Number(hasSeveralGroups(node)));
 
+/** Null: this node has no replica of group 0, or that has not needed etcd's keys yet. */
+export function etcdSpaceOf(node: Replicas): EtcdSpace | null {
+  const group = catalogOf(node);
+  return group === null ? null : etcdOf(group.store);
+}
+
 /** The groups that may each fill a quota on this node. Group 0 is one once it has etcd's keys. */
 export const fillingGroups = (node: Replicas): number =>
-  node.groups.length -
-  Number(hasSeveralGroups(node) && node.groups[0]?.store.etcd?.isUsed !== true);
+  node.groups.length - Number(hasSeveralGroups(node) && etcdSpaceOf(node)?.isUsed !== true);

@@ -10,8 +10,9 @@
  *    part of the span runs in full.
  */
 
+import { earliestDeadline } from '../core/engine/databases.ts';
 import { LEASE_STEP_MS_MAX } from '../core/engine/lease-clock.ts';
-import { earliestDeadline } from '../core/engine/state.ts';
+import { etcdOf } from '../core/features/etcd/share.ts';
 import { previousStamp } from '../core/raft/time.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import type { Group } from '../node/group.ts';
@@ -59,7 +60,7 @@ function ageLeases(nodes: Nodes, endMs: number): void {
 }
 
 const hasLeases = ({ store }: Group): boolean =>
-  (store.etcd?.leases ?? 0) > 0 || store.tables.some(({ expiringLeases }) => expiringLeases > 0);
+  (etcdOf(store)?.leases ?? 0) > 0 || store.tables.some(({ expiringLeases }) => expiringLeases > 0);
 
 const hasTimeouts = (nodes: Nodes): boolean =>
   nodes.running().some(({ waiters }) => waiters.all.size > 0 && waiters.nextTimeoutAt < Infinity);

@@ -9,13 +9,15 @@
  * 4. A batch that exceeds a limit of the cluster is halved, down to one unit.
  * 5. Nothing is sent after a failure, and every later wait throws it.
  */
+
 import { assert } from '../base/assert.ts';
 import { getU32BE, putU32BE } from '../base/bytes.ts';
 import { EXIT } from '../base/exit.ts';
+import { storeCommand } from '../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { COMMAND_BYTES, CommandList, LIST_HEAD_BYTES } from '../core/commands/payload.ts';
-import { ListReader } from '../core/commands/payload-reader.ts';
+import { ListReader } from '../core/engine/transactions/payload-reader.ts';
 import type { Words } from '../core/features/replayed/effects.ts';
 import { RespReader, type RespReply, textOf } from '../core/protocol/resp/client.ts';
 import { TransferFailure } from './failure.ts';
@@ -215,7 +217,7 @@ export function refusalIn(payload: Uint8Array, result: { value: Uint8Array }): R
   const replies = new RespReader().receive(result.value);
   const failed = replies.findIndex(({ kind }) => kind === '-');
   if (failed < 0) return null;
-  const list = new ListReader();
+  const list = new ListReader(storeCommand);
   list.begin(payload, 0, payload.length);
   for (let command = 0; command <= failed; command++) list.nextCommand();
   return { command: list.args, reply: replies[failed]!, text: textOf(replies[failed]!)! };

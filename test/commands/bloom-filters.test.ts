@@ -1,4 +1,5 @@
 /** What the reference store cannot judge: rates, limits, costs, and damaged chunks. */
+
 import { expect, test } from 'vitest';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../../src/base/prng.ts';
@@ -6,7 +7,7 @@ import { checkWholeStore } from '../../src/core/apply/check.ts';
 import { Replica } from '../../src/core/apply/testing/fixture.ts';
 import { reply } from '../../src/core/apply/testing/fixture-words.ts';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { logicalBytes } from '../../src/core/engine/state.ts';
+import { logicalBytes } from '../../src/core/engine/totals.ts';
 import { Layers } from '../../src/core/features/bloom/layers.ts';
 import { RespReader } from '../../src/core/protocol/resp/client.ts';
 

@@ -1,11 +1,13 @@
 /** Rules against the whole table of commands. test/system/redis/rights.ts compares them with Redis. */
+
 import { expect, test } from 'vitest';
 import { CLASS_CATEGORIES, categoriesOf, classOf } from '../../src/core/access/categories.ts';
 import { mayMonitor } from '../../src/core/access/check.ts';
 import { accountOf, rightsOf } from '../../src/core/access/rules.ts';
+import { STORE_COMMANDS } from '../../src/core/apply/table.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/capabilities.ts';
 import { Arguments, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { findCallable } from '../../src/core/features/scripts/callable.ts';
+import { callableAmong } from '../../src/core/features/scripts/callable.ts';
 import { COMMANDS, isCommandName, mayRun } from '../../src/core/protocol/resp/table.ts';
 
 const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);
@@ -33,7 +35,10 @@ test('a command has the same categories in a script', () => {
   for (const row of COMMANDS) {
     const words = row.name.split('|');
     while (words.length < Math.abs(row.arity)) words.push('1');
-    const found = findCallable(Arguments.of(words.map(latin1Bytes)), FEATURE_LEVEL_MAX);
+    const found = callableAmong(STORE_COMMANDS)(
+      Arguments.of(words.map(latin1Bytes)),
+      FEATURE_LEVEL_MAX,
+    );
     if (typeof found === 'string' || found.name !== row.name) continue;
     expect([row.name, ...categoriesOf(found)]).toEqual([row.name, ...categoriesOf(row)]);
   }

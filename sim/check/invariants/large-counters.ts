@@ -6,9 +6,11 @@
 import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId, LogIndex, Millis, Term } from '../../../src/base/units.ts';
 import { store as machine } from '../../../src/core/apply/step.ts';
+import { Budget } from '../../../src/core/budget/budget.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import {
   newStoreOut,
+  newStoreState,
   type StoreEvent,
   type StoreState,
   timesAt,
@@ -31,7 +33,7 @@ export function ageAndCopy(state: StoreState): StoreState | null {
   write(state);
   const { config } = state;
   const allocate = (bytes: number): Uint8Array => new Uint8Array(bytes);
-  const copy = machine.init({ ...config, allocate, keyLookup: null });
+  const copy = newStoreState({ ...config, allocate, keyLookup: null }, new Budget());
   step(copy, { kind: 'load-begin', rebuild: false });
   for (const bytes of snapshotOf(state)) step(copy, { kind: 'load', bytes });
   const { failed } = step(copy, { kind: 'load-end' });

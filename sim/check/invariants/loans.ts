@@ -9,7 +9,6 @@
  */
 
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { isRestoring } from '../../../src/core/features/follow/restore.ts';
 import { mayRun } from '../../../src/core/protocol/resp/table.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { isClosing } from '../../../src/node/common.ts';
@@ -87,7 +86,7 @@ function objectionOf({ groups, connections, stopping, roster }: NodeState): stri
   const { monitors, slowLog, pause } = connections.out.call.activity;
   if (groupCount > 1) return 'its keys are in other groups';
   if (featureLevel < SINCE.fastReads) return 'its level lacks some of the reader’s commands';
-  if (isRestoring(group.store)) return 'it is being restored';
+  if (group.store.fence.isRestoring) return 'it is being restored';
   if (group.rebuild !== null || isTied(group)) return 'its state may have diverged';
   if (roster.standing !== 'member') return `it is ${roster.standing}`;
   if (isClosing(stopping)) return 'it is stopping';

@@ -8,7 +8,7 @@
  *    ../steps/snapshots.ts checks that a member needs them.
  */
 
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { bytesBetween } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Group } from '../../../src/node/group.ts';

@@ -6,8 +6,10 @@
  * what has stopped at the turn's budget or was committed late in the turn. Watchers must advance,
  * and so must a cache's census and a long EXEC.
  */
+
 import type { Millis } from '../../../src/base/units.ts';
 import { store } from '../../../src/core/apply/step.ts';
+import { evictionOf } from '../../../src/core/features/eviction/eviction.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -37,7 +39,8 @@ export class BusyLoopCheck {
     if (node.etcd !== null)
       this.#progress += node.etcd.watchers.search.reads + node.etcd.watchers.ownReads;
     for (const { position } of node.watch.watchers.all) this.#progress += position;
-    for (const group of node.groups) this.#progress += group.store.eviction?.census.position ?? 0;
+    for (const group of node.groups)
+      this.#progress += evictionOf(group.store)?.census.position ?? 0;
     this.#progress += node.connections.sender.execWork;
     const isBusy = hasRetried || this.#progress !== progress || hasWork(node);
     if (dueAt > before + NEAR_MS || isBusy) this.#moments = 0;

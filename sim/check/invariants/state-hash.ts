@@ -6,14 +6,11 @@
  * expiry times, sessions, counters and log time. Digests are compared with the records themselves
  * periodically, and in full at the end of a run.
  */
+
 import { checkWholeStore } from '../../../src/core/apply/check.ts';
 import { store as machine } from '../../../src/core/apply/step.ts';
-import {
-  liveKeys,
-  logicalBytes,
-  recordsDigest,
-  type StoreState,
-} from '../../../src/core/engine/state.ts';
+import type { StoreState } from '../../../src/core/engine/state.ts';
+import { liveKeys, logicalBytes, recordsDigest } from '../../../src/core/engine/totals.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { GroupRecord, Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';

@@ -12,7 +12,7 @@
 
 import type { LogIndex } from '../../../src/base/units.ts';
 import { WORK } from '../../../src/core/budget/budget.ts';
-import { liveKeys } from '../../../src/core/engine/state.ts';
+import { liveKeys } from '../../../src/core/engine/totals.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
 import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';

@@ -5,8 +5,9 @@
 
 import { NOBODY } from '../../../src/base/units.ts';
 import { SINCE } from '../../../src/core/capabilities.ts';
-import { earliestDeadline } from '../../../src/core/engine/state.ts';
+import { earliestDeadline } from '../../../src/core/engine/databases.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
+import { indexesOf } from '../../../src/core/features/ranges/key-indexes.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
 import {
@@ -237,7 +238,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     probes.sometimes('snapshot-installed', true);
     const scripts = group.store.tables.find(({ database }) => database === SCRIPTS);
     probes.sometimes('scripts-installed', (scripts?.keys ?? 0) > 0);
-    probes.sometimes('index-installed', group.store.indexes.isUsed);
+    probes.sometimes('index-installed', indexesOf(group.store).isUsed);
     seen.installedIndex = group.install.lastIndex;
     context.restored(group);
   }

@@ -4,6 +4,8 @@
  */
 
 import { PHASE } from '../../../src/core/engine/transactions/progress.ts';
+import { cacheOf, evictionOf } from '../../../src/core/features/eviction/eviction.ts';
+import { scriptingOf } from '../../../src/core/features/scripts/services.ts';
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
@@ -78,9 +80,9 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   );
   for (const { store } of groups) {
     probes.sometimes('command-paused', store.scratch.transaction.progress.phase !== PHASE.IDLE);
-    probes.sometimes('script-paused', store.scratch.transaction.call.runner?.isPaused === true);
-    probes.sometimes('key-evicted', store.evictedKeys > 0);
-    probes.sometimes('cache-exhausted', store.eviction?.isExhausted === true);
+    probes.sometimes('script-paused', scriptingOf(store).runner?.isPaused === true);
+    probes.sometimes('key-evicted', cacheOf(store).evictedKeys > 0);
+    probes.sometimes('cache-exhausted', evictionOf(store)?.isExhausted === true);
     const { movedFrom } = store.slab;
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;

@@ -5,6 +5,7 @@
  * from this store, after it has compared every result and every collection that an entry changed.
  * Until a log has a collection, this only keeps its entries.
  */
+
 import type { Millis } from '../../../src/base/units.ts';
 import { store as machine } from '../../../src/core/apply/step.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
@@ -12,13 +13,12 @@ import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { Sum } from '../../../src/core/engine/digest.ts';
 import {
   clearStoreOut,
-  liveKeys,
   newStoreOut,
-  recordsDigest,
   type StoreEvent,
   type StoreState,
   timesAt,
 } from '../../../src/core/engine/state.ts';
+import { liveKeys, recordsDigest } from '../../../src/core/engine/totals.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, PAGES } from '../../../src/core/types.ts';

@@ -1,6 +1,7 @@
 /** Fields of hashes that expire, in a cluster. The events are those of Valkey 9.1. */
+
 import { expect, test } from 'vitest';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';

@@ -1,5 +1,7 @@
 /** Indexes and leases in a cluster: an idle leader, several groups, transactions and rights. */
+
 import { describe, expect, test } from 'vitest';
+import { indexesOf } from '../../../src/core/features/ranges/key-indexes.ts';
 import { startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
 import type { Scenario } from '../scenario.ts';
@@ -18,7 +20,7 @@ function awaitIndexes(scenario: Scenario): void {
   const groups = () =>
     scenario.replicas().filter(({ id }) => id > 0 || scenario.groups.length === 1);
   scenario.until(() =>
-    groups().every(({ store }) => store.indexes.isUsed && !store.indexes.isBuilding),
+    groups().every(({ store }) => indexesOf(store).isUsed && !indexesOf(store).isBuilding),
   );
 }
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../../src/base/text.ts';
 import { groupId, type NodeId } from '../../../src/base/units.ts';
-import { earliestDeadline } from '../../../src/core/engine/state.ts';
+import { earliestDeadline } from '../../../src/core/engine/databases.ts';
 import { putUntil } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
 

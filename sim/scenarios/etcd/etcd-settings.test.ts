@@ -1,7 +1,10 @@
 /** etcd's keys beside others, and the settings that stand for etcd's options. */
+
 import { expect, test } from 'vitest';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
+import { etcdOf } from '../../../src/core/features/etcd/share.ts';
+import { cacheOf } from '../../../src/core/features/eviction/eviction.ts';
 import { startScenario } from '../directed.ts';
 import { bytes, ScriptedEtcdClient, under } from '../etcd-client.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -48,14 +51,17 @@ test("etcd's history evicts no key, and is compacted at maxmemory", () => {
   fill(20);
   rewrite(40);
   scenario.pass(500);
-  expect([store.evictedKeys, logicalBytes(store) < 25_000 + 400_000 / 64]).toEqual([0, true]);
+  expect([cacheOf(store).evictedKeys, logicalBytes(store) < 25_000 + 400_000 / 64]).toEqual([
+    0,
+    true,
+  ]);
   scenario.finish();
 });
 
 test('other keys take the room of history at once', () => {
   const { scenario, store, fill, rewrite } = start(1, 'quota 50000');
   rewrite(35);
-  expect([store.etcd!.compacted, fill(44), logicalBytes(store) < 51_000]).toEqual([0, 44, true]);
+  expect([etcdOf(store)!.compacted, fill(44), logicalBytes(store) < 51_000]).toEqual([0, 44, true]);
   scenario.finish();
 });
 
@@ -75,17 +81,17 @@ test('history is compacted at its age and no sooner, also by a new leader', () =
   const old = rewrite(3);
   scenario.pass(7000);
   rewrite(3);
-  expect(store.etcd!.compacted).toBe(0);
+  expect(etcdOf(store)!.compacted).toBe(0);
   scenario.kill(leader);
   scenario.pass(7000);
-  expect(store.etcd!.compacted).toBe(old);
+  expect(etcdOf(store)!.compacted).toBe(old);
 });
 
 test.each([1, 3])('%d nodes keep so many revisions, and the leader needs no call', (nodes) => {
   const { scenario, store, rewrite } = start(nodes, 'etcd-history-revisions 4');
   const revision = rewrite(10);
   scenario.pass(13_000);
-  expect(store.etcd!.compacted).toBe(revision - 4);
+  expect(etcdOf(store)!.compacted).toBe(revision - 4);
   scenario.finish();
 });
 
@@ -121,7 +127,7 @@ test('a write that is refused for the size of its response has changed nothing',
   scenario.awaitNewLeader(leader);
   scenario.start(leader);
   scenario.converge();
-  expect(scenario.replicas().map(({ store }) => store.etcd!.revision)).toEqual(
+  expect(scenario.replicas().map(({ store }) => etcdOf(store)!.revision)).toEqual(
     Array(3).fill(revision),
   );
   expect([etcd.list('other'), watch.responses]).toEqual([[], []]);

@@ -1,10 +1,11 @@
 /** Maintenance.Snapshot. A file has exactly the keys of its revision, and every key's lease. */
+
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { ETCD_ERROR } from '../../../src/core/etcd/errors.ts';
 import { stampOf } from '../../../src/core/features/etcd/copy.ts';
-import { COPYING } from '../../../src/core/features/etcd/frozen.ts';
+import { COPYING } from '../../../src/core/features/follow/fence.ts';
 import {
   SAVES_MAX,
   STALLED,

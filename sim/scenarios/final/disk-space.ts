@@ -1,6 +1,7 @@
 /** Disks that are full or nearly full. */
+
 import type { NodeId } from '../../../src/base/units.ts';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import type { SimulatedDisk } from '../../world/disk.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,7 +1,8 @@
 /** A cluster with large collections goes from feature level 5 to 6. */
+
 import { expect, test } from 'vitest';
 import { hasOldPages } from '../../../src/core/engine/collections/old-pages.ts';
-import { logicalBytes, storedBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes, storedBytes } from '../../../src/core/engine/totals.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';

@@ -1,6 +1,8 @@
 /** A cluster as a cache, as Redis clients see it. */
+
 import { expect, test } from 'vitest';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { cacheOf, evictionOf } from '../../../src/core/features/eviction/eviction.ts';
 import { fillOf } from '../../../src/core/features/eviction/fill.ts';
 import { hotKeys } from '../../../src/node/cache/hot-keys.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
@@ -263,7 +265,7 @@ test('the hottest key comes first while somebody looks, and then the counting en
   expect(hot.map(({ key }) => latin1(key))).toEqual([keys[7], 'h']);
   expect(hot[0]!.readsPerSecond / hot[1]!.writesPerSecond).toBeCloseTo(11 / 3);
   scenario.pass(31_000);
-  expect([node.cache.isOn, node.groups[0]!.store.uses]).toEqual([false, null]);
+  expect([node.cache.isOn, cacheOf(node.groups[0]!.store).uses]).toEqual([false, null]);
 });
 
 test('several groups share maxmemory', () => {
@@ -284,7 +286,7 @@ test('replicas evict as the reference does while policies change, and nodes catc
   for (let round = 0; round < 2; round++) {
     scenario.pass(900);
     const leader = scenario.awaitLeader();
-    evicted = Math.max(evicted, scenario.state(leader).groups[0]!.store.evictedKeys);
+    evicted = Math.max(evicted, cacheOf(scenario.state(leader).groups[0]!.store).evictedKeys);
     scenario.kill(leader);
     scenario.pass(700);
     scenario.start(leader);
@@ -348,6 +350,6 @@ test('the census recognises a queue of BullMQ in any database', () => {
   const { scenario, leader, client } = start('maxmemory 20000 maxmemory-policy allkeys-lru', {}, 1);
   client.ask('SELECT 5', 'HSET shop:mail:meta version 5', 'SET shop:mail:id 1');
   expect(client.say('HSET shop:mail:1 data job')).toBe('1');
-  const { census } = scenario.state(leader).groups[0]!.store.eviction!;
+  const { census } = evictionOf(scenario.state(leader).groups[0]!.store)!;
   scenario.until(() => census.hasFoundNone);
 });

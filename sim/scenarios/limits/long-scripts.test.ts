@@ -1,6 +1,8 @@
 /** Scripts that take longer than an election and than the timeout of requests. */
+
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
+import { scriptingOf } from '../../../src/core/features/scripts/services.ts';
 import { FAMILY } from '../../check/reference/scripts/family.ts';
 import { type Knobs, startWritten } from '../directed.ts';
 import { ScriptedRedisClient } from '../redis-client.ts';
@@ -23,7 +25,7 @@ const slow = (scenario: Scenario, id: number, turnUs: number): void =>
   scenario.world.process(nodeId(id)).slow(1_000 * turnUs);
 
 const isInScript = (scenario: Scenario, id: number): boolean =>
-  scenario.replica(id)!.store.scratch.transaction.call.runner?.isPaused === true;
+  scriptingOf(scenario.replica(id)!.store).runner?.isPaused === true;
 
 test.each([
   ['leader', 'EVAL'],

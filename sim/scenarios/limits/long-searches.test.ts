@@ -1,6 +1,8 @@
 /** Vector searches that take many turns (ADR 0121). */
+
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
+import { searchOf } from '../../../src/core/features/search/index/search-indexes.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { CROWDED } from '../../../src/node/clients/intake.ts';
@@ -127,7 +129,7 @@ test('a search ends even if its store always loses the scan', () => {
   const scenario = start(1);
   const client = beginSearch(scenario, 1);
   const [read] = queued(scenario, 1);
-  const { postponed } = scenario.replica(1)!.store.search.vectors;
+  const { postponed } = searchOf(scenario.replica(1)!.store).vectors;
   scenario.until(
     () => {
       postponed.clear();

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { decodeRecord, RECORDS_MAX } from '../../../src/core/features/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import type { Settings } from '../../../src/core/types.ts';

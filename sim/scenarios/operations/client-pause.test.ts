@@ -1,8 +1,10 @@
 /** CLIENT PAUSE and NO-TOUCH, and what else operators' tools call. */
+
 import { describe, expect, test } from 'vitest';
+import { storeCommand } from '../../../src/core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../../src/core/commands/arguments.ts';
 import { CommandList } from '../../../src/core/commands/payload.ts';
-import { ListReader } from '../../../src/core/commands/payload-reader.ts';
+import { ListReader } from '../../../src/core/engine/transactions/payload-reader.ts';
 import { USUAL_NAMED } from '../../../src/core/named-settings.ts';
 import { REQUEST } from '../../../src/core/protocol/wire.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
@@ -161,7 +163,7 @@ describe('CLIENT NO-TOUCH', () => {
     list.askForNoTouch();
     list.finish();
     const faults = [5, 6].map((level) =>
-      new ListReader().validate(list.bytes, 0, list.used, level),
+      new ListReader(storeCommand).validate(list.bytes, 0, list.used, level),
     );
     expect(faults).toEqual(['MALFORMED', null]);
     const { client } = start(1, { featureLevel: 5 });

@@ -1,7 +1,8 @@
 /** A follower frees its old state before it loads its leader's snapshot. */
+
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/base/units.ts';
-import { clientKeys } from '../../../src/core/engine/state.ts';
+import { clientKeys } from '../../../src/core/engine/totals.ts';
 import { snapshotFile } from '../../../src/core/snapshots/names.ts';
 import { findFile, isSaving } from '../../../src/core/snapshots/state.ts';
 import { isCatchingUp } from '../../../src/node/group.ts';

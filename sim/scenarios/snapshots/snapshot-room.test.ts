@@ -1,7 +1,8 @@
 /** The memory and the disk space that snapshots share with each other, and with the log. */
+
 import { expect, test } from 'vitest';
 import { type GroupId, nodeId } from '../../../src/base/units.ts';
-import { storedBytes } from '../../../src/core/engine/state.ts';
+import { storedBytes } from '../../../src/core/engine/totals.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';

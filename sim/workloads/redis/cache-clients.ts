@@ -9,7 +9,8 @@
 
 import { SINCE } from '../../../src/core/capabilities.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
+import { evictionOf } from '../../../src/core/features/eviction/eviction.ts';
 import type { NamedChange } from '../../../src/core/named-settings.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { dataGroupCount } from '../../../src/core/router/ring.ts';
@@ -88,7 +89,7 @@ export class CacheClients {
     const settings = groups[0]?.store.settings ?? null;
     if (settings === null) return;
     const isOff = settings.named.maxmemory === 0 && settings.named.maxmemoryPolicy === 'noeviction';
-    const isStuck = groups.some(({ store }) => store.eviction?.isExhausted === true);
+    const isStuck = groups.some(({ store }) => evictionOf(store)?.isExhausted === true);
     const isDue = !isOff && this.#stream.permille(isStuck ? 800 : 200);
     if (this.#isOver ? !isOff : isOff || isDue) {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));

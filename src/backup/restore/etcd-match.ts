@@ -6,14 +6,16 @@
  * 2. A key with a lease comes back only on request, because it may be a lock that its holder has released.
  * 3. A key that was created since is deleted only on request, and never while it has a lease.
  */
+
 import { compareBytes, concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import { leasesOf } from '../../core/features/etcd/leases.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
 import { boundsOf } from '../../core/features/ranges/ordered-keys.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -111,7 +113,7 @@ export class EtcdRestore {
   async #restoreMatches(total: number): Promise<void> {
     const { pattern, move, progress } = this.#job;
     const { keepsLeases } = this.#choices;
-    for (const lease of keepsLeases ? leasesOf(this.#state.etcd!) : [])
+    for (const lease of keepsLeases ? leasesOf(etcdOf(this.#state)!) : [])
       this.#leases.set(lease.id, lease);
     let [done, leased] = [0, 0];
     for (const { key, value, lease, isLeased } of matchesIn(this.#state, pattern)) {
@@ -149,7 +151,7 @@ export class EtcdRestore {
   async *#newerKeys(): AsyncGenerator<Uint8Array> {
     const { pattern, progress } = this.#job;
     const { low, high } = boundsOf(literalStartOf(pattern));
-    const [glob, { version }] = [new Glob(pattern), this.#state.etcd!];
+    const [glob, { version }] = [new Glob(pattern), etcdOf(this.#state)!];
     const interval = { from: latin1(low), until: high && latin1(high) };
     let seen = 0;
     for await (const { key, lease } of this.#choices.target.keysIn(interval)) {

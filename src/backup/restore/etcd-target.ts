@@ -4,11 +4,12 @@
  * The restore is an ordinary client there. So its writes take new revisions, reach the watchers, and
  * need only the rights on their keys.
  */
+
 import { type Access, passwordOf, tlsOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import type { GrpcStatus } from '../../transfer/etcd/grpc-channel.ts';

@@ -1,8 +1,9 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
+
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
 import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import type { Declared } from '../../core/features/ranges/declared.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';

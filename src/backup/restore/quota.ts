@@ -5,6 +5,7 @@
 
 import type { StoreState } from '../../core/engine/state.ts';
 import { GRANT_BYTES } from '../../core/features/etcd/leases.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
@@ -43,7 +44,7 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
   const isSpreadAgain =
     groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
-  const mayNotFit = isSpreadAgain || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
+  const mayNotFit = isSpreadAgain || (groups === 1 && (etcdOf(first)?.keys ?? 0) > 0);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
   return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);
@@ -114,7 +115,7 @@ async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStat
     }
     for (const item of etcdItemsOf(state))
       if (keepsEtcdLeases || !item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
-    if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (state.etcd?.leases ?? 0);
+    if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (etcdOf(state)?.leases ?? 0);
     addSearchBytes(bytes, state, ring);
     besideKeys = Math.max(besideKeys, bytesBesideKeys(state));
   }

@@ -1,9 +1,11 @@
 /** What restores do about search indexes. A whole restore declares them, and one of some keys does not. */
+
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
 import { coversKey, type Definition } from '../../core/features/search/definitions/definition.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { printable, shellWord } from '../../terminal/quoting.ts';
 import {
@@ -19,7 +21,8 @@ import { BackupError } from '../failure.ts';
 import type { Job } from './target.ts';
 
 /** The group's declarations that a cluster with this ring can hold. An alias needs its index. */
-export function fittingDeclarations({ search }: StoreState, ring: Ring): Declaration[] {
+export function fittingDeclarations(store: StoreState, ring: Ring): Declaration[] {
+  const search = searchOf(store);
   const fitting = commandsOfCatalog(search.catalog).filter((it) => fitsRing(ring, it));
   return fitting.filter((it) => !isAlias(it) || fitting.some(([, name]) => name === it[2]));
 }
@@ -27,7 +30,7 @@ export function fittingDeclarations({ search }: StoreState, ring: Ring): Declara
 /** The group's other declarations. */
 export function spanningDeclarations(state: StoreState, ring: Ring): Declaration[] {
   const fitting = new Set(fittingDeclarations(state, ring).map(([, name]) => name));
-  return commandsOfCatalog(state.search.catalog).filter(([, name]) => !fitting.has(name));
+  return commandsOfCatalog(searchOf(state).catalog).filter(([, name]) => !fitting.has(name));
 }
 
 /** True only if every index that fits the ring `source` also fits `target`. */
@@ -42,7 +45,7 @@ export const keepsTogether = (target: Ring, source: Ring): boolean =>
  * The store knows only their sum, so each index is taken to have an equal share.
  */
 export function addSearchBytes(bytes: number[], state: StoreState, ring: Ring): void {
-  const share = Math.ceil(state.search.bytes / state.search.catalog.indexes.length);
+  const share = Math.ceil(searchOf(state).bytes / searchOf(state).catalog.indexes.length);
   for (const declaration of fittingDeclarations(state, ring)) {
     if (!isAlias(declaration)) bytes[groupOfIndex(ring, declaration[1]!)!]! += share;
   }
@@ -62,9 +65,10 @@ const shellText = (declaration: Declaration): string =>
 /** Names each index that covered some of these keys in the backup, and that the cluster now lacks. */
 export async function noteMissingIndexes(
   { target, progress }: Job,
-  { search }: StoreState,
+  store: StoreState,
   items: () => Iterable<Item>,
 ): Promise<void> {
+  const search = searchOf(store);
   for (const index of search.catalog.indexes) {
     const replies = await target.ask(0, [bytesOfWords(['FT.INFO', index.name])]).catch((error) => {
       if (error instanceof BackupError) return null;

@@ -12,8 +12,11 @@ import { assert } from '../../base/assert.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import { GRANT_BYTES, leasesOf } from '../../core/features/etcd/leases.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
+import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { wordsToSet } from '../../core/features/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { CLOCK_ERROR_MS, etcdRevisionAt, revisionAt } from '../../core/revisions.ts';
@@ -342,12 +345,13 @@ class WholeRestore {
   /** With several groups, group 0 has none. */
   #takeIndexes(state: StoreState) {
     if (state.config.group !== state.settings!.groupCount - 1) return null;
-    this.report.indexes = state.indexes.declared.length;
+    this.report.indexes = indexesOf(state).declared.length;
     return () => this.#addIndexes(state);
   }
 
   /** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */
-  async #addIndexes({ indexes }: StoreState): Promise<void> {
+  async #addIndexes(store: StoreState): Promise<void> {
+    const indexes = indexesOf(store);
     for (const index of indexes.declared) {
       const refusal = await this.#filler.addIndex(index);
       if (refusal === null) continue;
@@ -359,7 +363,7 @@ class WholeRestore {
 
   /** They come before the keys, so that they are complete when the cluster opens. */
   #takeSearchIndexes(state: StoreState) {
-    const { catalog } = state.search;
+    const { catalog } = searchOf(state);
     for (const { words } of catalog.dropping) {
       const index = declarationText(['FT.CREATE', ...words]);
       this.#job.progress.say(`note: the keys of ${index} were being deleted; the rest is restored`);
@@ -400,7 +404,8 @@ class WholeRestore {
 
   #takeEtcd(state: StoreState) {
     const { keepsEtcdLeases } = this.#job;
-    if (keepsEtcdLeases && state.etcd !== null) this.#takeEtcdLeases(leasesOf(state.etcd));
+    const etcd = etcdOf(state);
+    if (keepsEtcdLeases && etcd !== null) this.#takeEtcdLeases(leasesOf(etcd));
     const isKept = ({ isLeased }: EtcdItem): boolean => keepsEtcdLeases || !isLeased;
     let total = 0;
     for (const item of etcdItemsOf(state)) {
@@ -492,9 +497,9 @@ class WholeRestore {
       this.isClosed = true;
     }
     // Any key that is left is one of etcd's, from an earlier attempt.
-    const hasEtcd = state.etcd !== null || (await target.status(CATALOG_GROUP)).keys > 0;
+    const hasEtcd = etcdOf(state) !== null || (await target.status(CATALOG_GROUP)).keys > 0;
     const last = {
-      etcdRevision: state.etcd?.revision ?? 0,
+      etcdRevision: etcdOf(state)?.revision ?? 0,
       time: state.logTime - state.clockOffset,
     };
     if (hasEtcd) await this.#filler.beginEtcd(etcdRevisionAt(latest, [last]));

@@ -1,10 +1,12 @@
 /** The parts that a standby gets beside its keys and settings: users, indexes, functions and scripts. */
+
 import { getU64BE } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
+import { SHA_BYTES } from '../../core/features/scripts/forms.ts';
 import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
-import { SHA_BYTES } from '../../core/features/scripts/table.ts';
 import { knowsStandbys } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { adviceAt } from '../../transfer/switch-over/advice.ts';
@@ -76,7 +78,8 @@ export function mirroredUsers(
 export function mirroredIndexes(state: StoreState, { sink }: Mirroring): MirroredPart {
   const { groups } = sink.fence;
   const withKeys = groups.length === 1 ? groups : groups.slice(1);
-  const declared = () => state.indexes.declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
+  const declared = () =>
+    indexesOf(state).declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
   const prefixIn = (index: string) => latin1Bytes(index.slice(index.indexOf(' ') + 1));
   const change = (verb: string, index: string): Write[] =>
     toAll(withKeys, ['INDEX', verb, prefixIn(index)], Number.parseInt(index, 10));

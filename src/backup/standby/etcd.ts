@@ -8,12 +8,15 @@
  * 4. After that, only the ends of leases change keys. The target gets none of these changes: its lease
  *    could still be renewed, and would lack its keys.
  */
+
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import type { StampPage } from '../../core/features/etcd/copied.ts';
 import { attachedKeysOf, leasesOf } from '../../core/features/etcd/leases.ts';
 import { stampsOf } from '../../core/features/etcd/mirror.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import type { EtcdSpace } from '../../core/features/etcd/space.ts';
-import { STAMPS_MAX, type StampPage } from '../../core/features/follow/etcd.ts';
+import { STAMPS_MAX } from '../../core/features/follow/etcd.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
 import { REVISION_MARGIN } from '../../core/revisions.ts';
@@ -53,7 +56,7 @@ export class MirroredEtcd implements MirroredPart {
 
   /** Collects the keys that have changed. Call it after each entry. */
   noteChanges(): void {
-    const space = this.#state.etcd;
+    const space = etcdOf(this.#state);
     if (space === null || this.#changed === null) return;
     const { revision, restoredKeys, compacted, version } = space;
     const first = this.#seen.revision + 1;
@@ -68,7 +71,7 @@ export class MirroredEtcd implements MirroredPart {
 
   /** Sends the changed keys to the target. The replica must apply nothing meanwhile. */
   async prepare({ kind }: Step): Promise<void> {
-    const [space, seal] = [this.#state.etcd, this.#seal];
+    const [space, seal] = [etcdOf(this.#state), this.#seal];
     if (kind === 'resume') {
       // A cut-over may be counting on the leases that the target has.
       if (seal !== '') this.#leasesOf = seal;
@@ -87,7 +90,7 @@ export class MirroredEtcd implements MirroredPart {
 
   /** Counts the keys that a copy of the replica brings to the target (rule 3). */
   countKeys(): number {
-    const space = this.#state.etcd;
+    const space = etcdOf(this.#state);
     if (space === null || !space.isUsed) return 0;
     return space.keys - (this.#seal === '' ? attachedKeysOf(space).length : 0);
   }

@@ -8,9 +8,11 @@
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
 import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
@@ -258,7 +260,7 @@ export class ClusterImporter {
         level,
       );
       if (later !== null) throw levelFailure(this.#origin.name, later, fence);
-      for (const words of commandsOfCatalog(state.search.catalog)) groupFor(fence.ring, words);
+      for (const words of commandsOfCatalog(searchOf(state).catalog)) groupFor(fence.ring, words);
     }
   }
 
@@ -267,7 +269,7 @@ export class ClusterImporter {
     const { state } = this.#tails[0]!.replica;
     const notes: string[] = [];
     if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
-    if (state.etcd?.isUsed === true) {
+    if (etcdOf(state)?.isUsed === true) {
       notes.push(
         "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over",
       );

@@ -7,17 +7,20 @@
  * That holds only for a group that still has the history which the standby copied (ADR 0076). Of any other
  * group every key counts as lost, and a key that it lacks is only *absent*: it may never have had it.
  */
+
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { viewOf } from '../../core/commands/collection.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
 import { wordsPerElement } from '../../core/features/redelivery/held-pop.ts';
 import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
 import {
   commandsOfCatalog,
   SEARCH_RECORD,
 } from '../../core/features/search/definitions/catalog.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import type { Revisions } from '../../core/switch-over/history.ts';
 import { jsonLine, lostLine } from '../../transfer/files/json-writer.ts';
@@ -122,10 +125,11 @@ const FINDERS: Carriers<Finder> = {
     },
   },
   indexes: {
-    *against({ old }, { config, settings, indexes }) {
+    *against({ old }, state) {
+      const { config, settings } = state;
       if (config.group !== settings!.groupCount - 1) return;
-      const known = indexes.declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
-      for (const { database: db, prefix } of old.at(-1)!.indexes.declared) {
+      const known = indexesOf(state).declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
+      for (const { database: db, prefix } of indexesOf(old.at(-1)!).declared) {
         if (!known.includes(`${db} ${latin1(prefix)}`)) yield lostLine('index', { db, prefix });
       }
     },
@@ -134,7 +138,7 @@ const FINDERS: Carriers<Finder> = {
     *written({ old, shared }) {
       for (const [group, state] of old.entries()) {
         if ((readCatalog(state, SEARCH_RECORD)?.revision ?? 0) <= shared[group]!.revision) continue;
-        for (const words of commandsOfCatalog(state.search.catalog))
+        for (const words of commandsOfCatalog(searchOf(state).catalog))
           yield lostLine('search', { value: latin1Bytes(JSON.stringify(words)) });
       }
     },

@@ -16,12 +16,12 @@ import { assert } from '../../base/assert.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANGE, ChangeLane } from '../../core/engine/change-lane.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import { NAME_BYTES } from '../../core/features/redelivery/held-pop.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { entryOf } from '../../core/switch-over/history.ts';
 import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
-import { CATALOG, CATALOG_GROUP, DATABASES, HELD_MARK } from '../../core/types.ts';
+import { CATALOG, CATALOG_GROUP, DATABASES, HELD_MARK, HELD_NAME_BYTES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
@@ -136,7 +136,8 @@ export class Mirror {
   }
 
   get mark(): Mark {
-    const { config, appliedIndex, appliedTerm, revision, etcd, logTime, clockOffset } = this.#state;
+    const { config, appliedIndex, appliedTerm, revision, logTime, clockOffset } = this.#state;
+    const etcd = etcdOf(this.#state);
     const facts = {
       revision,
       etcdRevision: etcd?.revision ?? 0,
@@ -270,7 +271,7 @@ export class Mirror {
       const table = changes.database[row]!;
       const isOfPop = table === CATALOG && changes.key(row)[0] === HELD_MARK;
       if (isOfPop) {
-        pops.add(latin1(changes.key(row).subarray(1, NAME_BYTES)));
+        pops.add(latin1(changes.key(row).subarray(1, HELD_NAME_BYTES)));
         continue;
       }
       const names = changed.get(table) ?? new Set();

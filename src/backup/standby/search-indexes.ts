@@ -1,8 +1,10 @@
 /** Gives a standby the search indexes and aliases of one group of the source, and no others. */
+
 import { EXIT } from '../../base/exit.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
@@ -39,7 +41,7 @@ export class MirroredSearchIndexes implements MirroredPart {
   }
 
   *writes(): Generator<Write> {
-    const { catalog } = this.#state.search;
+    const { catalog } = searchOf(this.#state);
     if (catalog === this.#catalog) return;
     const before = this.#held;
     [this.#catalog, this.#held] = [catalog, commandsOfCatalog(catalog)];

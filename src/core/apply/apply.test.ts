@@ -1,9 +1,10 @@
 /** Which entries apply accepts and rejects, and how it detects diverged replicas. */
+
 import { describe, expect, test } from 'vitest';
 import { concatBytes, getU32, putU32 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, NodeId, StoreId, Term } from '../../base/units.ts';
 import { encodeCommand } from '../command.ts';
-import { contentDigest } from '../engine/state.ts';
+import { contentDigest } from '../engine/totals.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, encodeEntry } from '../entry.ts';
 import { type Configuration, STATUS } from '../types.ts';
 import {

@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → build indexes → etcd's leases and history → free and seal pages → hash chain → applied index
+ *   → the features' work → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -37,7 +37,8 @@ import {
 } from '../engine/sessions/kept-results.ts';
 import type { Session } from '../engine/sessions/sessions.ts';
 import { NO_VALUE } from '../engine/sessions/window.ts';
-import type { ReadBatch, StoreOut, StoreState } from '../engine/state.ts';
+import { setSettings } from '../engine/settings.ts';
+import type { Paused, ReadBatch, StoreOut, StoreState } from '../engine/state.ts';
 import { addFirstKey } from '../engine/table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from '../engine/table/look-ahead.ts';
 import { prefetchKeys } from '../engine/table/prefetch.ts';
@@ -53,10 +54,6 @@ import {
   isEntryBodyIntact,
   readEntryHeader,
 } from '../entry.ts';
-import { recordActions } from '../features/audit/trail.ts';
-import { continueEtcdWrite, endEtcdEntry } from '../features/etcd/write.ts';
-import { setSettings } from '../features/eviction/eviction.ts';
-import { doSearchWork } from '../features/search/index/background.ts';
 import { lineageAfter } from '../lineage.ts';
 import { decodeConfiguration } from '../members.ts';
 import type { ResultLane } from '../results.ts';
@@ -75,7 +72,7 @@ const MOVES_PER_COMMAND = 2;
 const ENTRIES_PER_IDLE_TIME = 4;
 
 /** An entry that is being applied. */
-export interface EntryRun {
+interface EntryRun extends Paused {
   readonly entry: Uint8Array;
   readonly header: EntryHeader;
   readonly reads: ReadCursor | null;
@@ -109,7 +106,7 @@ export function applyEntry(
   const reads = batch === null ? null : new ReadCursor(batch);
   const firstRow = out.writes.count;
   const at = ENTRY_HEADER_BYTES;
-  const run = {
+  const run: EntryRun = {
     entry,
     header,
     reads,
@@ -119,8 +116,13 @@ export function applyEntry(
     at,
     isInCommand: false,
     ending: null,
+    resume,
   };
   continueEntry(state, run, out);
+}
+
+function resume(this: EntryRun, state: StoreState, out: StoreOut): void {
+  continueEntry(state, this, out);
 }
 
 function reportTo(state: StoreState, out: StoreOut): void {
@@ -132,7 +134,7 @@ function reportTo(state: StoreState, out: StoreOut): void {
   messages.target = out.messages;
 }
 
-export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
+function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
   if (run.expired > 0 && !state.budget.isSpent) run.expired = removeExpiredKeys(state, run.expired);
   if (run.expired > 0) {
@@ -143,8 +145,8 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   state.table.ahead.reset();
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
   releaseKey(state);
-  endBatch(state.scratch.transaction);
-  const hasPageWork = !state.pages.isUnused || state.indexes.isBuilding;
+  endBatch(state);
+  const hasPageWork = !state.pages.isUnused || state.hooks.endEntry !== null;
   const isDone = isRead && (!hasPageWork || endPages(state, run));
   state.paused = isDone ? null : run;
   if (!isDone) return;
@@ -159,16 +161,12 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  const hasWork = state.indexes.isBuilding || state.search.isBusy || state.etcd !== null;
-  run.ending ??= hasWork ? workAndEnd(state) : endEntry(state);
+  run.ending ??= state.hooks.endEntry === null ? endEntry(state) : workAndEnd(state);
   return run.ending.next().done === true;
 }
 
-/** Once etcd's keys are used, they have pages. */
 function* workAndEnd(state: StoreState): Job {
-  if (state.indexes.isBuilding) yield* state.indexes.build();
-  if (state.search.isBusy) yield* doSearchWork(state);
-  if (state.etcd !== null) yield* endEtcdEntry(state.etcd);
+  yield* state.hooks.endEntry!(state);
   yield* endEntry(state);
 }
 
@@ -189,6 +187,7 @@ function advanceTime(state: StoreState, header: EntryHeader): void {
   state.logTime = stamp;
   if (hasLeaseClock(state)) state.leaseClock.advance(elapsed, term !== state.appliedTerm);
   setEntryTime(state.scratch.transaction, stamp);
+  state.hooks.batchBegins?.(state);
   if (state.fence.holdsExpiry) state.scratch.transaction.logTime = 0;
   if (settings === null || settings.featureLevel < SINCE.sessionTime) {
     sessions.time = stamp;
@@ -243,12 +242,12 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
     'state-machine-safety',
     'a command before the formation',
   );
-  const { budget, search } = state;
+  const { budget, hooks } = state;
   const { command, transaction } = state.scratch;
   const end = ENTRY_HEADER_BYTES + header.bodyBytes;
   if (run.isInCommand && !resumeCommand(state, run, out.writes)) return false;
   for (const first = run.ordinal; run.ordinal < header.count; ) {
-    if (search.isBehind && !search.catchUp()) return false;
+    if (hooks.derived?.isBehind === true && !hooks.derived.catchUp()) return false;
     const { ordinal, at } = run;
     if ((ordinal - first) % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
     if (reads?.answerThrough(state, ordinal, out.reads) === false || budget.isSpent) return false;
@@ -263,14 +262,13 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
       run.ordinal++;
     }
   }
-  return !search.isBehind || search.catchUp();
+  return hooks.derived?.isBehind !== true || hooks.derived.catchUp();
 }
 
 /** Goes on with a transaction. Returns whether it has ended. */
 function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): boolean {
   const { command, transaction } = state.scratch;
-  if (transaction.progress.phase === PHASE.ETCD) continueEtcdWrite(state);
-  else resumeTransaction(state, lane);
+  resumeTransaction(state, lane);
   run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
   if (run.isInCommand) return false;
   readCommand(run.entry, run.at, run.entry.length, command);
@@ -283,7 +281,10 @@ function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): bool
 
 function endCommand(state: StoreState, run: EntryRun, lane: ResultLane): void {
   state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
-  if (state.scratch.transaction.actions.length > 0) recordActions(state, run.entry, lane);
+  if (state.hooks.commandEnded !== null) {
+    releaseKey(state);
+    state.hooks.commandEnded(state, run.entry, lane);
+  }
   run.at += state.scratch.command.size;
   run.ordinal++;
   if (!state.slab.isFragmented()) return;
@@ -390,28 +391,29 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
   return sessions.time - session.lastUsedTime > settings!.sessionIdleMs;
 }
 
-/** Returns 0 at its end. After a hash or an indexed key it may pause. Call it again then, with what it has returned. */
+/** Returns 0 at its end. It may pause after a hash, and after any key if data is derived from keys. Call it again then, with what it has returned. */
 function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
+  const { derived, dependents } = state.hooks;
   const most = state.config.expiredPerEntryMax;
   for (let removed = removedBefore; ; ) {
-    if (state.search.isBehind) {
-      if (!state.search.catchUp()) return removed;
-      if (state.search.isStepFull) break;
+    if (derived?.isBehind === true) {
+      if (!derived.catchUp()) return removed;
+      if (derived.isStepFull) break;
     }
     if (removed >= most) break;
     const table = firstToExpire(state);
     if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
     if (removed === 0 && hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
-    if (removed === 0) state.search.beginStep();
+    if (removed === 0) derived?.beginStep();
     state.table = table;
     table.locateRecord(table.firstToExpire());
     const fields = table.expiringHashes > 0 ? removeExpiredFields(state, most - removed) : 0;
     if (fields === 0) removeRecord(state, CHANGE.EXPIRE);
-    removed += fields || 1 + state.endedLeases.release();
+    removed += fields || 1 + (dependents?.release() ?? 0);
     state.budget.spent += WORK.KEY;
     state.table = selected;
-    if ((fields > 0 || state.search.isUsed) && state.budget.isSpent) return removed;
+    if ((fields > 0 || derived !== null) && state.budget.isSpent) return removed;
   }
   return 0;
 }

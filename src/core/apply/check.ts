@@ -4,12 +4,13 @@
  * `checkStore` is cheap enough for every step. It checks the counters and one shard, chosen by the
  * applied index. `checkWholeStore` checks everything, including the slab's bookkeeping.
  */
+
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { checkTrees } from '../engine/collections/check.ts';
 import { checkFieldDeadlines } from '../engine/collections/check-deadlines.ts';
 import { Sum } from '../engine/digest.ts';
-import { liveKeys, type StoreState } from '../engine/state.ts';
+import type { StoreState } from '../engine/state.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from '../engine/table/blocks.ts';
 import { roomUnitsMax } from '../engine/table/large-records.ts';
 import {
@@ -22,14 +23,12 @@ import {
 import { SHARDS, type Shard, shardOf } from '../engine/table/shard.ts';
 import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from '../engine/table/slab.ts';
 import { logicalBytesOf, type Table } from '../engine/table/table.ts';
-import { checkEtcd } from '../features/etcd/check.ts';
-import { checkIndexes } from '../features/ranges/check.ts';
-import { checkSearchIndexes } from '../features/search/index/check.ts';
+import { liveKeys } from '../engine/totals.ts';
 import { CATALOG, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../types.ts';
 
 export function checkStore(state: StoreState): void {
   checkCounters(state);
-  state.scratch.transaction.call.runner?.check();
+  state.hooks.checkStep?.(state);
   for (const table of sealedTables(state)) checkShard(state, table, state.appliedIndex % SHARDS);
 }
 
@@ -42,12 +41,10 @@ export function checkWholeStore(state: StoreState): void {
   if (state.paused === null) {
     checkTrees(state);
     state.budget.exempt(() => checkFieldDeadlines(state));
-    state.budget.exempt(() => checkIndexes(state));
-    state.budget.exempt(() => checkSearchIndexes(state));
-    state.budget.exempt(() => checkEtcd(state));
+    for (const { check } of state.config.features) state.budget.exempt(() => check?.(state));
   }
   for (const table of sealedTables(state)) {
-    let logicalBytes = table.database === PAGES ? state.search.bytes : 0;
+    let logicalBytes = table.database === PAGES ? (state.hooks.derived?.bytes ?? 0) : 0;
     for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);
     assert(logicalBytes === table.logicalBytes, 'internal', 'logical bytes miscounted');
   }

@@ -30,20 +30,16 @@ import {
   storeRecord,
 } from '../engine/changes.ts';
 import { hasCapability, select } from '../engine/databases.ts';
+import { countedBytes } from '../engine/quota/margins.ts';
 import { noteRefusal } from '../engine/quota/refusals.ts';
 import { newSessionId } from '../engine/sessions/session-ids.ts';
 import type { Session } from '../engine/sessions/sessions.ts';
+import { setSettings } from '../engine/settings.ts';
 import type { StoreState } from '../engine/state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from '../engine/table/record.ts';
 import { logicalBytesOf } from '../engine/table/table.ts';
 import { runTransaction } from '../engine/transactions/run.ts';
 import { runWords } from '../engine/transactions/words.ts';
-import { noteSettings } from '../features/audit/trail.ts';
-import { countedBytes } from '../features/etcd/share.ts';
-import { beginEtcdWrite } from '../features/etcd/write.ts';
-import { evict } from '../features/eviction/evict.ts';
-import { setSettings } from '../features/eviction/eviction.ts';
-import { isRestoring } from '../features/follow/restore.ts';
 import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
@@ -71,7 +67,8 @@ export function execute(
       state.settings!.featureLevel < SINCE.marginAfterPop) ||
     ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0 && state.settings!.featureLevel < SINCE.popsNeedRoom);
   if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
-  else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
+  else if (state.fence.isRestoring && usesDatabase(view.operation))
+    pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {
     pushStatus(lane, STATUS.READ_ONLY);
   } else if (
@@ -119,12 +116,6 @@ function executeSelected(
         runWithTicket(state, bytes, view, lane);
       else runRequest(state, bytes, view, lane);
       return;
-    case OPERATION.ETCD:
-      beginEtcdWrite(state, bytes, view, lane);
-      return;
-    case OPERATION.EVICT:
-      pushStatus(lane, evict(state, bytes, view));
-      return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));
       return;
@@ -137,9 +128,14 @@ function executeSelected(
       // apply.ts closes sessions, so a command that gets here has no session.
       pushStatus(lane, STATUS.MALFORMED);
       return;
-    default:
-      assert(view.operation === OPERATION.SETTINGS, 'internal', 'operation without a function');
+    case OPERATION.SETTINGS:
       applySettings(state, bytes, view, lane);
+      return;
+    default: {
+      const operation = state.operations.get(view.operation);
+      assert(operation !== undefined, 'internal', 'operation without a function');
+      operation.run(state, bytes, view, lane);
+    }
   }
 }
 
@@ -196,7 +192,7 @@ function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
   dropStoredTrees(state);
   removeRecord(state);
-  state.endedLeases.release();
+  state.hooks.dependents?.release();
 }
 
 function increment(
@@ -286,7 +282,7 @@ function applySettings(
     return;
   }
   setSettings(state, changeSettings(state.settings!, changes));
-  noteSettings(state, changes);
+  state.hooks.settingsRequested?.(state, changes);
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
 }
 
@@ -305,7 +301,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   if (!hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return true;
   if (hasCapability(state, SINCE.expiryRevisions)) nextRevision(state);
   removeRecord(state, CHANGE.EXPIRE);
-  state.endedLeases.release();
+  state.hooks.dependents?.release();
   table.locate(bytes, view.keyAt, keyEnd);
   return false;
 }
@@ -336,7 +332,7 @@ function writeValue(state: StoreState, lane: ResultLane): void {
   const { isTyped } = state.scratch.record;
   if (isTyped) dropStoredTrees(state);
   storeRecord(state);
-  if (isTyped) state.endedLeases.release();
+  if (isTyped) state.hooks.dependents?.release();
 }
 
 /** Writes head and tail for INCREMENT and APPEND. Keeps the deadline. */
@@ -370,7 +366,7 @@ function checkLimits(state: StoreState): number {
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
   const isOverQuota = countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes;
   if (addedBytes <= 0 || !isOverQuota) return STATUS.OK;
-  noteRefusal(state, 'keys', addedBytes);
+  noteRefusal(state, state.quotaRefusals.keys, addedBytes);
   return STATUS.QUOTA_EXCEEDED;
 }
 

@@ -8,11 +8,12 @@
  * 2. A command's name comes from our tables, never from the entry, so it is safe to print.
  * 3. The words of a command that may hold a password's hash never leave this file.
  */
+
 import { getU32 } from '../../base/bytes.ts';
 import { ABSENT, type CommandView, newCommandView, readCommand } from '../command.ts';
 import { ASKS, LIST_HEAD_BYTES } from '../commands/payload.ts';
-import { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag, someKey } from '../commands/row.ts';
+import { ListReader } from '../engine/transactions/payload-reader.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from '../entry.ts';
 import { KIND, parseRequest, type Request } from '../etcd/requests.ts';
 import { hasTarget, TX, TX_HEAD_BYTES, usesKey } from '../transaction.ts';
@@ -112,7 +113,7 @@ export function* commandsOf(
 }
 
 function* listedCommands(payload: Uint8Array, wordsMax: number): Generator<CommandSummary> {
-  const reader = new ListReader();
+  const reader = new ListReader(storeCommand);
   const { args } = reader;
   if (payload.length < LIST_HEAD_BYTES) return;
   reader.begin(payload, 0, payload.length);

@@ -6,15 +6,16 @@
  * 2. GET returns VALUE with the record's revision, NOT_FOUND or WRONG_TYPE.
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
- * 4. A long search may be POSTPONED (search/vectors/postponed-reads.ts).
+ * 4. A long read may be POSTPONED (`Postponed` in engine/roles.ts).
  *
  * An invalid read is MALFORMED.
  */
+
 import { WORK } from '../budget/budget.ts';
 import { SINCE } from '../capabilities.ts';
 import { COMMAND_FLAG, type CommandView, LABEL_BYTES, readCommand } from '../command.ts';
 import { hasCapability, hasLeaseClock, select } from '../engine/databases.ts';
-import type { ReadBatch, ReadTimes, StoreState } from '../engine/state.ts';
+import type { Paused, ReadBatch, ReadTimes, StoreOut, StoreState } from '../engine/state.ts';
 import { addFirstKey } from '../engine/table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from '../engine/table/look-ahead.ts';
 import { prefetchKeys } from '../engine/table/prefetch.ts';
@@ -23,7 +24,6 @@ import { endBatch } from '../engine/transactions/context.ts';
 import { PHASE } from '../engine/transactions/progress.ts';
 import { runTransaction } from '../engine/transactions/run.ts';
 import { resumeTransaction } from '../engine/transactions/words.ts';
-import { isRestoring } from '../features/follow/restore.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { runRequest } from './shortcuts/entrance.ts';
@@ -33,7 +33,7 @@ import { mgetWords, tryMget } from './shortcuts/mget.ts';
 const NONE = new Uint8Array(0);
 
 /** Goes through a batch once, in order. Its methods return false if they stop at the budget. */
-export class ReadCursor {
+export class ReadCursor implements Paused {
   readonly #batch: ReadBatch;
   #next = 0;
   #at = 0;
@@ -54,19 +54,23 @@ export class ReadCursor {
     return true;
   }
 
+  resume(state: StoreState, out: StoreOut): void {
+    continueReads(state, this, out.reads);
+  }
+
   answerAll(state: StoreState, lane: ResultLane): boolean {
     if (this.#isInRead && !this.#resume(state, lane)) return false;
     let isGoing = true;
     while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
     releaseKey(state);
     state.table.ahead.reset();
-    endBatch(state.scratch.transaction);
+    endBatch(state);
     return isGoing;
   }
 
   #answerSome(state: StoreState, lane: ResultLane): boolean {
     const { table, budget } = state;
-    const isOpen = !isRestoring(state);
+    const isOpen = !state.fence.isRestoring;
     const found = this.#lookAhead(state);
     const { directBytes, mgetKeys } = table.ahead;
     for (let row = 0; row < found; row += mgetKeys[row] || 1) {
@@ -111,7 +115,7 @@ export class ReadCursor {
     const { table } = state;
     if (table.ahead.mgetKeys[row] !== 0) return tryMget(state, this.#batch.bytes, row, lane);
     const isLocated = table.findRow(this.#batch.bytes, row);
-    if (state.uses !== null && isLocated) state.uses.readAhead(table, row);
+    if (state.hooks.uses !== null && isLocated) state.hooks.uses.readAhead(table, row);
     pushRecord(state, isLocated, lane);
     state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
     return true;
@@ -137,11 +141,11 @@ export class ReadCursor {
     return this.#hasEnded(state, lane);
   }
 
-  #hasEnded({ scratch, budget, search }: StoreState, lane: ResultLane): boolean {
+  #hasEnded({ scratch, budget, hooks }: StoreState, lane: ResultLane): boolean {
     this.#isInRead = scratch.transaction.progress.phase !== PHASE.IDLE;
     if (this.#isInRead) return false;
     budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
-    if (search.vectors.postponed.running !== null) search.vectors.postponed.end(lane);
+    if (hooks.postponed !== null && hooks.postponed.running !== null) hooks.postponed.end(lane);
     return true;
   }
 }
@@ -157,7 +161,7 @@ export function beginReads(
   transaction.logTime = Math.max(state.logTime, times.logTime);
   transaction.now = Math.max(transaction.logTime, times.stampNow);
   transaction.sentAt = times.sentAt;
-  if (transaction.runaways.size > 0) transaction.runaways.clear();
+  state.hooks.batchBegins?.(state);
   if (hasLeaseClock(state)) {
     const now = Math.max(transaction.now, times.sentAt);
     state.leaseClock.lookAhead({ logTime: state.logTime, now }, times.term > state.appliedTerm);
@@ -169,7 +173,7 @@ export function beginReads(
   continueReads(state, new ReadCursor(batch), lane);
 }
 
-export function continueReads(state: StoreState, cursor: ReadCursor, lane: ResultLane): void {
+function continueReads(state: StoreState, cursor: ReadCursor, lane: ResultLane): void {
   state.paused = cursor.answerAll(state, lane) ? null : cursor;
 }
 
@@ -179,7 +183,7 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const hasPayload = read.flags === 0 && read.keyBytes === 0;
   const database = read.database !== 0 && hasCapability(state, SINCE.databases) ? read.database : 0;
   const isInDatabase = isValidGet(read) || (read.operation === OPERATION.READ && hasPayload);
-  if (isInDatabase && isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
+  if (isInDatabase && state.fence.isRestoring) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
   else if (isInDatabase && database < DATABASES) {
     select(state, database);
     if (read.operation === OPERATION.GET) get(state, bytes, lane);
@@ -196,7 +200,7 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
     runRequest(state, bytes, read, lane);
   } else if (mayPostpone(read) && hasCapability(state, SINCE.search)) {
     releaseKey(state);
-    const mustRun = state.search.vectors.postponed.begin(bytes, read, state.budget, lane);
+    const mustRun = state.hooks.postponed?.begin(bytes, read, state.budget, lane) ?? true;
     if (mustRun) runRequest(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
@@ -220,7 +224,8 @@ function readIfLive({ table, slab, scratch }: StoreState, isLocated: boolean): b
 
 function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const { keyAt, keyBytes } = state.scratch.read;
-  const { table, uses } = state;
+  const { table } = state;
+  const { uses } = state.hooks;
   const isLocated = table.locate(bytes, keyAt, keyAt + keyBytes);
   if (uses !== null && isLocated) uses.read(table.database, table.hashHigh | 0);
   pushRecord(state, isLocated, lane);

@@ -3,6 +3,7 @@
  *
  * RDB_FUZZ_ROUNDS or APEX_TEST_SECONDS makes the first test longer.
  */
+
 import { expect, test } from 'vitest';
 import { framed, payloadOf } from '../../../sim/check/reference/payloads.ts';
 import { Search } from '../../../sim/cli/testing/search.ts';
@@ -10,7 +11,7 @@ import { SAMPLES } from '../../../sim/workloads/draws/calls/samples.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { logicalBytes } from '../engine/state.ts';
+import { logicalBytes } from '../engine/totals.ts';
 import { ENCODING, VERSION } from '../rdb/format.ts';
 import type { Value } from '../rdb/writer.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../types.ts';

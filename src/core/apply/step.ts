@@ -10,6 +10,7 @@
  *
  * This file only dispatches. apply.ts is the place to begin reading.
  */
+
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
@@ -23,17 +24,12 @@ import {
   takeSlice,
   vacate,
 } from '../engine/snapshot/step.ts';
-import {
-  initStore,
-  type StoreConfig,
-  type StoreEvent,
-  type StoreOut,
-  type StoreState,
-} from '../engine/state.ts';
+import type { StoreEvent, StoreOut, StoreState } from '../engine/state.ts';
 import { doBackground, hasReclaimable } from '../engine/table/reclaim.ts';
-import { applyEntry, continueEntry } from './apply.ts';
+import { applyEntry } from './apply.ts';
 import { checkStore } from './check.ts';
-import { beginReads, continueReads, ReadCursor } from './reads.ts';
+import { initStore, type StoreConfig } from './init.ts';
+import { beginReads } from './reads.ts';
 
 export const store: Core<StoreConfig, StoreState, StoreEvent, StoreOut> = {
   init: initStore,
@@ -67,8 +63,7 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
       beginReads(state, event.batch, event.times, out.reads);
       return;
     case 'resume':
-      if (paused instanceof ReadCursor) continueReads(state, paused, out.reads);
-      else continueEntry(state, paused!, out);
+      paused!.resume(state, out);
       return;
     case 'snapshot-begin':
       beginSnapshot(state, event.meta);

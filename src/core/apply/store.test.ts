@@ -1,10 +1,11 @@
 /** Compares the store with the reference store: every result and counter, after every entry. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TextCommand } from '../../../sim/check/reference/commands.ts';
 import { ReferenceStore } from '../../../sim/check/reference/store.ts';
 import { COMMAND_FLAG } from '../command.ts';
-import { liveKeys, logicalBytes } from '../engine/state.ts';
+import { liveKeys, logicalBytes } from '../engine/totals.ts';
 import { OPERATION, type Settings, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
 import {

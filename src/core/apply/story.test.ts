@@ -5,9 +5,10 @@
  * story.txt is a change of what replicas answer; a change of snapshot.txt is a change of a format
  * that exists on disks.
  */
+
 import { expect, test } from 'vitest';
 import { toHex } from '../../base/bytes.ts';
-import { contentDigest } from '../engine/state.ts';
+import { contentDigest } from '../engine/totals.ts';
 import { encodeChanges } from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import {

@@ -1,9 +1,10 @@
 /** Feature level 4: commands as words, databases, changes, whole results and the state hash. */
+
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU64 } from '../../base/bytes.ts';
 import { CONDITION_KIND, encodeCommandList, type ListCondition } from '../commands/payload.ts';
 import { CHANGE, ChangeLane } from '../engine/change-lane.ts';
-import { contentDigest, liveKeys } from '../engine/state.ts';
+import { contentDigest, liveKeys } from '../engine/totals.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
 import { bytesOf, type Command, keyed, put, Replica, textOf } from './testing/fixture.ts';

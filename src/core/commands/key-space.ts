@@ -5,16 +5,11 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 
-import type { Job } from '../budget/job.ts';
 import type { RequestMeter } from '../budget/meter.ts';
-import type { WholeGroup } from '../features/follow/backup.ts';
-import type { OrderedKeys } from '../features/ranges/ordered-keys.ts';
-import type { Scripts } from '../features/scripts/table.ts';
-import type { SearchSpace } from '../features/search/definitions/search-space.ts';
-import type { StoredVectors } from '../features/search/vectors/nearest.ts';
 import type { Arguments } from './arguments.ts';
 import type { Collection, CollectionType, Span } from './collection.ts';
 import type { KeyEvent } from './events.ts';
+import type { WholeGroup } from './whole-group.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {
@@ -23,11 +18,6 @@ export interface StringKey {
   readonly type: number;
   /** 0 if it is missing. */
   readonly revision: number;
-}
-
-export interface KeyUse {
-  readonly idleSeconds: number;
-  readonly frequency: number;
 }
 
 export interface KeySpace extends RequestMeter {
@@ -83,11 +73,7 @@ export interface KeySpace extends RequestMeter {
   readonly isFollowing: boolean;
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
-  readonly scripts: Scripts;
   readonly group: WholeGroup;
-  readonly ordered: OrderedKeys;
-  readonly search: SearchSpace;
-  readonly vectors: StoredVectors;
   readonly database: number;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;
@@ -110,14 +96,10 @@ export interface KeySpace extends RequestMeter {
   /** As `replace`, for a string or a missing key, but it keeps the expiry. */
   update(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
-  /** Exchanges the keys of two databases. False: one has a lease, and nothing has changed. */
-  swap(one: number, other: number): Job<boolean>;
   /** Gives a key the request's revision, if it exists. */
   touch(key: StringKey): void;
   /** The request attaches keys to a lease, so eviction must spare those with its revision. */
   noteAttached(): void;
-  /** What this node knows of a key's use. Only a lone read may learn that, because replicas differ. */
-  useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone';
   /** The key must exist for these two. -1: it does not expire. */
   timeToLive(key: StringKey): number;
   expireIn(key: StringKey, ms: number): void;
@@ -130,6 +112,4 @@ export interface KeySpace extends RequestMeter {
   skipRest(): void;
   /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */
   publish(args: Arguments, isShard: boolean): void;
-  /** What a script learns of the subscribers that this message would reach. Null: they were not counted. */
-  receivers(args: Arguments, isShard: boolean): number | null;
 }

@@ -107,3 +107,6 @@ function findAmong<Translator>(
 
 export const hasArity = ({ arity }: Command<unknown>, { count }: Arguments): boolean =>
   arity < 0 ? count >= -arity : count === arity;
+
+/** Null: the words are no command of the table, or too many or too few. */
+export type FindCommand = (args: Arguments) => Command | null;

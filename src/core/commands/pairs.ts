@@ -5,10 +5,11 @@
  * that RENAME may have made longer. So a pair must leave room in a request. Below feature level 6 only
  * RESTORE checks that (backup/large-pairs.ts).
  */
+
 import { SINCE } from '../capabilities.ts';
-import { isBeingRestored } from '../features/follow/backup.ts';
 import type { Arguments } from './arguments.ts';
 import type { KeySpace } from './key-space.ts';
+import { isBeingRestored } from './whole-group.ts';
 
 export const PAIR_BYTES_MAX = 15 * 1024 * 1024;
 

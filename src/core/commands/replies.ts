@@ -76,3 +76,5 @@ export const either =
   (found: Reply, missing: Reply): Reply =>
   (out, rows) =>
     (rows.next() <= STATUS.VALUE ? found : missing)(out, rows);
+
+export const SKIPPED_TEXT = 'NOLEASE Not run, because an earlier LEASE GUARD or ATTACH has failed.';

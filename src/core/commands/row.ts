@@ -10,9 +10,8 @@
  */
 
 import type { Job } from '../budget/job.ts';
-import type { Audit } from '../features/audit/actions.ts';
-import type { PopEnd } from '../features/redelivery/held-pop.ts';
 import type { Arguments } from './arguments.ts';
+import type { Audit } from './audit.ts';
 import type { Collection } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
@@ -201,6 +200,9 @@ export interface CursorOptions {
   readonly count: number;
   readonly idleMs: number;
 }
+
+/** Where popped elements go back to: an end of their list, or their score in a sorted set. */
+export type PopEnd = 'LEFT' | 'RIGHT' | 'SCORE';
 
 /** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
 export interface Traits {

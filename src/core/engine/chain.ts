@@ -11,13 +11,15 @@
  * From level 5 on, the CRC is XORed with that of the named settings, which is 0 for the usual ones.
  * Below level 4 the chain covers only the outcomes of commands and the size of their effects.
  */
+
 import { putU32, putU64 } from '../../base/bytes.ts';
 import { SINCE } from '../capabilities.ts';
 import type { EntryHeader } from '../entry.ts';
 import { namedChecksum } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
 import { hasCapability } from './databases.ts';
-import { liveKeys, logicalBytes, recordsDigest, type StoreState } from './state.ts';
+import type { StoreState } from './state.ts';
+import { liveKeys, logicalBytes, recordsDigest } from './totals.ts';
 
 const HEAD_BYTES = 40;
 const DIGEST_BYTES = 8;

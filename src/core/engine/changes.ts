@@ -11,8 +11,6 @@ import { copyBytes } from '../../base/copy.ts';
 import { crc32c, signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget/budget.ts';
 import { TYPE } from '../commands/collection.ts';
-import { loadFence } from '../features/follow/fence.ts';
-import { nameIn } from '../features/search/index/cells.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
@@ -56,7 +54,7 @@ export function storeRecord(state: StoreState): void {
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
   reportWrite(state);
-  state.uses?.written(state);
+  state.hooks.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
@@ -75,10 +73,11 @@ export function storeRecord(state: StoreState): void {
   }
 }
 
-function storeAt({ table, indexes }: StoreState, address: number): void {
+function storeAt(state: StoreState, address: number): void {
+  const { table } = state;
   const isNew = table.address === 0;
   table.store(address);
-  if (isNew && indexes.isUsed) indexes.note(table, true);
+  if (isNew) state.hooks.keyAdded?.(state);
 }
 
 /**
@@ -126,7 +125,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
 export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
   const { table } = state;
   reportWrite(state);
-  state.uses?.written(state);
+  state.hooks.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (address === table.address) {
     table.beginRewrite();
@@ -140,7 +139,7 @@ export function storeEdited(state: StoreState, address: number, edits: ValueEdit
 export function takeRecord(state: StoreState): number {
   state.budget.spent += WORK.KEY;
   savePreimage(state);
-  if (state.indexes.isUsed) state.indexes.note(state.table, false);
+  state.hooks.keyRemoving?.(state);
   return state.table.take();
 }
 
@@ -150,24 +149,23 @@ export function noteDeleted(state: StoreState, key: ChangedKey): void {
 }
 
 /**
- * Makes the trees of the record located last garbage, and notes it for the search indexes. No draft
- * may have opened it. If it is a lease, the caller must release its keys afterwards (ended-leases.ts).
- * `isReplaced`: a draft has already indexed the key's next value.
+ * Makes the trees of the record located last garbage, and notes it for derived data. No draft
+ * may have opened it. If it is a lease, the caller must release its dependents afterwards (roles.ts).
+ * `isReplaced`: derived data has already followed the key's next value.
  */
 export function dropStoredTrees(state: StoreState, isReplaced = false): void {
-  const { table, slab, pages, scratch, endedLeases, search } = state;
+  const { table, slab, pages, scratch, hooks } = state;
   const { record } = scratch;
   if (table.typedKeys === 0 || table.address === 0) return;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   if (!record.isTyped) return;
-  const mayBeIndexed = search.isUsed && table.database === 0 && !isReplaced;
-  const name = mayBeIndexed ? nameIn(record.bytes, record) : null;
-  if (record.bytes[record.valueAt] === TYPE.LEASE) endedLeases.noteStored(record);
+  const { bytes: key, keyAt, keyBytes } = record;
+  if (!isReplaced) hooks.derived?.noteRemoved(table.database, { key, keyAt, keyBytes });
+  if (record.bytes[record.valueAt] === TYPE.LEASE) hooks.dependents?.noteStored(record);
   for (const root of rootsOfTyped(record.bytes, record.valueAt)) {
     dropTree(pages, root, table.database);
   }
   pages.commit();
-  if (name !== null) search.noteRemoved(name);
 }
 
 /**
@@ -191,7 +189,7 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
     REMOVED.key = NO_KEY.key;
   }
   savePreimage(state);
-  if (state.indexes.isUsed) state.indexes.note(table, false);
+  state.hooks.keyRemoving?.(state);
   if (state.removals.bucketsMax > 0 && table.database < DATABASES) noteRemoval(state, bytes, at);
   table.remove();
 }
@@ -234,7 +232,7 @@ export function flushTable(state: StoreState): void {
   if (state.changes?.listsFlushedKeys === true) listKeys(state, state.changes);
   state.budget.spent += TABLE_WORK;
   if (state.removals.bucketsMax > 0 && table.database < DATABASES) noteFlushedKeys(state);
-  state.indexes.flush(table.database);
+  state.hooks.tableFlushing?.(state);
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
@@ -249,15 +247,12 @@ function listKeys({ table, slab, revision }: StoreState, changes: ChangeLane): v
   }
 }
 
-/** Replaces all tables, and selects database 0. */
+/** Replaces all tables, and selects database 0. The hook `loaded` must follow. */
 export function replaceTables(state: StoreState, tables: Table[]): void {
   for (const table of state.tables) retireTable(state, table);
   state.catalogChanges++;
   state.tables = tables;
   state.table = tables[0]!;
-  state.indexes.load();
-  state.search.load();
-  loadFence(state);
 }
 
 /** Queues a table to be freed incrementally. */

@@ -61,3 +61,11 @@ export function countExpired({ tables, fence }: StoreState, time: number, most: 
   }
   return Math.min(expired, most);
 }
+
+/** The earliest deadline of a key or lease: once the stamp is past it, an entry would remove something. */
+export function earliestDeadline({ tables, hooks, fence }: StoreState): number {
+  let earliest = hooks.sideSpace?.earliestDeadline ?? Number.POSITIVE_INFINITY;
+  if (fence.holdsExpiry) return earliest;
+  for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());
+  return earliest;
+}

@@ -1,4 +1,5 @@
 /** Fields that have expired, before and while entries remove them. The fixture's entries remove four keys. */
+
 import { expect, test } from 'vitest';
 import { checkWholeStore } from '../apply/check.ts';
 import { bytesOf, Replica, readBatch, rowsOf } from '../apply/testing/fixture.ts';
@@ -6,8 +7,8 @@ import { call, readCall, reply, runInSlices, type Words } from '../apply/testing
 import { CONDITION_KIND, encodeCommandList } from '../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../commands/result-reader.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { countExpired } from './databases.ts';
-import { contentDigest, earliestDeadline, logicalBytes, storedBytes } from './state.ts';
+import { countExpired, earliestDeadline } from './databases.ts';
+import { contentDigest, logicalBytes, storedBytes } from './totals.ts';
 
 const names = (count: number, prefix = 'f'): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}${at}`);

@@ -5,7 +5,6 @@
  * key. If it has a field left, it is stored again instead of being removed.
  */
 import { assert } from '../../base/assert.ts';
-import { latin1 } from '../commands/arguments.ts';
 import { FIELDS_EXPIRED } from './key-events.ts';
 import type { StoreState } from './state.ts';
 import { hasPassed, readRecord } from './table/record.ts';
@@ -34,10 +33,6 @@ export function removeExpiredFields(state: StoreState, most: number): number {
   let removed = 0;
   while (removed < most && fields.expiredCount > 0) {
     removed += 1 + Math.floor(fields.removeExpired() / NAME_BYTES_PER_KEY);
-  }
-  if (state.search.isUsed && key.database === 0) {
-    if (key.exists) state.search.noteExpiredFields(latin1(name), key.hashHigh);
-    else state.search.noteRemoved(latin1(name));
   }
   assert(
     removed > 0 && commit(state, draft),

@@ -1,11 +1,12 @@
 /** The store's part of lease time. sim/scenarios/commands/lease-time.test.ts has real outages. */
+
 import { expect, test } from 'vitest';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { checkWholeStore } from '../apply/check.ts';
 import { GROUP, Replica } from '../apply/testing/fixture.ts';
 import { reply } from '../apply/testing/fixture-words.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, sealEntry } from '../entry.ts';
-import { contentDigest } from './state.ts';
+import { contentDigest } from './totals.ts';
 
 function applyEmpty(replica: Replica, term: number, stamp: number): void {
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES);

@@ -5,21 +5,22 @@
  *    and leave the store only if the request commits.
  * 2. Only some replicas do this, so it counts no work and changes no result.
  */
+
 import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
 import { classOfLetter } from '../event-classes.ts';
+import { EXPIRY, TX } from '../transaction.ts';
+import { DATABASES } from '../types.ts';
+import type { ChangedKey } from './change-lane.ts';
+import { DEL, EXPIRE, MOVE, NEW, RENAME, STEP_EVENTS } from './key-events.ts';
 import {
   CHANNEL_BYTES_MAX,
   MESSAGE_BYTES,
   type MessageTarget,
   type Published,
-} from '../features/pubsub/publish.ts';
-import { EXPIRY, TX } from '../transaction.ts';
-import { DATABASES } from '../types.ts';
-import type { ChangedKey } from './change-lane.ts';
-import { DEL, EXPIRE, MOVE, NEW, RENAME, STEP_EVENTS } from './key-events.ts';
+} from './messages.ts';
 
 const KEYSPACE = classOfLetter('K');
 const KEYEVENT = classOfLetter('E');

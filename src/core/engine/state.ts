@@ -8,47 +8,34 @@
 import { Wyhash } from '../../base/hash.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
-import type { EntryRun } from '../apply/apply.ts';
-import type { ReadCursor } from '../apply/reads.ts';
-import { Budget } from '../budget/budget.ts';
+import type { Budget } from '../budget/budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
-import type { Arguments } from '../commands/arguments.ts';
+import type { FindCommand } from '../commands/lookup.ts';
 import type { Command } from '../commands/row.ts';
-import type { ScriptEngine } from '../commands/script-engine.ts';
-import type { TrailRecord } from '../features/audit/record.ts';
-import type { EtcdSpace } from '../features/etcd/space.ts';
-import type { Eviction } from '../features/eviction/eviction.ts';
-import type { KeyUses } from '../features/eviction/uses.ts';
-import { type Fence, newFence } from '../features/follow/fence.ts';
-import type { RestoreView } from '../features/follow/restore.ts';
-import { EndedLeases } from '../features/leases/ended-leases.ts';
-import type { MessageTarget } from '../features/pubsub/publish.ts';
-import { KeyIndexes } from '../features/ranges/key-indexes.ts';
-import { TakenJobs } from '../features/redelivery/taken-jobs.ts';
-import type { EntryEffects } from '../features/scripts/entry-effects.ts';
-import { SearchIndexes } from '../features/search/index/search-indexes.ts';
 import type { Lineage } from '../lineage.ts';
 import { type Headroom, ResultLane } from '../results.ts';
-import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
+import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import type { History } from './history.ts';
+import { type Hooks, joinHooks, type Operation, renewHooks, type StoreFeature } from './hooks.ts';
 import { LeaseClock } from './lease-clock.ts';
+import type { MessageTarget } from './messages.ts';
 import type { Notifier } from './notifier.ts';
-import type { QuotaRefusals } from './quota/refusals.ts';
+import type { QuotaRefusal } from './quota/refusals.ts';
 import { Removals } from './removals.ts';
 import { Sessions } from './sessions/sessions.ts';
 import type { SnapshotFault } from './snapshot/format.ts';
 import type { SnapshotReader } from './snapshot/reader.ts';
 import type { SnapshotWriter } from './snapshot/writer.ts';
 import { tableHash } from './table/key-hash.ts';
-import { newRecordView, type RecordView } from './table/record.ts';
+import { newRecordView, type RecordView, type RecordWrite } from './table/record.ts';
 import { Slab } from './table/slab.ts';
 import { Table } from './table/table.ts';
 import { newTxContext, type TxContext } from './transactions/context.ts';
 
-export interface StoreConfig {
+export interface EngineConfig {
   readonly group: number;
   /** Allocates a zeroed region from the memory port. Throws if memory runs out. */
   readonly allocate: (bytes: number) => Uint8Array;
@@ -63,29 +50,12 @@ export interface StoreConfig {
   readonly expiredPerEntryMax: number;
   /** Bytes of pre-images that a snapshot may buffer between slices. */
   readonly preimageBytesMax: number;
-  readonly scripts: ScriptServices;
-  /** Hears of each record that apply adds to the audit trail. */
-  readonly audited?: (group: number, record: TrailRecord) => void;
-}
-
-/** Only the engine and the ring affect a result. */
-export interface ScriptServices {
-  readonly engine: ScriptEngine;
+  /** The order of their hooks is replicated behaviour. */
+  readonly features: readonly StoreFeature[];
+  /** The rows of all features, and the lookup among them. */
+  readonly commands: readonly Command[];
+  readonly findCommand: FindCommand;
   ringOf(settings: Settings): KeyOwners;
-  /** The script of these words has cost this much work, so far or in all. `isLogged`: in an entry. */
-  ran(args: Arguments, work: number, isLogged: boolean, hasPaused: boolean): void;
-  log(level: number, line: string, isLogged: boolean): void;
-  readonly observer?: ScriptObserver;
-  /** Without it, all scripts run in Lua. */
-  readonly effects?: EntryEffects;
-}
-
-/** While it is on, it sees the commands of scripts in a cluster of one group. */
-export interface ScriptObserver {
-  readonly isOn: boolean;
-  noteScriptCommand(command: Command<unknown>, args: Arguments): void;
-  /** The running script has the flag `no-cluster`. */
-  noteNoCluster(): void;
 }
 
 export interface KeyOwners {
@@ -147,7 +117,7 @@ export type StoreEvent =
   | { readonly kind: 'background'; readonly budget: number };
 
 export interface StoreState {
-  readonly config: StoreConfig;
+  readonly config: EngineConfig;
 
   /** Null until entry 1. */
   settings: Settings | null;
@@ -175,23 +145,20 @@ export interface StoreState {
 
   readonly slab: Slab;
   readonly pages: Pages;
-  readonly indexes: KeyIndexes;
-  readonly search: SearchIndexes;
-  readonly endedLeases: EndedLeases;
-  /** The logical bytes beyond which writes are refused. It follows from the state (cache/eviction.ts). */
+  /** What features need to hear of now, and their own states (hooks.ts). */
+  readonly hooks: Hooks;
+  readonly featureStates: unknown[];
+  /** The features' operations by their codes. */
+  readonly operations: ReadonlyMap<number, Operation>;
+  /** The logical bytes beyond which writes are refused. It is the quota, unless a feature lowers it. */
   limitBytes: number;
-  /** The setting `etcd-reserve`, if this group has both etcd's keys and others. Otherwise it is 0. */
-  etcdReserveBytes: number;
-  /** Null: the policy evicts nothing. */
-  eviction: Eviction | null;
-  /** Null: nobody needs to know which keys are used. */
-  uses: KeyUses | null;
-  /** Null until this replica needs etcd's keys. */
-  etcd: EtcdSpace | null;
+  /** The size at which the group counts as full. It is below `limitBytes` while a feature makes room by itself. */
+  targetBytes: number;
+  readonly fence: Fence;
   /** The stores of a node share it. */
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
-  paused: EntryRun | ReadCursor | null;
+  paused: Paused | null;
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
@@ -199,20 +166,14 @@ export interface StoreState {
   changes: ChangeLane | null;
   history: History | null;
   notifier: Notifier | null;
-  /** Keys that this replica has removed because they expired, and to make room. */
+  /** Keys that this replica has removed because they expired. */
   expiredKeys: number;
-  evictedKeys: number;
-  /** Elements of held pops that this replica has put back, and that it has dropped. */
-  returnedElements: number;
-  droppedElements: number;
-  /** By database: this replica has applied a flush after all pops below this revision. No result depends on it. */
-  readonly flushRevisions: Float64Array;
-  readonly quotaRefusals: QuotaRefusals;
-  readonly takenJobs: TakenJobs;
+  /** The last write that lacked room, among the keys of the databases and in the side space. */
+  readonly quotaRefusals: Readonly<Record<'keys' | 'side', QuotaRefusal>>;
+  /** A refused write sets it, and the node clears it when the quota has room. No result depends on it. */
+  isNearlyFull: boolean;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
-  readonly restore: RestoreView;
-  readonly fence: Fence;
   /** Snapshots begun so far. */
   snapshotCount: number;
   /** The snapshot was abandoned since the last slice. */
@@ -231,6 +192,23 @@ export interface StoreState {
   shrinkShard: number;
   readonly scratch: Scratch;
 }
+
+export interface Paused {
+  resume(state: StoreState, out: StoreOut): void;
+}
+
+/** What the store refuses or holds back. A feature derives it from the catalog. Asking it costs no call. */
+export interface Fence {
+  /** The group is being filled, so it refuses the reads and the writes of clients. */
+  isRestoring: boolean;
+  refusesWrites: boolean;
+  /** No key expires: deadlines are judged at time 0. */
+  holdsExpiry: boolean;
+}
+
+/** Whether only a tool may change the keys, so that the store must remove none by itself. */
+export const isClosed = ({ fence }: StoreState): boolean =>
+  fence.refusesWrites || fence.isRestoring;
 
 /** A table being freed. Shards before `shard`, and slots from `slot` on, are already free. */
 export interface RetiredTable {
@@ -252,22 +230,6 @@ export interface Scratch {
   chainSettings: Settings | null;
   chainSettingsCrc: number;
   readonly transaction: TxContext;
-}
-
-/** A record to be written: the value is `head` followed by `tail`. */
-export interface RecordWrite {
-  key: Uint8Array;
-  keyAt: number;
-  keyBytes: number;
-  head: Uint8Array;
-  headAt: number;
-  headBytes: number;
-  tail: Uint8Array;
-  tailAt: number;
-  tailBytes: number;
-  deadline: number;
-  revision: number;
-  isTyped: boolean;
 }
 
 /** The messages that this replica has applied since the process started. */
@@ -333,14 +295,12 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
-/** The parts that refer to the whole state. */
-type Linked = 'pages' | 'indexes' | 'search' | 'endedLeases';
-
-export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
+export function newStoreState(config: EngineConfig, budget: Budget): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   const leaseClock = new LeaseClock();
   const table = new Table(slab, tableHash(NO_SEED), leaseClock);
-  const state: Omit<StoreState, Linked> & { [Part in Linked]: StoreState[Part] | null } = {
+  const operations = config.features.flatMap(({ operation }) => operation ?? []);
+  const state: Omit<StoreState, 'pages'> & { pages: Pages | null } = {
     config,
     settings: null,
     configuration: null,
@@ -359,14 +319,12 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     removals: new Removals(),
     slab,
     pages: null,
-    indexes: null,
-    search: null,
-    endedLeases: null,
+    hooks: joinHooks([]),
+    featureStates: [],
+    operations: new Map(operations.map((operation) => [operation.code, operation])),
     limitBytes: 0,
-    etcdReserveBytes: 0,
-    eviction: null,
-    uses: null,
-    etcd: null,
+    targetBytes: 0,
+    fence: { isRestoring: false, refusesWrites: false, holdsExpiry: false },
     budget,
     paused: null,
     retired: [],
@@ -375,15 +333,9 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     history: null,
     notifier: null,
     expiredKeys: 0,
-    evictedKeys: 0,
-    returnedElements: 0,
-    droppedElements: 0,
-    flushRevisions: new Float64Array(DATABASES),
-    takenJobs: new TakenJobs(),
-    quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, etcd: { neededBytes: 0, logTime: 0 } },
+    quotaRefusals: { keys: { neededBytes: 0, logTime: 0 }, side: { neededBytes: 0, logTime: 0 } },
+    isNearlyFull: false,
     catalogChanges: 0,
-    restore: { changes: 0, attempt: null },
-    fence: newFence(),
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
@@ -393,16 +345,14 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     scrubPause: 0,
     peakBytes: 0,
     shrinkShard: 0,
-    scratch: newScratch(budget),
+    scratch: newScratch(config, budget),
   };
   state.pages = new Pages(state as StoreState);
-  state.indexes = new KeyIndexes(state as StoreState);
-  state.search = new SearchIndexes(state as StoreState);
-  state.endedLeases = new EndedLeases(state as StoreState);
+  renewHooks(state as StoreState);
   return state as StoreState;
 }
 
-function newScratch(budget: Budget): Scratch {
+function newScratch({ findCommand }: EngineConfig, budget: Budget): Scratch {
   const none = new Uint8Array(0);
   return {
     command: newCommandView(),
@@ -427,76 +377,6 @@ function newScratch(budget: Budget): Scratch {
     chainBytes: new Uint8Array(256),
     chainSettings: null,
     chainSettingsCrc: 0,
-    transaction: newTxContext(budget),
-  };
-}
-
-type Tables = Pick<StoreState, 'tables'>;
-
-/** The number of keys in the databases, including expired ones that are not yet removed. */
-export function clientKeys({ tables }: Tables): number {
-  let keys = 0;
-  for (const table of tables) if (table.database < DATABASES) keys += table.keys;
-  return keys;
-}
-
-/** For each database: that number, and how many of the keys have a deadline. */
-export function databaseCounts({ tables }: Tables): number[] {
-  const counts = new Array<number>(2 * DATABASES).fill(0);
-  for (const { database, keys, expiringKeys, lastingHashes } of tables) {
-    if (database < DATABASES) counts.splice(2 * database, 2, keys, expiringKeys - lastingHashes);
-  }
-  return counts;
-}
-
-/** The keys of all tables. */
-export function liveKeys({ tables }: Tables): number {
-  let keys = 0;
-  for (let at = 0; at < tables.length; at++) keys += tables[at]!.keys;
-  return keys;
-}
-
-/** Σ(key + value + 64), and the search indexes: what the quota bounds. */
-export function logicalBytes({ tables }: Tables): number {
-  let bytes = 0;
-  for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
-  return bytes;
-}
-
-/** The same for the records as they are stored: about the size of a snapshot. */
-export function storedBytes({ tables, removals }: StoreState): number {
-  let bytes = removals.bytes;
-  for (const table of tables) bytes += table.logicalBytes + table.surplusBytes;
-  return bytes;
-}
-
-/** The earliest deadline of a key or lease: once the stamp is past it, an entry would remove something. */
-export function earliestDeadline({ tables, etcd, leaseClock, fence }: StoreState): number {
-  let earliest =
-    etcd === null || fence.holdsEtcdLeases
-      ? Number.POSITIVE_INFINITY
-      : leaseClock.inLogTime(etcd.leaseDeadline);
-  if (fence.holdsExpiry) return earliest;
-  for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());
-  return earliest;
-}
-
-/** Sets `sum` to the digest of all records. */
-export function recordsDigest({ tables }: Tables, sum = new Sum()): Sum {
-  sum.low = 0;
-  sum.high = 0;
-  for (const table of tables) table.addDigest(sum);
-  return sum;
-}
-
-/** The digest of all records and sessions. It does not depend on insertion order. */
-export function contentDigest(state: Pick<StoreState, 'tables' | 'sessions'>): {
-  readonly high: number;
-  readonly low: number;
-} {
-  const records = recordsDigest(state);
-  return {
-    high: (records.high + state.sessions.digest.high) >>> 0,
-    low: (records.low + state.sessions.digest.low) >>> 0,
+    transaction: newTxContext(budget, findCommand),
   };
 }

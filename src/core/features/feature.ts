@@ -4,9 +4,10 @@
  */
 
 import type { Command } from '../commands/row.ts';
+import type { StoreFeature } from '../engine/hooks.ts';
 import type { DataType } from './data-type.ts';
 
-export interface Feature {
+export interface Feature extends StoreFeature {
   /** Its rows of the table of commands. */
   readonly commands: readonly Command[];
   /** The data types that it adds, each with its way into a copy. */

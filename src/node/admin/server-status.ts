@@ -1,7 +1,8 @@
 /** What Redis' INFO and its relatives report about this node. */
 
+import { cacheOf } from '../../core/features/eviction/eviction.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
-import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
@@ -62,10 +63,13 @@ export function serverStatus(node: AdminView): ServerStatus {
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: groups.reduce((all, { store }) => all + store.expiredKeys, 0),
-    evictedKeys: groups.reduce((all, { store }) => all + store.evictedKeys, 0),
+    evictedKeys: groups.reduce((all, { store }) => all + cacheOf(store).evictedKeys, 0),
     heldElements: groups.reduce((all, { store }) => all + heldElements(store), 0),
-    returnedElements: groups.reduce((all, { store }) => all + store.returnedElements, 0),
-    droppedElements: groups.reduce((all, { store }) => all + store.droppedElements, 0),
+    returnedElements: groups.reduce(
+      (all, { store }) => all + heldPopsOf(store).returnedElements,
+      0,
+    ),
+    droppedElements: groups.reduce((all, { store }) => all + heldPopsOf(store).droppedElements, 0),
     databases: Array.from({ length: DATABASES }, (_, at) => ({
       keys: sum(2 * at),
       expiringKeys: sum(2 * at + 1),

@@ -15,13 +15,15 @@
  */
 
 import { takeFirst } from '../../base/lists.ts';
-import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
+import { countedBytes } from '../../core/engine/quota/margins.ts';
+import { isClosed } from '../../core/engine/state.ts';
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
-import { countedBytes, unreservedQuotaBytes } from '../../core/features/etcd/share.ts';
-import { isEvictionHeld } from '../../core/features/eviction/evict.ts';
-import { ceilingUnder } from '../../core/features/eviction/eviction.ts';
+import { etcdShareOf } from '../../core/features/etcd/share.ts';
+import { ceilingUnder, evictionOf } from '../../core/features/eviction/eviction.ts';
 import { VictimList } from '../../core/features/eviction/victims.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { writeOrigins } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
@@ -65,7 +67,7 @@ export function evictAhead(node: CacheView, group: Group, entry: Uint8Array): vo
  */
 function foresee({ summary }: CacheView, group: Group, evictor: Evictor, entry: Uint8Array) {
   const bytes = summary.growthOf(entry, false);
-  const ceiling = ceilingUnder(unreservedQuotaBytes(group.store));
+  const ceiling = ceilingUnder(etcdShareOf(group.store).unreservedQuotaBytes);
   const harmless = Math.max((ceiling - logicalBytes(group.store)) / 2, ceiling / EXTRA_SHARE);
   if (evictor.addedBytes + bytes <= harmless) return { bytes, written: NONE };
   return evictor.forecast.read(summary, entry);
@@ -84,8 +86,8 @@ export function evictExcess(node: CacheView, group: Group): number {
 function evictorOf(group: Group): Evictor | null {
   const { store, raft } = group;
   const { leading } = raft;
-  if (leading === null || store.eviction === null) group.evictor = null;
-  if (leading === null || store.eviction === null || leading.transfer !== null) return null;
+  if (leading === null || evictionOf(store) === null) group.evictor = null;
+  if (leading === null || evictionOf(store) === null || leading.transfer !== null) return null;
   if (group.evictor?.leading !== leading) {
     group.evictor = new Evictor(leading, store);
   }
@@ -121,8 +123,8 @@ interface Coming {
 
 function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Coming): void {
   const { store } = group;
-  const eviction = store.eviction!;
-  const quotaBytes = unreservedQuotaBytes(store);
+  const eviction = evictionOf(store)!;
+  const quotaBytes = etcdShareOf(store).unreservedQuotaBytes;
   const ceiling = ceilingUnder(quotaBytes);
   const target = Math.min(eviction.shareBytes, ceiling);
   const storedBytes = countedBytes(store, target);
@@ -135,7 +137,7 @@ function makeRoom(node: CacheView, group: Group, evictor: Evictor, coming: Comin
   if (excess <= 0 && !wasExhausted) return;
   if (!eviction.leased.isKnown || !hasSpaceFor(node, coming.entryBytes)) return;
   // The catalog must not be read in the middle of an entry. Apply checks this too.
-  if (store.paused === null && isEvictionHeld(store)) return;
+  if (store.paused === null && isClosed(store)) return;
 
   // Only a round that begins after the group has exceeded its target shows that it is exhausted.
   const isOver = storedBytes > target;
@@ -186,12 +188,12 @@ function choose(
   { evictor, victims }: Choice,
   { wanted, urgent }: { readonly wanted: number; readonly urgent: number },
 ): void {
-  const eviction = store.eviction!;
+  const eviction = evictionOf(store)!;
   const { sweep } = evictor;
   const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - evictor.choseAt + 1);
   const sample = isBusy ? SAMPLE.BUSY : SAMPLE.CAREFUL;
   // A document frees its part of the search indexes too. The mean over all collections stands for it.
-  const indexedBytes = Math.floor(store.search.bytes / Math.max(1, store.tables[0]!.typedKeys));
+  const indexedBytes = Math.floor(searchOf(store).bytes / Math.max(1, store.tables[0]!.typedKeys));
   evictor.choseAt = node.now;
   while (victims.bytes < wanted && victims.list.used < LIST_BYTES_MAX && !sweep.isBarren) {
     const left = visitsLeft(node);

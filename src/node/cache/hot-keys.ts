@@ -3,8 +3,8 @@
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordKeyAt, recordKeyBytes } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
+import { cacheOf, renewUses } from '../../core/features/eviction/eviction.ts';
 import { type HotCount, HotCounts } from '../../core/features/eviction/hot-counts.ts';
-import { renewUses } from '../../core/features/eviction/uses.ts';
 import { takeDirectReads } from './step.ts';
 import type { HotKeysView } from './view.ts';
 
@@ -33,16 +33,18 @@ export function hotKeys(node: HotKeysView, most: number): HotKey[] {
   cache.hot.until = now + COUNTING_MS;
   cache.isOn = true;
   for (const { store } of groups) {
-    if ((store.uses?.hot ?? null) === null) renewUses(store, new HotCounts());
+    if ((cacheOf(store).uses?.hot ?? null) === null) renewUses(store, new HotCounts());
   }
   takeDirectReads(node);
   const elapsedMs = now - cache.hot.since;
   if (elapsedMs <= 0) return [];
   const counts = groups.flatMap(({ store }) =>
-    store.uses!.hot!.list().map((count) => ({ store, count })),
+    cacheOf(store)
+      .uses!.hot!.list()
+      .map((count) => ({ store, count })),
   );
   if (elapsedMs > WINDOW_MS) {
-    for (const { store } of groups) store.uses!.hot!.fade(WINDOW_MS / elapsedMs);
+    for (const { store } of groups) cacheOf(store).uses!.hot!.fade(WINDOW_MS / elapsedMs);
     cache.hot.since = now - WINDOW_MS;
   }
   counts.sort((left, right) => usesOf(right.count) - usesOf(left.count));

@@ -4,8 +4,10 @@
  *
  * A message is a list of u32 ids (core/features/eviction/use-counts.ts).
  */
+
 import { getU32, putU32 } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { UNSHARED_READS_MAX } from '../../core/features/eviction/uses.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
@@ -32,8 +34,8 @@ export function receiveReads(node: CacheView, { store }: Group, view: PeerFrameV
   const { type, bytes, bodyAt, bodyBytes } = view;
   if (type !== READS || bodyBytes % ID_BYTES !== 0 || bodyBytes > ID_BYTES * UNSHARED_READS_MAX) {
     node.counters.badFrames++;
-  } else if (store.eviction !== null) {
-    const { counts } = store.eviction;
+  } else if (evictionOf(store) !== null) {
+    const { counts } = evictionOf(store)!;
     for (let at = bodyAt; at < bodyAt + bodyBytes; at += ID_BYTES) {
       counts.note(getU32(bytes, at) | 0);
     }

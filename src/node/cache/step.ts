@@ -1,7 +1,7 @@
 /** The turn's step for the cache. state.ts has the overview. */
 
-import { clientKeys } from '../../core/engine/state.ts';
-import { renewUses } from '../../core/features/eviction/uses.ts';
+import { clientKeys } from '../../core/engine/totals.ts';
+import { evictionOf, renewUses } from '../../core/features/eviction/eviction.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
@@ -39,7 +39,7 @@ export function serveCache(node: CacheView): void {
 export function takeDirectReads(node: HotKeysView): void {
   const { cache } = node;
   const reader = node.ports.reader ?? null;
-  const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
+  const uses = findGroup(node, CATALOG_GROUP)?.store.hooks.uses ?? null;
   if (cache.isReaderNoting !== (uses !== null)) reader?.noteFoundKeys(uses !== null);
   cache.isReaderNoting = uses !== null;
   if (uses === null || reader === null) return;
@@ -56,7 +56,7 @@ function visitGroups(node: CacheView): void {
   }
   let isBusy = false;
   for (const group of groups) {
-    const { eviction } = group.store;
+    const eviction = evictionOf(group.store);
     if (eviction === null) group.evictor = null;
     if (eviction === null || eviction.unsharedReads.length === 0) continue;
     shareReads(node, group, eviction.unsharedReads);
@@ -64,13 +64,13 @@ function visitGroups(node: CacheView): void {
   }
   if (now >= cache.surveyAt) beginSurveys(node);
   cache.visitAt = now + (isBusy ? VISIT_MS.BUSY : VISIT_MS.IDLE);
-  cache.isOn = cache.hot !== null || groups.some(({ store }) => store.uses !== null);
+  cache.isOn = cache.hot !== null || groups.some(({ store }) => store.hooks.uses !== null);
 }
 
 function beginSurveys({ cache, groups, now }: CacheView): void {
   let keys = 0;
   for (const { store } of groups) {
-    const leased = store.eviction?.leased ?? null;
+    const leased = evictionOf(store)?.leased ?? null;
     if (leased === null || leased.isEmpty || leased.isSurveying) continue;
     leased.beginSurvey();
     keys += clientKeys(store);
@@ -80,7 +80,8 @@ function beginSurveys({ cache, groups, now }: CacheView): void {
 
 /** Does one group's background work, and returns when the group has more to do. */
 function serveGroup(node: CacheView, group: Group): number {
-  const { eviction, paused } = group.store;
+  const { paused } = group.store;
+  const eviction = evictionOf(group.store);
   if (eviction === null) return Number.POSITIVE_INFINITY;
   const { counts, leased, census } = eviction;
   counts.setClock(Math.floor(node.now / 1000));

@@ -1,7 +1,8 @@
 /** Describes a native client's request as a command, for INFO, SLOWLOG, MONITOR and CLIENT LIST. */
+import { storeCommand } from '../../core/apply/table.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
+import { ListReader } from '../../core/engine/transactions/payload-reader.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { type Activity, type Shown, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { COUNTED } from '../../core/protocol/resp/activity/counts.ts';
@@ -19,7 +20,7 @@ export class NativeCommands {
   readonly #shown: Shown[] = [];
   readonly #view = newCommandView();
   readonly #args = new Arguments();
-  readonly #list = new ListReader();
+  readonly #list = new ListReader(storeCommand);
   readonly #sender = { connection: 0, database: 0 };
 
   constructor(activity: Activity, requests: RequestLane) {

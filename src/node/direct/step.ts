@@ -3,7 +3,6 @@
 import { SINCE } from '../../core/capabilities.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Permit } from '../../ports/reader.ts';
 import type { TurnReason } from '../clients/loans.ts';
@@ -106,8 +105,8 @@ function isFit(node: DirectView, group: Group): boolean {
   const { store } = group;
   if (node.now < node.direct.restUntil || group.rebuild !== null || isTied(group)) return false;
   if (!hasCapability(store, SINCE.fastReads)) return false;
-  // The catalog must not be read in the middle of an entry. The gate is closed then.
-  if (!isInsideEntry(store) && isRestoring(store)) return false;
+  // In the middle of an entry the gate is closed anyway, so only the entry's outcome counts.
+  if (!isInsideEntry(store) && store.fence.isRestoring) return false;
   return isLeading(group) || mayReadHere(node, group.route);
 }
 

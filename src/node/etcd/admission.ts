@@ -4,8 +4,9 @@
  * A call waits while the node boots, catches up with its users, or has its token checked. It gets an
  * error after the request timeout. Its messages wait with it, and keep their order.
  */
+
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
-import { etcdSpace } from '../../core/features/etcd/space.ts';
+import { etcdSpace } from '../../core/features/etcd/share.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { CALL_WORK } from '../../core/protocol/http/state.ts';
 import { NOT_READY, USER_CHANGED } from './errors.ts';

@@ -1,7 +1,7 @@
 /** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
 
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
+import { etcdShareOf } from '../../core/features/etcd/share.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
@@ -40,8 +40,8 @@ export function status(node: EtcdView): Outcome {
   const errors = leader === null ? [ETCD_ERROR.NO_LEADER.text] : [];
   if (hasSpaceAlarm(node)) errors.push(`memberID:${node.config.id} alarm:NOSPACE`);
   // etcd has no alarm for these.
-  if (store.fence.refusesEtcdWrites) errors.push('apex-kv: READ_ONLY: writes are refused');
-  if (store.paused === null && isRestoring(store))
+  if (etcdShareOf(store).refusesWrites) errors.push('apex-kv: READ_ONLY: writes are refused');
+  if (store.paused === null && store.fence.isRestoring)
     errors.push('apex-kv: RESTORING: clients are refused');
   const fields = encodeMessage('StatusResponse', {
     version: ETCD_VERSION,

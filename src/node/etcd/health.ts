@@ -5,9 +5,10 @@
  * 2. As in etcd, the only service has the empty name, and it is SERVING also without a quorum.
  * 3. A probe's read is a real one, also with users. It shows the caller nothing of the keys.
  */
+
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import { KIND, parseRequest, type Range } from '../../core/etcd/requests.ts';
-import { etcdSpace } from '../../core/features/etcd/space.ts';
+import { etcdSpace } from '../../core/features/etcd/share.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
 import { PROBE } from '../../core/protocol/grpc/methods.ts';

@@ -11,12 +11,14 @@
  * 5. A snapshot file needs its saver's password, because etcd cannot check our hashes. So the node keeps
  *    the passwords of the last few logins that may save one, in memory only.
  */
+
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
@@ -138,7 +140,7 @@ export class Logins {
             token: newToken(node, user, verdict[0]!),
           }),
         ];
-        answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts });
+        answer(node, call, { revision: etcdOf(storeOf(node))?.revision ?? 0, parts });
       } else {
         accessControl.failLogin(call.login, found?.name ?? null);
         answer(node, call, ETCD_ERROR.AUTH_FAILED);

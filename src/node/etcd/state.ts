@@ -22,6 +22,7 @@
 import type { User } from '../../core/access/users.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import type { EtcdSpace } from '../../core/features/etcd/space.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import type { Group } from '../group.ts';
@@ -96,4 +97,4 @@ export type Done = (outcome: Outcome) => void;
 /** Call these three only once a call has been admitted. */
 export const groupOf = ({ routes }: EtcdView): Group => routes[0]!.replica!;
 export const storeOf = ({ routes }: EtcdView): StoreState => routes[0]!.replica!.store;
-export const spaceOf = ({ routes }: EtcdView): EtcdSpace => routes[0]!.replica!.store.etcd!;
+export const spaceOf = ({ routes }: EtcdView): EtcdSpace => etcdOf(routes[0]!.replica!.store)!;

@@ -6,12 +6,14 @@
  * 2. After a change of leader, a follower finds in its log whether a write has run
  *    (forwarding/outcomes.ts). One that certainly has not is sent again, until the request timeout.
  */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeEtcdCommand, errorOfResult } from '../../core/etcd/command.ts';
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { KIND, type Request } from '../../core/etcd/requests.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';
 import { isClosing } from '../common.ts';
@@ -141,7 +143,7 @@ export class Writes implements Requester {
 
   #isApplied(write: Write): boolean {
     if (write.revision === 0) return true;
-    const space = storeOf(this.#node).etcd;
+    const space = etcdOf(storeOf(this.#node));
     return space !== null && space.revision >= write.revision && space.compacted >= write.compacted;
   }
 

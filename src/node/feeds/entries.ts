@@ -13,7 +13,6 @@ import { readCatalog } from '../../core/engine/catalog.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readClasses } from '../../core/event-classes.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import { NOTIFICATIONS_RECORD } from '../../core/features/settings/notifications.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
@@ -38,7 +37,7 @@ export function beginReports(node: FeedsView, group: Group): EndReports {
     const isNext = feed.isRemote ? index === feed.index + 1 : index > feed.index;
     let wanted = journal.wants.at(node.now);
     // No history has a restore's changes, here or elsewhere.
-    if (wanted !== 0 && isRestoring(group.store)) wanted &= ~KIND.CHANGES;
+    if (wanted !== 0 && group.store.fence.isRestoring) wanted &= ~KIND.CHANGES;
     if (isNext) noteKinds(node, group.route, ALL_KINDS, true);
     if (wanted === 0) journal.clear();
     if (wanted !== 0 || !isNext) return record(node, group, wanted, isNext);
@@ -99,7 +98,7 @@ function record(node: FeedsView, group: Group, wanted: number, isNext: boolean):
  */
 export function followGroup({ feeds: { history } }: HistoryView, { id, store }: Group): boolean {
   const isKept =
-    history.bytesMax > 0 && hasCapability(store, SINCE.changeFeeds) && !isRestoring(store);
+    history.bytesMax > 0 && hasCapability(store, SINCE.changeFeeds) && !store.fence.isRestoring;
   if (isKept) history.follow(id, store.revision);
   return isKept;
 }

@@ -4,11 +4,7 @@
  * The store bounds what one request publishes, but an entry may hold many scripts. Beyond the limit no
  * journal and no subscriber could take the messages, so all of them are dropped at once.
  */
-import {
-  type MessageTarget,
-  memoryOfMessage,
-  type Published,
-} from '../../core/features/pubsub/publish.ts';
+import { type MessageTarget, memoryOfMessage, type Published } from '../../core/engine/messages.ts';
 
 export class EntryMessages implements MessageTarget {
   /** Null: the entry has published more than the limit. */

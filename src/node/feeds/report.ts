@@ -1,6 +1,7 @@
 /**
  * What one entry means to a node without the log, and its bytes (docs/internals/protocol/peers.md#feeds).
  */
+
 import { getU32, getU64 } from '../../base/bytes.ts';
 import {
   COMMAND_FLAG,
@@ -9,9 +10,9 @@ import {
   newCommandView,
   readCommand,
 } from '../../core/command.ts';
+import type { Published } from '../../core/engine/messages.ts';
 import { NOTIFICATIONS_LOST } from '../../core/engine/notifier.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
-import type { Published } from '../../core/features/pubsub/publish.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { OPERATION } from '../../core/types.ts';

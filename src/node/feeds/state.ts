@@ -23,8 +23,8 @@
  */
 
 import { History } from '../../core/engine/history.ts';
+import type { Published } from '../../core/engine/messages.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { Published } from '../../core/features/pubsub/publish.ts';
 import type { Member } from '../../core/types.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Route } from '../route.ts';

@@ -10,7 +10,7 @@
  */
 
 import { millis, NEVER, ZERO_INDEX } from '../../base/units.ts';
-import { mayChangeUsers, newBootFilter } from '../../core/engine/catalog.ts';
+import { mayChangeUsers, newBootFilter } from '../../core/apply/boot-entries.ts';
 import { isControlEntry } from '../../core/entry.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';

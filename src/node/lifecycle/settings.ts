@@ -8,8 +8,10 @@
  * 3. The log reaches a stronger durability only once all earlier writes are synced.
  * 4. A group without read leases needs no promises. Nodes below level 6 could not read the waiver.
  */
+
 import { groupId, NOBODY } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '../../core/protocol/http/limits.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';
@@ -32,8 +34,8 @@ export function applySettings(node: LifecycleView): void {
   if (node.wal === null) return;
   for (let at = 0; at < node.awake.length; at++) {
     const group = node.awake[at]!;
-    const { eviction, settings: own } = group.store;
-    if (eviction !== null) node.cache.isOn = true;
+    const { settings: own } = group.store;
+    if (group.store.hooks.uses !== null && evictionOf(group.store) !== null) node.cache.isOn = true;
     const areWaived =
       own !== null && own.featureLevel >= SINCE.immediateFailover && !own.readLeases;
     if (areWaived !== group.raft.waivesPromises)

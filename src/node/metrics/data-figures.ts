@@ -1,6 +1,6 @@
 /** How much data the groups hold, and the samples for INFO's peak and rates. */
 
-import { databaseCounts, logicalBytes } from '../../core/engine/state.ts';
+import { databaseCounts, logicalBytes } from '../../core/engine/totals.ts';
 import { isVoter } from '../../core/members.ts';
 import type { Heard, Route } from '../route.ts';
 import type { StatusView } from './view.ts';

@@ -3,8 +3,9 @@
  * leads: twice in an election timeout, and at once after an election or a change of the
  * configuration. Messages may be lost, repeated and late. The highest term and commit index count.
  */
+
 import { type GroupId, millis } from '../../base/units.ts';
-import { clientKeys, databaseCounts, logicalBytes } from '../../core/engine/state.ts';
+import { clientKeys, databaseCounts, logicalBytes } from '../../core/engine/totals.ts';
 import { allMembers, includesMember, sameMember } from '../../core/members.ts';
 import {
   type Announcement,

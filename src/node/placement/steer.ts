@@ -11,7 +11,6 @@
  */
 
 import { SINCE } from '../../core/capabilities.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import {
   adoptedRevision,
   librariesRevision,
@@ -102,6 +101,7 @@ function copyLibraries(node: PlacementView, group: Group, catalog: Group): void 
   // A paused job may have stored only a part of its change.
   if (!hasLevel || node.pausedJob !== null || !mayProposeOwn(group)) return;
   const revision = librariesRevision(catalog.store);
-  if (revision <= adoptedRevision(store) || isRestoring(store) || store.fence.refusesWrites) return;
+  if (revision <= adoptedRevision(store) || store.fence.isRestoring || store.fence.refusesWrites)
+    return;
   proposeOwn(node, group, commandToAdopt(revision, storedLibraries(catalog.store)));
 }

@@ -14,13 +14,20 @@
  */
 
 import { hasPagesToTidy } from '../../core/engine/collections/garbage.ts';
-import { countExpired, expiringKeys, hasLeaseClock } from '../../core/engine/databases.ts';
+import {
+  countExpired,
+  earliestDeadline,
+  expiringKeys,
+  hasLeaseClock,
+} from '../../core/engine/databases.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/engine/lease-clock.ts';
-import { earliestDeadline, type StoreState } from '../../core/engine/state.ts';
+import { countedBytes } from '../../core/engine/quota/margins.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import type { Table } from '../../core/engine/table/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { hasHistoryWork } from '../../core/features/etcd/compaction.ts';
-import { countedBytes } from '../../core/features/etcd/share.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
+import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
 import { hasSearchWork } from '../../core/features/search/index/background.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
@@ -43,7 +50,7 @@ const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 export function tickExpiry(node: ProposalsView, group: Group): void {
   if (!mayExpire(group)) return;
   if (isPageWorkDue(node, group)) {
-    proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
+    proposeEmpty(node, group, indexesOf(group.store).isBuilding ? BUILD_ENTRIES : 1);
     if (!mayExpire(group)) return;
   }
   const due = entryDueAt(node, group);
@@ -86,14 +93,18 @@ export function makeRoom(node: ProposingView, group: Group, entry: Uint8Array): 
     proposeEmpty(node, group, entries);
 }
 
-const isBuilding = (store: StoreState): boolean => store.indexes.isBuilding || hasSearchWork(store);
+/** Whether the next entry would build an index, delete the keys of one, or sweep etcd's history. */
+function hasEntryWork(store: StoreState): boolean {
+  const etcd = etcdOf(store);
+  if (etcd !== null && hasHistoryWork(etcd)) return true;
+  return indexesOf(store).isBuilding || hasSearchWork(store);
+}
 
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
 function isPageWorkDue(node: LogSpaceView, group: Group): boolean {
   const { store } = group;
-  const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
-  const mayBuild = store.indexes.isBuilding || store.search.isBusy;
-  if (!(mayBuild && isBuilding(store)) && !isSweepDue && !hasPagesToTidy(store)) return false;
+  if (!(store.hooks.endEntry !== null && hasEntryWork(store)) && !hasPagesToTidy(store))
+    return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }
@@ -103,7 +114,9 @@ function entryDueAt(node: LogSpaceView, group: Group): number {
   const { store, raft } = group;
   const deadline = earliestDeadline(store);
   if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
-  const isLeasing = store.tables.some(hasLeases) || (store.etcd !== null && store.etcd.leases > 0);
+  const isLeasing =
+    store.tables.some(hasLeases) ||
+    (store.hooks.sideSpace !== null && (etcdOf(store)?.leases ?? 0) > 0);
   if (!isLeasing || !hasSpaceFor(node, ENTRY_HEADER_BYTES)) return deadline;
   const ageAtLastEntry = node.now - raft.leading!.since - (stampOf(node, group) - store.logTime);
   const tickMs = Math.min(Math.max(ageAtLastEntry, LEASE_TICK_MS_MIN), LEASE_TICK_MS_MAX);

@@ -22,6 +22,7 @@ import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { marginOf } from '../../core/engine/quota/margin-size.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import type { MarkedJobs, TakenJob } from '../../core/features/redelivery/marks.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
@@ -42,7 +43,8 @@ const isInUse = (store: StoreState, { operation }: RoutedRequest): boolean =>
 /** Whether the request is a blocked client's attempt that must wait (rule 2). */
 export function lacksRoom(node: ProposingView, store: StoreState, request: RoutedRequest): boolean {
   if (!isInUse(store, request)) return false;
-  if (2 * store.takenJobs.excessBytes(store) <= marginOf(store.limitBytes)) return false;
+  if (2 * heldPopsOf(store).takenJobs.excessBytes(store) <= marginOf(store.limitBytes))
+    return false;
   const head = newCommandView();
   readCommand(request.source, request.at, request.at + request.bytes, head);
   if (head.keyBytes !== LABEL_BYTES && head.keyBytes !== LABELLED_TICKET_BYTES) return false;
@@ -52,7 +54,7 @@ export function lacksRoom(node: ProposingView, store: StoreState, request: Route
 
 /** Gives the request the flag RECORDS_JOB if it is a record (rules 1 and 3). */
 export function markIfRecord(node: ProposingView, store: StoreState, request: RoutedRequest): void {
-  const { takenJobs } = store;
+  const { takenJobs } = heldPopsOf(store);
   if (takenJobs.generations.length === 0 || !isInUse(store, request)) return;
   const job = quotedJob(node, takenJobs.generations, request);
   if (job === null) return;

@@ -10,6 +10,7 @@ import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
@@ -65,7 +66,7 @@ export function appendToBatch(node: ProposingView, group: Group, given: RoutedRe
   // A group copies a new feature level from the catalog a moment later.
   if ((flags & COMMAND_FLAG.AFTER_POP) !== 0 && !hasCapability(group.store, SINCE.marginAfterPop))
     given.source[given.at + FLAGS_AT] = flags & ~COMMAND_FLAG.AFTER_POP;
-  if (group.store.takenJobs.isNearlyFull) markIfRecord(node, group.store, given);
+  if (group.store.isNearlyFull) markIfRecord(node, group.store, given);
   const isSigned = (flags & COMMAND_FLAG.AUTHOR) !== 0;
   const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < SINCE.auditTrail;
   let request = isEarly ? forLowerLevel(group, given) : given;
@@ -95,7 +96,7 @@ function refusalOf(node: ProposingView, group: Group, request: RoutedRequest): E
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
   const { store } = group;
-  if (store.takenJobs.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
+  if (store.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
   const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;
@@ -141,7 +142,8 @@ function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: Write
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
-  if (limit === null && group.store.eviction !== null) evictAhead(node, group, bytes);
+  if (limit === null && group.store.hooks.uses !== null && evictionOf(group.store) !== null)
+    evictAhead(node, group, bytes);
   const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);

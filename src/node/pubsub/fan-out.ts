@@ -7,10 +7,11 @@
  * 4. The log cannot wait for subscribers. If the queue is too long, the receivers of its oldest
  *    messages are closed. If it still grows, all subscribers are.
  */
+
 import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { memoryOfMessage, type Published } from '../../core/features/pubsub/publish.ts';
+import { memoryOfMessage, type Published } from '../../core/engine/messages.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
 import { maySee } from './keyspace.ts';
 import { LARGE_PIECE_BYTES, type Outgoing, PAYLOAD_END } from './outgoing.ts';

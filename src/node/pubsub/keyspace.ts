@@ -1,7 +1,8 @@
 /** The subscriptions that keyspace notifications can reach. Without one, the stores make none. */
+
 import { ACCESS, NO_RIGHTS, type Rights, splitPattern } from '../../core/access/rights.ts';
 import { mayRead } from '../../core/apply/table.ts';
-import type { Published } from '../../core/features/pubsub/publish.ts';
+import type { Published } from '../../core/engine/messages.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topic } from './topics.ts';
 

@@ -15,8 +15,8 @@ import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/commands/payload.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
+import { CHANNEL_BYTES_MAX } from '../../core/engine/messages.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/features/pubsub/publish.ts';
 import {
   COUNTED,
   ROW_HEAD_BYTES,

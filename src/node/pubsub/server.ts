@@ -2,7 +2,7 @@
 
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/features/pubsub/publish.ts';
+import { CHANNEL_BYTES_MAX } from '../../core/engine/messages.ts';
 import { type PubSub, type Reach, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topics } from './topics.ts';
 import type { CountingView, PubsubView } from './view.ts';

@@ -10,7 +10,7 @@
  */
 
 import { clearList } from '../../base/lists.ts';
-import type { Published } from '../../core/features/pubsub/publish.ts';
+import type { Published } from '../../core/engine/messages.ts';
 import type { NodeConfig } from '../config.ts';
 import type { MessageReaders } from '../feeds/state.ts';
 import { Changes } from './changes.ts';

@@ -10,7 +10,6 @@
  */
 import type { Term } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import { forEachHeld, heldElements } from '../../core/features/redelivery/draft-pops.ts';
 import { HOLDER_BYTES } from '../../core/features/redelivery/held-pop.ts';
 import { TICKETS_MAX } from '../../core/features/redelivery/table.ts';
@@ -34,7 +33,7 @@ export function returnOverdue(node: RedeliveryView, group: Group): void {
   const { store, raft } = group;
   const { clocks } = node.redelivery;
   if (node.pausedJob !== null) return;
-  if (heldElements(store) === 0 || store.fence.refusesWrites || isRestoring(store)) {
+  if (heldElements(store) === 0 || store.fence.refusesWrites || store.fence.isRestoring) {
     clocks.delete(group);
     return;
   }

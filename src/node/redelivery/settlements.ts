@@ -7,11 +7,13 @@
  * 3. A return follows its pop on the same route. So it also undoes a pop whose outcome is unknown.
  * 4. A copy goes back in two steps, so that each may run twice: the store holds it again, and then returns it.
  */
+
 import { putU32, putU64 } from '../../base/bytes.ts';
 import { type LogIndex, NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
+import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import {
   cutIntoParts,
   DATABASE_AT,
@@ -173,7 +175,9 @@ export class Settlements implements Requester {
 
   /** A node that lacks the group's replica does not see its flushes. */
   #wasFlushed(copy: Uint8Array): boolean {
-    const flushedAt = this.#route.replica?.store.flushRevisions[copy[DATABASE_AT]!] ?? 0;
+    const store = this.#route.replica?.store;
+    const flushedAt =
+      store === undefined ? 0 : (heldPopsOf(store).flushRevisions[copy[DATABASE_AT]!] ?? 0);
     return flushedAt > revisionOfHeldPop(copy);
   }
 

@@ -7,10 +7,10 @@
  */
 
 import { putU32, putU64 } from '../../base/bytes.ts';
+import { mayStartRedelivery } from '../../core/apply/boot-entries.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { TICKET_KEY_BYTES } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { mayStartRedelivery } from '../../core/engine/catalog.ts';
 import { entryIndex } from '../../core/entry.ts';
 import type { PopCommand } from '../../core/features/redelivery/held-keys.ts';
 import { TICKET_BYTES } from '../../core/features/redelivery/held-pop.ts';

@@ -1,12 +1,8 @@
 /** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
 
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
-import {
-  initStore,
-  type ScriptServices,
-  type StoreConfig,
-  type StoreState,
-} from '../../core/engine/state.ts';
+import { initStore, type StoreConfig } from '../../core/apply/init.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import { RaftOut } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
 import { ringOf } from '../../core/router/ring.ts';
@@ -45,7 +41,7 @@ export function newStore(node: CreationView, group: GroupId): StoreState {
 }
 
 /** Any replica may run the scripts of an entry, and only the leader logs their lines. */
-function scriptServices(node: CreationView, id: GroupId): ScriptServices {
+function scriptServices(node: CreationView, id: GroupId): StoreConfig['scripts'] {
   const { scripts } = node.ports;
   const isOwn = (isLogged: boolean): boolean => {
     const group = findGroup(node, id);

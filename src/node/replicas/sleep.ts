@@ -7,7 +7,7 @@
  */
 
 import { store } from '../../core/apply/step.ts';
-import { logicalBytes } from '../../core/engine/state.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
 import { raft } from '../../core/raft/step.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { requestHousekeeping, wake } from '../common.ts';

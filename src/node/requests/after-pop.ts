@@ -16,7 +16,9 @@ import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { countedBytes } from '../../core/features/etcd/share.ts';
+import { countedBytes } from '../../core/engine/quota/margins.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import { maxMemoryShare } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -53,12 +55,13 @@ function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
 export function watchRoomForRecords({ groups }: CommonView): void {
   for (const { store } of groups) {
     if (store.settings === null) continue;
-    const { limitBytes, eviction, takenJobs, quotaRefusals } = store;
+    const { limitBytes, quotaRefusals } = store;
+    const eviction = evictionOf(store);
     const isRefusing = quotaRefusals.keys.neededBytes > 0;
     const share = eviction === null ? NEARLY_FULL : 1;
-    takenJobs.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
+    store.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
     // A follower must know the excess too, because it may become the leader.
-    takenJobs.excessBytes(store);
+    heldPopsOf(store).takenJobs.excessBytes(store);
   }
 }
 

@@ -20,6 +20,7 @@ import {
 import { limitIn, RANGE_BYTES_MAX } from '../../core/features/ranges/range.ts';
 import { coversKey, NAME_BYTES_MAX } from '../../core/features/search/definitions/definition.ts';
 import type { SearchIndexes } from '../../core/features/search/index/search-indexes.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
@@ -114,8 +115,9 @@ export class Estimator {
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
     let work = WORK.KEY;
     for (let at = 0; (command.flags & COMMAND.WRITES) !== 0 && at < node.groups.length; at++) {
-      const { search } = node.groups[at]!.store;
-      if (search.isUsed && database === 0) work += indexingWork(search, command, args);
+      const { store } = node.groups[at]!;
+      const search = store.hooks.derived === null ? null : searchOf(store);
+      if (search?.isUsed === true && database === 0) work += indexingWork(search, command, args);
     }
     if (command.cost === 'cells') return work + this.#cellsWork(node, command, args);
     if (command.cost === 'documents') return work + this.#documentsWork(node, command, args);

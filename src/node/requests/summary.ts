@@ -17,16 +17,18 @@
  * 3. The others need `read`: a request that has no single group or loads scripts, and any request
  *    while the leader is short of space or the feature level lacks some command.
  */
+
 import { equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId } from '../../base/units.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { type CommandView, newCommandView, readCommand, rewritten } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { ListReader } from '../../core/engine/transactions/payload-reader.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingWrite } from '../../core/etcd/command.ts';
 import { fixedStart } from '../../core/features/keys/scans.ts';
@@ -114,7 +116,7 @@ export class Summary {
   guessWork = 0;
 
   readonly #head = newCommandView();
-  readonly #list = new ListReader();
+  readonly #list = new ListReader(storeCommand);
   readonly #estimator = new Estimator();
   #source: Uint8Array = NO_BYTES;
   #ring: Ring | null = null;

@@ -13,8 +13,9 @@
  *    elected. It keeps its large state, and applies the entries instead.
  * 5. If the load fails, the state is lost, and the replica asks its leader for a snapshot.
  */
+
 import type { Failure } from '../../base/errors.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { termAt } from '../../core/raft/log.ts';
 import { isJoined } from '../../core/raft/quarantine.ts';
 import { isSnapshotUseful } from '../../core/raft/snapshot.ts';

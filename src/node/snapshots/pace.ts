@@ -13,7 +13,7 @@
  * 6. Groups that write at once share that limit, and the limit for pre-images.
  */
 
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { requestCount } from '../common.ts';
 import type { Group } from '../group.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';

@@ -9,7 +9,7 @@ import type { Failure } from '../../base/errors.ts';
 import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
 import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';

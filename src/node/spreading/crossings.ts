@@ -6,10 +6,12 @@
  * 2. It sees the requests of this node's clients, and the commands of the scripts that it answers for.
  * 3. Its callers test `isOn` first, so it costs nothing while it is off. It turns itself off.
  */
+
 import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
-import type { ScriptObserver } from '../../core/engine/state.ts';
+import type { ScriptObserver } from '../../core/features/scripts/services.ts';
 import { indexNameIn } from '../../core/features/search/definitions/rows.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import type {
   Crossing,
   CrossingCounter,
@@ -105,7 +107,8 @@ export class Crossings implements CrossingCounter, ScriptObserver {
 
   /** A search index needs all its keys in its own group, although no request names them together. */
   #noteIndexes(ring: Ring): void {
-    const indexes = this.#node().groups[0]?.store.search.catalog.indexes ?? [];
+    const [group] = this.#node().groups;
+    const indexes = group === undefined ? [] : searchOf(group.store).catalog.indexes;
     for (const { name, prefixes } of indexes) {
       const combination = this.#newCombination();
       for (const prefix of prefixes) combination?.addPrefix(latin1Bytes(prefix));

@@ -22,7 +22,7 @@
  */
 
 import { type Millis, millis } from '../../base/units.ts';
-import { logicalBytes, storedBytes } from '../../core/engine/state.ts';
+import { logicalBytes, storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';

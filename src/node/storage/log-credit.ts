@@ -19,7 +19,7 @@
  */
 
 import { type Millis, millis } from '../../base/units.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import type { CommonView } from '../common.ts';
 import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';

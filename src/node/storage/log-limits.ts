@@ -24,7 +24,7 @@
  *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
  */
 
-import { logicalBytes } from '../../core/engine/state.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { type LogSize, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';

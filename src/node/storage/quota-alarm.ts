@@ -8,7 +8,9 @@
 
 import type { QuotaRefusal } from '../../core/engine/quota/refusals.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { FULL_BYTES } from '../../core/features/etcd/space.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { fillOf } from '../../core/features/eviction/fill.ts';
 import type { StorageView } from './view.ts';
 
@@ -23,22 +25,25 @@ function roomOf(store: StoreState): number {
   return limitBytes - pinnedBytes;
 }
 
-const etcdRoomOf = ({ etcd }: StoreState): number =>
-  etcd === null ? Number.POSITIVE_INFINITY : etcd.roomBytes + etcd.historyBytes;
+function etcdRoomOf(store: StoreState): number {
+  const etcd = etcdOf(store);
+  return etcd === null ? Number.POSITIVE_INFINITY : etcd.roomBytes + etcd.historyBytes;
+}
 
 /** Whether the replica has refused a write lately, or the last refused one would still not fit. */
-export const remembersRefusal = ({ quotaRefusals: { keys, etcd } }: StoreState): boolean =>
+export const remembersRefusal = ({ quotaRefusals: { keys, side: etcd } }: StoreState): boolean =>
   keys.neededBytes > 0 || etcd.neededBytes > 0;
 
 export const lacksEtcdQuota = (store: StoreState): boolean =>
-  etcdRoomOf(store) < Math.max(FULL_BYTES, store.quotaRefusals.etcd.neededBytes);
+  etcdRoomOf(store) < Math.max(FULL_BYTES, store.quotaRefusals.side.neededBytes);
 
 /** A restart forgets the refusals, so a store with hardly any room counts without one. */
 export function lacksQuota(store: StoreState): boolean {
   if (store.settings === null) return false;
-  const { keys, etcd } = store.quotaRefusals;
+  const { keys, side: etcd } = store.quotaRefusals;
   // A sound cache is always at its limit, and refuses writes only while eviction falls behind.
-  if (store.eviction !== null) return store.eviction.isExhausted || remembersRefusal(store);
+  const eviction = evictionOf(store);
+  if (eviction !== null) return eviction.isExhausted || remembersRefusal(store);
   return (
     roomOf(store) < Math.max(FULL_BYTES, keys.neededBytes) || etcdRoomOf(store) < etcd.neededBytes
   );
@@ -47,7 +52,7 @@ export function lacksQuota(store: StoreState): boolean {
 export function forgetRefusals({ groups, wall }: StorageView): void {
   for (const { store } of groups) {
     if (!remembersRefusal(store) || store.settings === null) continue;
-    const { keys, etcd } = store.quotaRefusals;
+    const { keys, side: etcd } = store.quotaRefusals;
     const forgetIfOver = (refusal: QuotaRefusal, roomBytes: number): void => {
       const ageMs = wall + store.clockOffset - refusal.logTime;
       const isRoomy = roomBytes >= ROOMY_SHARE * fillOf(store).limitBytes;

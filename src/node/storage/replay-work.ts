@@ -11,7 +11,8 @@
  */
 
 import { WORK } from '../../core/budget/budget.ts';
-import { liveKeys, type ReadBatch, storedBytes } from '../../core/engine/state.ts';
+import type { ReadBatch } from '../../core/engine/state.ts';
+import { liveKeys, storedBytes } from '../../core/engine/totals.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';

@@ -9,7 +9,7 @@
  * 4. Beyond the log's limit they also leave room for the next snapshots. The figure for the free
  *    space is up to a second old, and a snapshot can use up the margin sooner than that.
  */
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { footprintBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';

@@ -7,7 +7,6 @@
 
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget/budget.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { followGroup } from '../feeds/entries.ts';
@@ -65,7 +64,7 @@ function followReplicas(node: WatchView): void {
     const replica = reportingReplica(route);
     if (replica === null) continue;
     followGroup(node, replica);
-    node.watch.isRestoring ||= isRestoring(replica.store);
+    node.watch.isRestoring ||= replica.store.fence.isRestoring;
   }
 }
 

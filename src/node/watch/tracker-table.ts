@@ -7,6 +7,7 @@
  * 3. A script's keys are registered with its reply. One that has changed since the script was sent
  *    is invalidated at once.
  */
+
 import { ACCESS } from '../../core/access/rights.ts';
 import { mayRead } from '../../core/apply/table.ts';
 import { type Budget, WORK } from '../../core/budget/budget.ts';

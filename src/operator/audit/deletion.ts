@@ -11,7 +11,7 @@ import { remember } from '../../base/recent.ts';
 import { denialOf } from '../../core/access/check.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { WORD_BYTES_MAX } from '../../core/features/audit/actions.ts';
+import { WORD_BYTES_MAX } from '../../core/commands/audit.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { type Answer, json, LOGIN_ENDED, malformed, refusal } from '../http/answer.ts';
 import type { Caller } from '../http/callers.ts';

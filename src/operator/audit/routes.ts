@@ -1,6 +1,6 @@
 /** /api/v1/audit reads the audit trail, and /api/v1/delete-matching deletes by pattern. */
 import { readTrail } from '../../client/trail.ts';
-import { isKind, KINDS } from '../../core/features/audit/actions.ts';
+import { isKind, KINDS } from '../../core/commands/audit.ts';
 import { RECORDS_MAX } from '../../core/features/audit/record.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
 import type { Clock } from '../../runtime/clock.ts';

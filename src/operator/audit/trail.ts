@@ -5,7 +5,7 @@
 
 import { ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import { SINCE } from '../../core/capabilities.ts';
-import type { Kind } from '../../core/features/audit/actions.ts';
+import type { Kind } from '../../core/commands/audit.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import { settingsOf } from '../../runtime/catalog.ts';
 import type { NodeFacts } from '../../runtime/node-facts.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GroupId, logIndex } from '../../base/units.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { incompletenessOf, keysByApiOf } from '../../core/features/follow/completeness.ts';
 import { type Evidence, evidenceAt, verdictOn } from '../../core/lineage.ts';
 import { isConfirmed } from '../../core/raft/lease.ts';

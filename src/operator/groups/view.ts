@@ -1,7 +1,7 @@
 /** Where the groups live, as this node knows it. It asks no other node. */
 
 import { NOBODY } from '../../base/units.ts';
-import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';

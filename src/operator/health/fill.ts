@@ -1,6 +1,9 @@
 /** How close this node's replicas are to refusing writes, and the warnings about that. */
+
 import { SINCE } from '../../core/capabilities.ts';
-import { clientKeys, type StoreState } from '../../core/engine/state.ts';
+import type { StoreState } from '../../core/engine/state.ts';
+import { clientKeys } from '../../core/engine/totals.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { type Fill, fillOf } from '../../core/features/eviction/fill.ts';
 import { hasSeveralGroups, replicasWithKeys } from '../../runtime/catalog.ts';
 import type { Replicas } from '../../runtime/node-facts.ts';
@@ -45,8 +48,9 @@ export function emptyScopeText(node: Replicas): string | null {
   const stores = replicasWithKeys(node).flatMap(({ store }) =>
     clientKeys(store) > 0 ? store : [],
   );
-  if (stores.length === 0 || !stores.every((it) => it.eviction?.census.hasFoundNone)) return null;
-  const { scope, named } = stores[0]!.eviction!;
+  if (stores.length === 0 || !stores.every((it) => evictionOf(it)?.census.hasFoundNone))
+    return null;
+  const { scope, named } = evictionOf(stores[0]!)!;
   // Health pages need no login, so this names the settings and not the prefixes.
   const needs = [
     ...(scope.hasPrefixes ? ['matches maxmemory-prefixes'] : []),

@@ -3,6 +3,7 @@
  * and the tools that end the refusal must reach it. The checks in health.ts cover the other causes,
  * such as a lost quorum.
  */
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { exceedsQuotaMax, lacksDiskSpace } from '../../node/storage/disk-space.ts';
@@ -34,7 +35,7 @@ function quotaRefusal(node: LogSpaceView, span: 'now' | 'recent'): Refusal | nul
   if (full.length === 0) return null;
   const ids = full.map(({ id }) => id);
   const where = hasSeveralGroups(node) ? `${listText('group', ids)}: ` : '';
-  const isExhausted = full.some(({ store }) => store.eviction?.isExhausted === true);
+  const isExhausted = full.some(({ store }) => evictionOf(store)?.isExhausted === true);
   const cause = isExhausted ? ', and no key is left that may be evicted' : '';
   const text = `QUOTA_EXCEEDED: ${where}writes are refused, because they do not fit into the quota or maxmemory${cause}`;
   return { reason: 'quota', text };

@@ -1,14 +1,15 @@
 /** Metrics of etcd's API. */
+
 import { GRPC } from '../../core/etcd/errors.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
-import { catalogOf } from '../../runtime/catalog.ts';
+import { etcdSpaceOf } from '../../runtime/catalog.ts';
 import type { EtcdFacts } from '../facts.ts';
 import { each, type Series } from './series.ts';
 
 const ERROR_NAMES = (Object.keys(GRPC) as (keyof typeof GRPC)[]).filter((name) => name !== 'OK');
 
 export function registerEtcdMetrics({ counter, gauge }: Series, node: EtcdFacts): void {
-  const space = () => catalogOf(node)?.store.etcd;
+  const space = () => etcdSpaceOf(node);
   counter('apex_etcd_calls_total', "Calls of etcd's API.", () =>
     METHODS.map(({ name, number }) => ({
       labels: { method: name },

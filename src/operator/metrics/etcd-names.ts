@@ -5,11 +5,13 @@
  * 2. Raft's figures are those of group 0, which holds etcd's keys.
  * 3. A series without a true meaning here is left out, such as the commits of etcd's database file.
  */
+
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
-import { logicalBytes } from '../../core/engine/state.ts';
+import { logicalBytes } from '../../core/engine/totals.ts';
+import { etcdOf } from '../../core/features/etcd/share.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../../core/protocol/grpc/methods.ts';
-import { catalogOf } from '../../runtime/catalog.ts';
+import { catalogOf, etcdSpaceOf } from '../../runtime/catalog.ts';
 import type { PeerLink } from '../../runtime/peers/link.ts';
 import type { EtcdFacts } from '../facts.ts';
 import type { Series } from './series.ts';
@@ -45,7 +47,7 @@ const calledMethods = ({ etcd }: EtcdFacts): Method[] =>
 
 /** Rule 1. */
 export const isEtcdInUse = (node: EtcdFacts): boolean =>
-  catalogOf(node)?.store.etcd?.isUsed === true || calledMethods(node).length > 0;
+  etcdSpaceOf(node)?.isUsed === true || calledMethods(node).length > 0;
 
 export function registerEtcdNames(series: Series, sources: Sources): void {
   registerServer(series, sources);
@@ -103,12 +105,12 @@ function registerServer({ counter, gauge, histogram }: Series, { node, syncs }: 
 function quotaOf(node: EtcdFacts): number {
   const store = catalogOf(node)?.store;
   if (store === undefined || store.settings === null) return node.config.settings.quotaBytes;
-  const roomBytes = store.etcd?.roomBytes ?? store.settings.quotaBytes - logicalBytes(store);
-  return (store.etcd?.bytes ?? 0) + Math.max(0, roomBytes);
+  const roomBytes = etcdOf(store)?.roomBytes ?? store.settings.quotaBytes - logicalBytes(store);
+  return (etcdOf(store)?.bytes ?? 0) + Math.max(0, roomBytes);
 }
 
 function registerStore({ gauge }: Series, { node }: Sources): void {
-  const space = () => catalogOf(node)?.store.etcd;
+  const space = () => etcdSpaceOf(node);
   const bytes = (): number => space()?.bytes ?? 0;
   gauge(
     'etcd_server_quota_backend_bytes',

@@ -13,8 +13,9 @@ import { Histogram, type Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
 import { sumOf } from '../../base/sums.ts';
 import { NOBODY } from '../../base/units.ts';
-import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
-import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
+import { cacheOf, evictionOf } from '../../core/features/eviction/eviction.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import { releasesDiffer } from '../../core/protocol/resp/commands/info.ts';
 import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
@@ -220,17 +221,17 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     () => counts.earlier.misses + counts.misses,
   );
   counter('apex_evicted_keys_total', "Keys that this node's replicas evicted to free memory.", () =>
-    sumOf(node.groups, ({ store }) => store.evictedKeys),
+    sumOf(node.groups, ({ store }) => cacheOf(store).evictedKeys),
   );
   counter(
     'apex_redeliver_returned_elements_total',
     "Popped elements that this node's replicas put back, because their replies may not have arrived.",
-    () => sumOf(node.groups, ({ store }) => store.returnedElements),
+    () => sumOf(node.groups, ({ store }) => heldPopsOf(store).returnedElements),
   );
   counter(
     'apex_redeliver_dropped_elements_total',
     "Popped elements that this node's replicas could not put back, because their key had expired or had another type.",
-    () => sumOf(node.groups, ({ store }) => store.droppedElements),
+    () => sumOf(node.groups, ({ store }) => heldPopsOf(store).droppedElements),
   );
   counter(
     'apex_turn_reads_total',
@@ -309,7 +310,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   gauge(
     'apex_evicting_groups',
     "The number of this node's replicas whose maxmemory-policy allows eviction.",
-    total(({ store }) => Number(store.eviction !== null)),
+    total(({ store }) => Number(evictionOf(store) !== null)),
   );
   gauge(
     'apex_writes_refused',
@@ -322,7 +323,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   gauge(
     'apex_exhausted_groups',
     "This node's replicas that are full, and have no key left that may be evicted.",
-    total(({ store }) => Number(store.eviction?.isExhausted === true)),
+    total(({ store }) => Number(evictionOf(store)?.isExhausted === true)),
   );
   gauge(
     'apex_memory_limit_bytes',

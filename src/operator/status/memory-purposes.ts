@@ -9,6 +9,7 @@ import { getHeapStatistics } from 'node:v8';
 import { sumOf } from '../../base/sums.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storeFootprint } from '../../core/engine/table/footprint.ts';
+import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { logMemoryBytes } from '../../node/entries/unload.ts';
 import type { MemoryFacts } from '../facts.ts';
 import type { MemoryByPurpose } from './types.ts';
@@ -20,7 +21,7 @@ export const storesOf = ({ groups, loading }: MemoryFacts): StoreState[] => [
 
 function dataBytes(store: StoreState): number {
   const { heldBytes, tableBytes, bookkeepingBytes } = storeFootprint(store);
-  return heldBytes + tableBytes + bookkeepingBytes + store.search.vectors.heldBytes;
+  return heldBytes + tableBytes + bookkeepingBytes + searchOf(store).vectors.heldBytes;
 }
 
 function buffersOf(node: MemoryFacts) {

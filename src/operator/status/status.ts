@@ -1,8 +1,10 @@
 /** /api/v1/status: one node's state, read from its counters when someone asks. */
+
 import type { Distribution } from '../../base/histograms/distribution.ts';
 import { sum } from '../../base/sums.ts';
-import { clientKeys, logicalBytes } from '../../core/engine/state.ts';
-import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
+import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
+import { cacheOf } from '../../core/features/eviction/eviction.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Group } from '../../node/group.ts';
@@ -101,9 +103,9 @@ function groupStatus(group: Group): GroupStatus {
     ...positionOf(group),
     voters: idsOf(voters),
     learners: idsOf(learners),
-    evictedKeys: store.evictedKeys,
+    evictedKeys: cacheOf(store).evictedKeys,
     heldElements: heldElements(store),
-    returnedElements: store.returnedElements,
+    returnedElements: heldPopsOf(store).returnedElements,
     fill: fillRatioOf(store),
     lags: Object.fromEntries(lags),
   };

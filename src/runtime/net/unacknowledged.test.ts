@@ -1,9 +1,10 @@
 /** What a real kernel reports about a reply decides whether its popped element comes back. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { RespConnection } from '../../client/resp-connection.ts';
-import { heldElements } from '../../core/features/redelivery/draft-pops.ts';
+import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { openNativeListeners } from '../native/listeners.ts';
 import { loadAddon } from '../native/load.ts';
@@ -67,7 +68,7 @@ test.each(NETS)(
     expect([await keysLeft(), heldElements(store)]).toEqual(['0', 1]);
     stuck.resetAndDestroy();
     await until(() => heldElements(store) === 0);
-    expect([await keysLeft(), store.returnedElements]).toEqual(['1', 1]);
+    expect([await keysLeft(), heldPopsOf(store).returnedElements]).toEqual(['1', 1]);
   },
 );
 
@@ -82,7 +83,7 @@ test.each(NETS)('the $name net finds the reset that follows a FIN', async ({ ope
     await once(frozen.end(), 'finish');
     await client.call('PING');
     frozen.destroy();
-    await until(() => store.returnedElements > returned);
+    await until(() => heldPopsOf(store).returnedElements > returned);
   }
   expect(textOf(await client.call('LLEN', 'rq:queue:a'))).toBe('1');
 });

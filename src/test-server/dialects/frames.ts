@@ -2,7 +2,7 @@
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { LIST_HEAD_BYTES } from '../../core/commands/payload.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
+import { ListReader } from '../../core/engine/transactions/payload-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import {
   commandRow,
@@ -141,7 +141,7 @@ function summaryOf(command: number, payload: Uint8Array, database: number): Summ
 /** Yields the reader at each command. */
 function* commandsOf(payload: Uint8Array): Generator<ListReader> {
   if (payload.length < LIST_HEAD_BYTES) return;
-  const reader = new ListReader();
+  const reader = new ListReader(storeCommand);
   reader.begin(payload, 0, payload.length);
   for (let left = reader.conditions; left > 0; left--) if (!reader.nextCondition()) return;
   for (let left = reader.commands; left > 0 && reader.nextCommand(); left--) {

@@ -5,6 +5,7 @@
  * 2. It reads the history backwards, so the first version of a key that it meets is the one that counts.
  * 3. The revision is that of the last version or of the last compaction, whichever is higher.
  */
+
 import { createHash } from 'node:crypto';
 import { crc32c } from '../../base/crc32c.ts';
 import { EXIT } from '../../base/exit.ts';
@@ -22,8 +23,8 @@ import {
 import { addRow, cellOf, newRows, type Rows } from '../../core/etcd/file/listing.ts';
 import { intTag, ProtoReader } from '../../core/etcd/protobuf.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import { LEASE_ID_BYTES } from '../../core/features/etcd/records.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { fieldsOf } from '../etcd/keys.ts';

@@ -1,7 +1,8 @@
 /** Loads one state of an etcd into an empty cluster: its keys with their numbers, its leases and its revision. */
+
 import { EXIT } from '../../base/exit.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
-import type { EtcdLease } from '../../core/features/follow/etcd.ts';
+import type { EtcdLease } from '../../core/features/etcd/copied.ts';
 import type { Mark } from '../../core/switch-over/marks.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';

@@ -1,10 +1,12 @@
 /** etcd's keys in a cluster that copies an etcd, as FOLLOW ETCDCOPY and ETCDLIST change and show them. */
+
 import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { CopyQuery, EtcdLease } from '../../core/features/etcd/copied.ts';
 import { NO_ROOM } from '../../core/features/etcd/restore.ts';
 import { isValidKey } from '../../core/features/follow/backup.ts';
-import { type CopyQuery, type EtcdLease, STAMPS_MAX } from '../../core/features/follow/etcd.ts';
+import { STAMPS_MAX } from '../../core/features/follow/etcd.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { knowsStandbys, type Statuses } from '../../core/switch-over/status.ts';

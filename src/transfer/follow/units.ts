@@ -4,8 +4,9 @@
  */
 
 import { dataTypeOfGroup } from '../../core/apply/data-types.ts';
-import { hasLongKey, storeCommand } from '../../core/apply/table.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
+import { hasLongKey } from '../../core/commands/long-keys.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { asReplicaRuns } from '../../core/features/replayed/spellings.ts';
 import {

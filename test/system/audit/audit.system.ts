@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { RespConnection } from '../../../src/client/resp-connection.ts';
 import { readTrail } from '../../../src/client/trail.ts';
-import type { Kind } from '../../../src/core/features/audit/actions.ts';
+import type { Kind } from '../../../src/core/commands/audit.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { systemTest } from '../harness/fixture.ts';
 import { sized } from '../harness/size.ts';

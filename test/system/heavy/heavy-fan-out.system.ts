@@ -1,8 +1,9 @@
 /** Publishes to many subscribers, or past many patterns. The leader must keep its place. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
-import { CHANNEL_BYTES_MAX } from '../../../src/core/features/pubsub/publish.ts';
+import { CHANNEL_BYTES_MAX } from '../../../src/core/engine/messages.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { shared, systemTest } from '../harness/fixture.ts';

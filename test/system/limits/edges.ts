@@ -12,14 +12,14 @@ import {
   PAGED_PARTS_BYTES_MAX,
 } from '../../../src/core/engine/collections/page.ts';
 import { HISTORY_VALUE_BYTES_MAX } from '../../../src/core/engine/history.ts';
+import { CHANNEL_BYTES_MAX } from '../../../src/core/engine/messages.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/core/etcd/checks.ts';
 import { TXN_PARTS_MAX } from '../../../src/core/etcd/requests.ts';
 import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/features/leases/leases.ts';
-import { CHANNEL_BYTES_MAX } from '../../../src/core/features/pubsub/publish.ts';
 import { INDEX_PREFIX_BYTES_MAX, INDEXES_MAX } from '../../../src/core/features/ranges/declared.ts';
 import { RANGE_LIMIT_MAX } from '../../../src/core/features/ranges/range.ts';
+import { SOURCE_BYTES_MAX } from '../../../src/core/features/scripts/forms.ts';
 import { LIBRARIES_MAX } from '../../../src/core/features/scripts/functions/libraries.ts';
-import { SOURCE_BYTES_MAX } from '../../../src/core/features/scripts/table.ts';
 import { MESSAGE_NAME_BYTES_MAX } from '../../../src/core/rdb/parts.ts';
 import {
   SCAN_KEYS_MAX,

@@ -4,13 +4,14 @@
  * No draw depends on a reply or on a clock, so a seed always sends the same bytes, and any step
  * can be left out.
  */
+
 import type { EtcdRequest } from '../../../sim/check/etcd-replies.ts';
 import { drawCall } from '../../../sim/workloads/draws/random-calls.ts';
 import { NO_SCRIPTS } from '../../../sim/workloads/draws/random-scripts.ts';
 import { RandomRequests } from '../../../sim/workloads/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../sim/world/streams.ts';
 import { COMMAND, hasFlag } from '../../../src/core/commands/row.ts';
-import { SOURCE_BYTES_MAX } from '../../../src/core/features/scripts/table.ts';
+import { SOURCE_BYTES_MAX } from '../../../src/core/features/scripts/forms.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';

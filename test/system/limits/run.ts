@@ -6,6 +6,7 @@
  * 3. A key cannot be deleted, or the empty store takes no write.
  * 4. A backup does not restore, or restores other data.
  */
+
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { itemsOf } from '../../../src/backup/contents.ts';
@@ -13,6 +14,7 @@ import { Target } from '../../../src/backup/restore/target.ts';
 import { restoreWhole } from '../../../src/backup/restore/whole.ts';
 import { checkWholeStore } from '../../../src/core/apply/check.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
+import { etcdOf } from '../../../src/core/features/etcd/share.ts';
 import type { Word } from '../../../src/core/protocol/resp/client.ts';
 import { QUOTA_BYTES_MAX, SCRIPT_BUDGET_DEFAULT } from '../../../src/core/settings.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
@@ -196,7 +198,7 @@ class Run {
     await this.#settle();
     for (const state of statesOf(this.#copy!)) {
       demand(
-        batchesOf(state).next().done === true && (state.etcd?.keys ?? 0) === 0,
+        batchesOf(state).next().done === true && (etcdOf(state)?.keys ?? 0) === 0,
         `group ${state.config.group} still has keys`,
       );
     }
@@ -205,7 +207,8 @@ class Run {
   async #writeAgain(): Promise<void> {
     const { subject } = this.#setting;
     const puts = this.#plan.level >= 5 ? [putOf({ key: Uint8Array.of(1) })] : [];
-    const { etcd, settings } = this.#copy!.replicas[0]!.state;
+    const { settings } = this.#copy!.replicas[0]!.state;
+    const etcd = etcdOf(this.#copy!.replicas[0]!.state);
     if (etcd !== null && settings!.named.maxmemory > 0) {
       // Only the quota makes the store compact by itself, and a compaction keeps what its own revision has deleted.
       await sendEtcd(subject.address, [...puts, compactionOf(etcd.revision + 1)]);

@@ -1,7 +1,7 @@
 /** The audit trail, with the command that undoes each flush or delete. */
 import { useRef, useState } from 'preact/hooks';
 import type { Trail, TrailEntry } from '../../../src/client/trail-types.ts';
-import { KINDS } from '../../../src/core/features/audit/actions.ts';
+import { KINDS } from '../../../src/core/commands/audit.ts';
 import { capital, clock, plural, visible } from '../format.ts';
 import { Card, Empty, Failure, Notice, Prose, Select } from '../parts/basics.tsx';
 import { replaceQuery, route } from '../route.ts';

@@ -2,6 +2,7 @@
  * Compares the real store with the reference under random requests. One replica pauses as often as
  * it can, reads while entries are applied, and is replaced by snapshots that were taken meanwhile.
  */
+
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../../src/base/bytes.ts';
 import { checkWholeStore } from '../../../../src/core/apply/check.ts';
@@ -13,13 +14,13 @@ import {
   Replica,
   SETTINGS,
 } from '../../../../src/core/apply/testing/fixture.ts';
-import { logicalBytes } from '../../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../../src/core/engine/totals.ts';
 import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
 import { ProtoWriter } from '../../../../src/core/etcd/protobuf.ts';
 import { KIND, type Request } from '../../../../src/core/etcd/requests.ts';
 import { EtcdRead } from '../../../../src/core/features/etcd/read.ts';
-import { etcdSpace } from '../../../../src/core/features/etcd/space.ts';
+import { etcdSpace } from '../../../../src/core/features/etcd/share.ts';
 import { USUAL_NAMED } from '../../../../src/core/named-settings.ts';
 import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
 import { OPERATION, type Settings, STATUS } from '../../../../src/core/types.ts';

@@ -26,7 +26,6 @@ import type { CommandView } from '../../command.ts';
 import { CARRIES_RIGHTS, COMMAND, type Command, ONE_KEY } from '../../commands/row.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { beginWords, continueWords, runWords } from '../../engine/transactions/words.ts';
-import { isRestoring } from '../../features/follow/restore.ts';
 import type { ResultLane } from '../../results.ts';
 import { OPERATION } from '../../types.ts';
 import { claimKey, releaseKey } from './held-key.ts';
@@ -50,7 +49,7 @@ export function runRequest(
   const mayWrite = view.operation === OPERATION.COMMANDS && !state.fence.refusesWrites;
   const refused = mayWrite ? SPECIAL : SPECIAL | COMMAND.WRITES;
   const isPlain = command !== null && (command.flags & refused) === 0;
-  if (!isPlain || command.level > state.settings!.featureLevel || isRestoring(state)) {
+  if (!isPlain || command.level > state.settings!.featureLevel || state.fence.isRestoring) {
     releaseKey(state);
     runWords(state, bytes, view, lane);
     return;

@@ -12,13 +12,13 @@ import { equalRanges } from '../../../base/copy.ts';
 import { signedCrc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
 import { TYPE } from '../../commands/collection.ts';
-import type { ListReader } from '../../commands/payload-reader.ts';
 import { savePreimageOf } from '../../engine/changes.ts';
 import { tableOf } from '../../engine/databases.ts';
 import { reportCells } from '../../engine/reports.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { CRC_AT, readRecord, setRevision } from '../../engine/table/record.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
+import type { ListReader } from '../../engine/transactions/payload-reader.ts';
 
 /** Whether the lone command names the held key. If so, the key's name is now that word. */
 export function claimKey(key: DraftKey, { args, database }: ListReader): boolean {
@@ -44,7 +44,7 @@ export function rewriteRecord(state: StoreState, key: DraftKey): void {
   // The value is built, hashed and copied.
   state.budget.spent += WORK.KEY + key.keyBytes + 3 * key.valueBytes;
   reportCells(state, key);
-  state.uses?.logged(key.database, key.hashHigh | 0);
+  state.hooks.uses?.logged(key.database, key.hashHigh | 0);
   if (context.openKey === null) {
     savePreimageOf(state, table, key);
     table.openRecord(key);

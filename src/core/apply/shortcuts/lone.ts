@@ -19,7 +19,6 @@ import {
   endCommand,
   pushReplies,
 } from '../../engine/transactions/words.ts';
-import { concernsIndexes } from '../../features/search/index/draft-search.ts';
 import type { ResultLane } from '../../results.ts';
 import { fitsRecord, rewriteRecord, sealRecord } from './held-key.ts';
 
@@ -32,9 +31,9 @@ export function runOnOneKey(state: StoreState, lane: ResultLane): void {
     sealRecord(state);
     return;
   }
-  if (run === RUN.DONE && state.search.isUsed && concernsIndexes(state, draft)) {
+  if (run === RUN.DONE && state.hooks.derived?.concerns(draft) === true) {
     sealRecord(state);
-    progress.phase = PHASE.INDEX;
+    progress.phase = PHASE.DERIVE;
     continueWords(state, lane);
     return;
   }
@@ -70,7 +69,8 @@ function runCommand(context: TxContext): number {
  * stay open (held-key.ts). False: the draft is of another kind, and nothing has happened.
  */
 function tryCommitCells(state: StoreState, draft: Draft): boolean {
-  if (draft.keyCount !== 1 || draft.changedCount !== 1 || !state.endedLeases.isEmpty) return false;
+  if (draft.keyCount !== 1 || draft.changedCount !== 1) return false;
+  if (state.hooks.dependents?.isEmpty === false) return false;
   const key = draft.changed[0]!;
   if (!key.exists || key.collection === null || key.wasExpired) return false;
   nextRevision(state);

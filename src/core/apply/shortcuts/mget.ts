@@ -15,7 +15,6 @@ import { hasCapability } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { LOOK_AHEAD_KEYS } from '../../engine/table/look-ahead.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from '../../engine/table/record.ts';
-import { isRestoring } from '../../features/follow/restore.ts';
 import type { ResultLane } from '../../results.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 
@@ -28,7 +27,7 @@ export function mgetWords(state: StoreState, bytes: Uint8Array, view: CommandVie
   const { operation, flags, keyBytes, valueAt, valueBytes } = view;
   if (operation !== OPERATION.READ_COMMANDS || flags !== 0 || keyBytes !== 0) return null;
   if (valueBytes < NAME_AT + 4 || !mayBeMget(bytes, valueAt + NAME_AT)) return null;
-  if (isLarge(valueBytes) || !hasCapability(state, SINCE.commandWords) || isRestoring(state))
+  if (isLarge(valueBytes) || !hasCapability(state, SINCE.commandWords) || state.fence.isRestoring)
     return null;
   const { list } = state.scratch.transaction;
   const isMget = list.readLone(bytes, valueAt, valueAt + valueBytes)?.name === 'mget';
@@ -61,7 +60,7 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
       return false;
     }
     hits++;
-    state.uses?.readAhead(table, row);
+    state.hooks.uses?.readAhead(table, row);
     if (deadline < earliest) earliest = deadline;
     if (record.isTyped) out.null();
     else out.bulk(record.bytes, record.valueAt, record.valueBytes);

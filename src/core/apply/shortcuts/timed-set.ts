@@ -4,6 +4,7 @@
  * It takes only the plain case: database 0, and no collection, expired key or full quota. Otherwise it
  * changes nothing, and the command takes the general way.
  */
+
 import { asciiBytes } from '../../../base/text.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';
 import type { Arguments } from '../../commands/arguments.ts';
@@ -11,10 +12,10 @@ import { timeToLive } from '../../commands/frequent.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import type { Command } from '../../commands/row.ts';
 import { nextRevision, storeRecord } from '../../engine/changes.ts';
+import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { hasPassed, isLarge, readRecord } from '../../engine/table/record.ts';
 import { logicalBytesOf } from '../../engine/table/table.ts';
-import { countedBytes } from '../../features/etcd/share.ts';
 import type { ResultLane } from '../../results.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 

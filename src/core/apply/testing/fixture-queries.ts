@@ -4,8 +4,8 @@ import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
-import type { StoreConfig } from '../../engine/state.ts';
 import { OPERATION } from '../../types.ts';
+import type { StoreConfig } from '../init.ts';
 import { Replica } from './fixture.ts';
 
 /** An error is its text with the `-`. */

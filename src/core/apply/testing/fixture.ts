@@ -20,7 +20,6 @@ import {
   clearStoreOut,
   newStoreOut,
   type ReadBatch,
-  type StoreConfig,
   type StoreEvent,
   type StoreOut,
   type StoreState,
@@ -39,6 +38,7 @@ import {
   type TxCommand,
 } from '../../transaction-objects.ts';
 import { type Configuration, OPERATION, type Settings, type SnapshotMeta } from '../../types.ts';
+import type { StoreConfig } from '../init.ts';
 import { store } from '../step.ts';
 
 export const GROUP = 3;

@@ -22,8 +22,8 @@ import {
 import type { Pages } from './page-table.ts';
 import { rootsOfTyped } from './typed-value.ts';
 
-/** Every record of table PAGES belongs to exactly one key, the indexes or etcd's keys, or is garbage. */
-export function checkTrees({ pages, tables, etcd }: StoreState): void {
+/** Every record of table PAGES belongs to exactly one key, an index or the side space, or is garbage. */
+export function checkTrees({ pages, tables, hooks }: StoreState): void {
   if (pages.isUnused) return;
   const bytes = pages.slab.bytesAt(pages.meta());
   const meta = pages.pageAt(pages.meta());
@@ -34,7 +34,7 @@ export function checkTrees({ pages, tables, etcd }: StoreState): void {
     checkRoots(pages, first, roots);
     if (first !== 0) left.push(first);
   }
-  for (const names of [namesRoot(pages), searchRoot(pages), etcd?.names.root ?? 0]) {
+  for (const names of [namesRoot(pages), searchRoot(pages), hooks.sideSpace?.root ?? 0]) {
     if (names === 0) continue;
     checkRoots(pages, names, new Set([names]));
     left.push(names);

@@ -145,7 +145,8 @@ export class DraftCollections implements Workspace {
 
   /** Its keys go when the request is committed. */
   endLease(key: DraftKey): void {
-    this.#draft.workBytes += this.#state.endedLeases.note(this.of(key).cells, key.database);
+    const { dependents } = this.#state.hooks;
+    this.#draft.workBytes += dependents?.note(this.of(key).cells, key.database) ?? 0;
   }
 
   noteChange(collection: OpenCollection): void {
@@ -215,7 +216,7 @@ export class DraftCollections implements Workspace {
     this.#held = null;
     this.#hasClosed = false;
     this.#keptOpen = 0;
-    this.#state.endedLeases.forget();
+    this.#state.hooks.dependents?.forget();
     if (open.length > KEPT_MAX) open.length = KEPT_MAX;
     while (open.length > 0) {
       const collection = open.pop()!;

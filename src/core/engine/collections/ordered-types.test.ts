@@ -1,4 +1,5 @@
 /** What a comparison of replies cannot show about sorted sets, streams and SORT: work, limits and keys. */
+
 import { describe, expect, test, vi } from 'vitest';
 import type { Millis } from '../../../base/units.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -10,7 +11,7 @@ import { Arguments } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import { someKey } from '../../commands/row.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { logicalBytes } from '../state.ts';
+import { logicalBytes } from '../totals.ts';
 
 const textIn = ({ value }: { value: string }): string =>
   value.slice(12).replaceAll('\r\n', ' ').trimEnd();

@@ -1,4 +1,5 @@
 /** What collections count from feature level 6 on, and the trimmed pages that make it true. */
+
 import { expect, test, vi } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -11,8 +12,8 @@ import {
 import { call, reply } from '../../apply/testing/fixture-words.ts';
 import { encodeChanges } from '../../settings.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { contentDigest, liveKeys, logicalBytes, storedBytes } from '../state.ts';
 import { storeFootprint } from '../table/footprint.ts';
+import { contentDigest, liveKeys, logicalBytes, storedBytes } from '../totals.ts';
 import { hasOldPages, VISITED_PER_ENTRY } from './old-pages.ts';
 import { PAGE_BYTES } from './page.ts';
 

@@ -1,4 +1,5 @@
 /** What the comparison with Redis 8.8 cannot show: time, large streams, and the released levels. */
+
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -6,7 +7,7 @@ import { Replica } from '../../apply/testing/fixture.ts';
 import { call, reply, runInSlices } from '../../apply/testing/fixture-words.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import { OPERATION } from '../../types.ts';
-import { logicalBytes } from '../state.ts';
+import { logicalBytes } from '../totals.ts';
 
 const at = (featureLevel: number): Replica =>
   Replica.formed({ featureLevel, groupCount: 1 }, { scripts });

@@ -1,4 +1,5 @@
 /** Compares long runs of commands on one type with the reference store. */
+
 import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
@@ -18,7 +19,7 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { GROUP, Replica, SETTINGS, textOf } from '../../apply/testing/fixture.ts';
 import { encodeChanges } from '../../settings.ts';
 import { OPERATION } from '../../types.ts';
-import { logicalBytes } from '../state.ts';
+import { logicalBytes } from '../totals.ts';
 
 const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const EXPIRED_PER_ENTRY = 1;

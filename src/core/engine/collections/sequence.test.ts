@@ -7,7 +7,7 @@ import { find } from '../../apply/testing/fixture-transactions.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { type Cells, ORDER, type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import { HASH, LIST, ZSET } from '../../commands/value-types.ts';
-import { logicalBytes, recordsDigest } from '../state.ts';
+import { logicalBytes, recordsDigest } from '../totals.ts';
 import { commit } from '../transactions/commit.ts';
 import { endEntry, hasGarbage } from './garbage.ts';
 

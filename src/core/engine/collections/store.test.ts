@@ -1,4 +1,5 @@
 /** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
+
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { concatBytes } from '../../../base/bytes.ts';
@@ -20,7 +21,7 @@ import { call, reply, type Words } from '../../apply/testing/fixture-words.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { contentDigest, logicalBytes } from '../state.ts';
+import { contentDigest, logicalBytes } from '../totals.ts';
 import { FREED_PER_ENTRY, hasGarbage } from './garbage.ts';
 
 const names = (count: number, bytes = 8): string[] =>

@@ -1,6 +1,8 @@
-/** How far a group may exceed its quota. */
+/** What counts against a group's quota, and how far the group may exceed it. */
+
 import { CATALOG, SCRIPTS } from '../../types.ts';
-import { logicalBytes, type StoreState } from '../state.ts';
+import type { StoreState } from '../state.ts';
+import { logicalBytes } from '../totals.ts';
 import { marginOf } from './margin-size.ts';
 
 /** A job's record may add twice its own bytes and this many, however full the group is. */
@@ -20,10 +22,12 @@ export function standbyLimitBytes({ settings, tables }: StoreState): number {
   return bytes;
 }
 
-/** The source's other keys may have filled its quota before etcd's keys got their reserve. */
-export function standbyRoomBytes(state: StoreState): number {
-  const { etcd, etcdReserveBytes } = state;
-  const historyBytes = etcd?.historyBytes ?? 0;
-  const reservedBytes = Math.min(etcdReserveBytes, (etcd?.bytes ?? 0) - historyBytes);
-  return standbyLimitBytes(state) + reservedBytes + historyBytes - logicalBytes(state);
+export const standbyRoomBytes = (state: StoreState): number =>
+  standbyLimitBytes(state) + (state.hooks.sideSpace?.excessBytes ?? 0) - logicalBytes(state);
+
+/** What counts against this limit when keys grow. Every write calls it, so it sums the tables itself. */
+export function countedBytes({ tables, hooks }: StoreState, limitBytes: number): number {
+  let bytes = 0;
+  for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
+  return hooks.sideSpace === null ? bytes : bytes + hooks.sideSpace.correctionBytes(limitBytes);
 }

@@ -4,7 +4,6 @@
  *
  * This is no part of the replicated state, and apply never reads it. node/storage/quota-alarm.ts does.
  */
-import type { StoreState } from '../state.ts';
 
 export interface QuotaRefusal {
   /** What the write would have added. 0: no write is remembered. */
@@ -12,12 +11,12 @@ export interface QuotaRefusal {
   logTime: number;
 }
 
-/** etcd's keys may have a reserve, so they are counted apart from the other keys. */
-export type QuotaRefusals = Readonly<Record<'keys' | 'etcd', QuotaRefusal>>;
-
-export function noteRefusal(state: StoreState, of: keyof QuotaRefusals, neededBytes: number): void {
-  const refusal = state.quotaRefusals[of];
+export function noteRefusal(
+  state: { readonly logTime: number; isNearlyFull: boolean },
+  refusal: QuotaRefusal,
+  neededBytes: number,
+): void {
   refusal.neededBytes = Math.max(1, neededBytes);
   refusal.logTime = state.logTime;
-  state.takenJobs.isNearlyFull = true;
+  state.isNearlyFull = true;
 }

@@ -16,7 +16,6 @@ import { SESSION_WINDOW } from '../../types.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { Removals } from '../removals.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
-import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
 import { hashOfTable } from '../table/key-hash.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
@@ -29,6 +28,7 @@ import {
 } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 import { Table } from '../table/table.ts';
+import { contentDigest, liveKeys, logicalBytes } from '../totals.ts';
 import { BlockChecks } from './block-checks.ts';
 import {
   BLOCK_HEADER_BYTES,

@@ -1,4 +1,5 @@
 /** A snapshot captures the state at one index while apply continues, and restores all of it. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU32 } from '../../../base/bytes.ts';
@@ -18,8 +19,8 @@ import {
 } from '../../apply/testing/fixture.ts';
 import { PLAN_LIMIT, type PlanRow, planLog, plannedCommands } from '../../apply/testing/plan.ts';
 import { OPERATION, type Settings } from '../../types.ts';
-import { contentDigest } from '../state.ts';
 import { SHARDS } from '../table/shard.ts';
+import { contentDigest } from '../totals.ts';
 import { sealBlock } from './format.ts';
 
 const TIGHT: Settings = { ...SETTINGS, quotaBytes: 20_000, sessionsMax: 4, sessionIdleMs: 300 };

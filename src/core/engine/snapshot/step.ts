@@ -5,16 +5,17 @@
  * index, except to rebuild a store whose state is known to be wrong. To have memory for only one
  * state, the caller vacates the store first.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { equalBytes } from '../../../base/bytes.ts';
-import { loadEtcd } from '../../features/etcd/space.ts';
-import { setSettings } from '../../features/eviction/eviction.ts';
 import { encodeConfiguration } from '../../members.ts';
-import { CATALOG, SCRIPTS, type SnapshotMeta, TABLES } from '../../types.ts';
+import { CATALOG, ETCD, PAGES, SCRIPTS, type SnapshotMeta, TABLES } from '../../types.ts';
 import { replaceTables, retireTable } from '../changes.ts';
 import { newTable } from '../databases.ts';
-import { contentDigest, liveKeys, logicalBytes, type StoreOut, type StoreState } from '../state.ts';
+import { setSettings } from '../settings.ts';
+import type { StoreOut, StoreState } from '../state.ts';
 import { freeSome } from '../table/reclaim.ts';
+import { contentDigest, liveKeys, logicalBytes } from '../totals.ts';
 import type { SnapshotHead } from './format.ts';
 import { SnapshotReader } from './reader.ts';
 import { SnapshotWriter } from './writer.ts';
@@ -51,7 +52,7 @@ export function abortSnapshot(state: StoreState): void {
 }
 
 /**
- * Retires the tables of keys, pages and etcd's records. The catalog, the scripts, the settings and
+ * Retires the tables of keys, pages and the side space. The catalog, the scripts, the settings and
  * the position in the log stay, because the node goes on using them for its other work.
  */
 export function vacate(state: StoreState): void {
@@ -60,14 +61,7 @@ export function vacate(state: StoreState): void {
   const kept = state.tables.filter(({ database }) => database === CATALOG || database === SCRIPTS);
   state.tables = state.tables.filter((table) => !kept.includes(table));
   replaceTables(state, [newTable(state, 0), ...kept]);
-  state.eviction?.leased.forget();
-  const { etcd } = state;
-  if (etcd === null) return;
-  // Replies to calls that began earlier still name the revision.
-  const { revision, compacted } = etcd;
-  etcd.load();
-  etcd.revision = revision;
-  etcd.compacted = compacted;
+  state.hooks.loaded?.(state);
 }
 
 export function beginLoad(state: StoreState, rebuild: boolean): void {
@@ -131,10 +125,8 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.clockOffset = head.clockOffset;
   state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
   replaceTables(state, tables);
-  loadEtcd(state);
   setSettings(state, head.settings);
-  state.eviction?.leased.forget();
-  state.eviction?.census.restart();
+  state.hooks.loaded?.(state);
   out.loaded = head.meta;
 }
 
@@ -152,6 +144,7 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     'snapshot configuration differs from the applied one',
   );
   const digest = contentDigest(state);
+  const tableAt = (at: number) => state.tables.find(({ database }) => database === at);
   return {
     meta,
     logTime: state.logTime,
@@ -160,17 +153,14 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     chainHigh: state.chainHigh,
     lineage: state.lineage,
     keys: liveKeys(state),
-    databaseKeys: Array.from(
-      { length: TABLES },
-      (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
-    ),
-    etcdRecords: state.etcd?.records.table.keys ?? 0,
-    etcdKeys: state.etcd?.keys ?? 0,
+    databaseKeys: Array.from({ length: TABLES }, (_, at) => tableAt(at)?.keys ?? 0),
+    etcdRecords: tableAt(ETCD)?.keys ?? 0,
+    etcdKeys: state.hooks.sideSpace?.keys ?? 0,
     clockOffset: state.clockOffset,
     leaseLagMs: state.leaseClock.lagMs,
     isLeaseClockStopped: state.leaseClock.isStopped,
-    // A reader counts the records, and learns the size of the search indexes only when they are loaded.
-    logicalBytes: logicalBytes(state) - state.search.bytes,
+    // A reader counts the records, and learns the size of derived data only when that is loaded.
+    logicalBytes: logicalBytes(state) - (tableAt(PAGES)?.logicalBytes ?? 0),
     useCount: state.sessions.useCount,
     sessionTime: state.sessions.time,
     sessions: state.sessions.count,

@@ -1,4 +1,5 @@
 /** Deadlines pass by log time, N keys an entry, in the order (deadline, h). */
+
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../base/bytes.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -7,7 +8,7 @@ import { compareHashes } from '../../apply/testing/fixture-hash.ts';
 import { swap } from '../../apply/testing/plan.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { earliestDeadline } from '../state.ts';
+import { earliestDeadline } from '../databases.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 

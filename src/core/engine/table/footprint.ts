@@ -8,7 +8,8 @@
  * 3. Sessions and snapshot buffers do not count, because they are not a cost per key.
  */
 
-import { liveKeys, type StoreState } from '../state.ts';
+import type { StoreState } from '../state.ts';
+import { liveKeys } from '../totals.ts';
 import { UNIT_BYTES } from './blocks.ts';
 import type { Table } from './table.ts';
 

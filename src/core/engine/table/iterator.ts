@@ -90,3 +90,15 @@ export class TableIterator {
     this.address = 0;
   }
 }
+
+export interface Hashed {
+  readonly hashHigh: number;
+  readonly hashLow: number;
+}
+
+/** Some of a table's records, by (hash, key). */
+export interface Records {
+  /** 0 at the end. */
+  address: number;
+  next(): void;
+}

@@ -18,7 +18,7 @@ import { call } from '../../apply/testing/fixture-words.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import { EXPIRY, TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { contentDigest } from '../state.ts';
+import { contentDigest } from '../totals.ts';
 
 const VALUE_BYTES = 1_000_000;
 /** Far less than the value. */

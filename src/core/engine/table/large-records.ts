@@ -9,14 +9,22 @@
  *    constant for each byte, on average.
  * 3. The CRC is patched for overwritten bytes, and extended for new ones.
  */
+
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c, patchCrc32c } from '../../../base/crc32c.ts';
-import { WORK } from '../../budget/budget.ts';
+import { type Budget, WORK } from '../../budget/budget.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import type { StoreState } from '../state.ts';
 import type { ValueEdits } from '../value-edits.ts';
 import { UNIT_BYTES } from './blocks.ts';
-import { isLarge, NO_DEADLINE, readRecord, recordUnits, writeRecordHead } from './record.ts';
+import {
+  isLarge,
+  NO_DEADLINE,
+  type RecordView,
+  type RecordWrite,
+  readRecord,
+  recordUnits,
+  writeRecordHead,
+} from './record.ts';
 import type { Slab } from './slab.ts';
 
 const FRONT_SHARE = 128;
@@ -43,12 +51,19 @@ export function allocateRecord(slab: Slab, units: number, valueBytes: number): n
   return slab.allocate(front + units) + front;
 }
 
+/** The part of a store that editing a record needs. */
+interface Editing {
+  readonly slab: Slab;
+  readonly budget: Budget;
+  readonly scratch: { readonly record: RecordView; readonly write: RecordWrite };
+}
+
 /**
  * Turns the large record at `address` into the one that `scratch.write` describes, and returns its
  * new address. `write.head` stands for the record's value with `edits`, so only its length is read.
  * It is not shorter than that value. No digest or expiry heap may include the record meanwhile.
  */
-export function editRecord(state: StoreState, address: number, edits: ValueEdits | null): number {
+export function editRecord(state: Editing, address: number, edits: ValueEdits | null): number {
   const { slab, budget } = state;
   const { record, write } = state.scratch;
   readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
@@ -71,7 +86,7 @@ export function editRecord(state: StoreState, address: number, edits: ValueEdits
 }
 
 /** Returns the address for the new head. If the value must move, `scratch.record` follows it. */
-function makeRoom(state: StoreState, address: number, valueBytes: number): number {
+function makeRoom(state: Editing, address: number, valueBytes: number): number {
   const { slab } = state;
   const { record, write } = state.scratch;
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
@@ -92,7 +107,7 @@ function makeRoom(state: StoreState, address: number, valueBytes: number): numbe
 }
 
 /** Writes the pages, up to `end`, into `scratch.record`. Its CRC still covers only the old length. */
-function applyEdits({ scratch, budget }: StoreState, { pages }: ValueEdits, end: number): void {
+function applyEdits({ scratch, budget }: Editing, { pages }: ValueEdits, end: number): void {
   const { record } = scratch;
   const { bytes, valueAt, valueBytes } = record;
   for (const [start, page] of pages) {

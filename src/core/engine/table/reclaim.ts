@@ -1,6 +1,6 @@
 /**
- * Background work: frees retired tables, compacts the slab, shrinks shards, scrubs values and packs
- * vectors. It runs in slices and never affects a result.
+ * Background work: frees retired tables, compacts the slab, shrinks shards, scrubs values and gives
+ * features a slice. It runs in slices and never affects a result.
  *
  * 1. A retired table is freed shard by shard, from the last slot to the first. A probe only passes
  *    earlier slots, so compaction can still find and move the remaining records.
@@ -31,8 +31,7 @@ export function doBackground(state: StoreState, budget: number): void {
   compactSome(state, budget);
   shrinkOne(state);
   scrubSome(state, budget);
-  const { search } = state;
-  if (search.isUsed) search.vectors.doBackground(search.catalog.indexes, budget);
+  state.hooks.background?.(state, budget);
   state.slab.blocks.dropEmptyRegions();
 }
 

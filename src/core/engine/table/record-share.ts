@@ -6,8 +6,15 @@
  */
 
 import { TYPE } from '../../commands/collection.ts';
-import { ELEMENTS_AT, NAME_BYTES } from '../../features/redelivery/held-pop.ts';
-import { CATALOG, HELD_MARK, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../../types.ts';
+import {
+  CATALOG,
+  HELD_ELEMENTS_AT,
+  HELD_MARK,
+  HELD_NAME_BYTES,
+  KEY_OVERHEAD_BYTES,
+  PAGES,
+  TRAIL_MARK,
+} from '../../types.ts';
 import {
   discountOfTyped,
   EXPIRING,
@@ -100,9 +107,9 @@ export class RecordShare {
   #readCatalog(view: DataView, keyAt: number, keyBytes: number, valueBytes: number): void {
     const mark = view.getUint8(keyAt);
     if (mark === TRAIL_MARK) this.logicalBytes = 0;
-    const isHeldPop = mark === HELD_MARK && keyBytes === NAME_BYTES;
+    const isHeldPop = mark === HELD_MARK && keyBytes === HELD_NAME_BYTES;
     const valueAt = valueStart(keyAt + keyBytes, valueBytes);
-    this.heldElements = isHeldPop ? view.getInt32(valueAt + ELEMENTS_AT) : 0;
+    this.heldElements = isHeldPop ? view.getInt32(valueAt + HELD_ELEMENTS_AT) : 0;
   }
 
   #readTyped(address: number, valueAt: number, keyBytes: number): void {

@@ -14,32 +14,24 @@ import {
 } from '../../commands/collection.ts';
 import { digestOf } from '../../commands/digest.ts';
 import type { KeyEvent } from '../../commands/events.ts';
-import type { KeySpace, KeyUse, StringKey } from '../../commands/key-space.ts';
+import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { Rows } from '../../commands/result-reader.ts';
-import type { Run } from '../../commands/row.ts';
+import type { Run, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
+import type { WholeGroup } from '../../commands/whole-group.ts';
 import { RespWriter } from '../../commands/writer.ts';
-import { idOf } from '../../features/eviction/use-counts.ts';
-import type { WholeGroup } from '../../features/follow/backup.ts';
-import type { DraftGroup } from '../../features/follow/restore.ts';
-import type { OrderedKeys } from '../../features/ranges/ordered-keys.ts';
-import type { ScriptCall } from '../../features/scripts/callable.ts';
-import type { ReadKeys } from '../../features/scripts/read-keys.ts';
-import type { ScriptRunner } from '../../features/scripts/runner.ts';
-import { receiversOf } from '../../features/scripts/subscribers.ts';
-import type { SearchSpace } from '../../features/search/definitions/search-space.ts';
-import type { StoredVectors } from '../../features/search/vectors/nearest.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES, HOME_GROUP } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { NO_DEADLINE } from '../table/record.ts';
 import type { Draft } from './draft.ts';
+import { DraftGroup } from './draft-group.ts';
 import type { DraftKey } from './draft-key.ts';
 import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
-import { swapDatabases } from './swap.ts';
+import type { ReadKeys } from './read-keys.ts';
 
 const NONE = new Uint8Array(0);
 /** Enough for a dense HyperLogLog. */
@@ -53,7 +45,12 @@ function mixed(state: number): number {
   return Math.imul(half ^ (half >>> 13), 0xc2b2_ae35) >>> 0;
 }
 
-export class StoreCall implements ScriptCall, KeySpace {
+/** The store behind a command's key space, for a feature that has state of its own. */
+export const storeOf = (keys: KeySpace): StoreState => (keys as StoreCall).store!;
+
+export const draftOf = (keys: KeySpace): Draft => storeOf(keys).scratch.transaction.draft;
+
+export class StoreCall implements Translation, KeySpace {
   /** The words of the running command, which may be a script's. */
   args: Arguments;
   isInScript = false;
@@ -65,10 +62,9 @@ export class StoreCall implements ScriptCall, KeySpace {
   level = 0;
   /** Null: the request does not ask what its scripts read. */
   readKeys: ReadKeys | null = null;
-  /** The first request sets these three. */
+  /** The first request sets it. */
   store: StoreState | null = null;
-  runner: ScriptRunner | null = null;
-  wholeGroup: DraftGroup | null = null;
+  readonly group: WholeGroup;
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();
@@ -99,6 +95,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   constructor(args: Arguments, draft: Draft) {
     this.args = args;
     this.#draft = draft;
+    this.group = new DraftGroup(draft);
   }
 
   get database(): number {
@@ -109,34 +106,9 @@ export class StoreCall implements ScriptCall, KeySpace {
     return this.store!;
   }
 
-  get scripts(): ScriptRunner {
-    return this.runner!;
-  }
-
-  get group(): WholeGroup {
-    return this.wholeGroup!;
-  }
-
-  get ordered(): OrderedKeys {
-    return this.#draft.ordered;
-  }
-
-  get search(): SearchSpace {
-    return this.#draft.searchSpace;
-  }
-
-  get vectors(): StoredVectors {
-    return this.state.search.vectors;
-  }
-
   get isLoneRead(): boolean {
     const { progress, list } = this.state.scratch.transaction;
     return progress.isRead && !this.isInScript && list.commands === 1;
-  }
-
-  /** The command has begun a long scan of vectors, and must not be resumed. */
-  get isPostponed(): boolean {
-    return (this.state.search.vectors.postponed.running?.unfinished ?? null) !== null;
   }
 
   get isOnlyGroup(): boolean {
@@ -145,7 +117,7 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   /** The settings that shape the ring never change. */
   get ring(): KeyOwners {
-    this.#ring ??= this.state.config.scripts.ringOf(this.state.settings!);
+    this.#ring ??= this.state.config.ringOf(this.state.settings!);
     return this.#ring;
   }
 
@@ -236,7 +208,6 @@ export class StoreCall implements ScriptCall, KeySpace {
   end(): void {
     this.payload.clear();
     this.readKeys = null;
-    this.scripts.end();
     this.messages.clear();
     this.out.arena.rewind();
     this.rows.beginRows(NONE, 0);
@@ -370,10 +341,6 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.#draft.setValue(key as DraftKey, value, 0, value.length);
   }
 
-  swap(one: number, other: number): Job<boolean> {
-    return swapDatabases(this.#draft, this, one, other);
-  }
-
   remove(key: StringKey): void {
     if (key.exists) this.#draft.remove(key as DraftKey);
   }
@@ -383,16 +350,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   noteAttached(): void {
-    this.state.eviction?.leased.add(this.revision);
-  }
-
-  useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone' {
-    const { eviction } = this.state;
-    if (eviction === null) return 'untracked';
-    if (!this.isLoneRead) return 'not-alone';
-    const id = idOf(this.database, (key as DraftKey).hashHigh | 0);
-    const { counts } = eviction;
-    return { idleSeconds: counts.idleSecondsOf(id), frequency: counts.frequencyOf(id) };
+    this.state.hooks.uses?.attached(this.revision);
   }
 
   timeToLive(key: StringKey): number {
@@ -416,10 +374,6 @@ export class StoreCall implements ScriptCall, KeySpace {
   publish(args: Arguments, isShard: boolean): void {
     this.#draft.isChanged = true;
     this.messages.add(args, isShard);
-  }
-
-  receivers(args: Arguments, isShard: boolean): number | null {
-    return this.isInScript ? receiversOf(this.state, args.view(1), isShard) : 0;
   }
 
   spend(work: number): void {

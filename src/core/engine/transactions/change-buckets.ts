@@ -2,9 +2,9 @@
  * A draft's changed keys, by ranges of their hashes. A long script may list thousands of pages between its
  * writes. With this, a page reads only the changes in its own range, and not all of them again.
  */
-import { WORK } from '../../budget/budget.ts';
-import type { Draft } from './draft.ts';
-import type { DraftKey } from './draft-key.ts';
+
+import { type Budget, WORK } from '../../budget/budget.ts';
+import type { Hashed } from '../table/iterator.ts';
 
 const BITS = 12;
 export const BUCKETS = 1 << BITS;
@@ -14,13 +14,20 @@ const ADDED_AT_ONCE = 256;
 
 export const bucketOf = (hashHigh: number): number => hashHigh >>> (32 - BITS);
 
-export class ChangeBuckets {
-  readonly #buckets: (DraftKey[] | null)[] = new Array(BUCKETS).fill(null);
+/** The part of a draft that it reads. */
+interface Changes<Key> {
+  readonly changed: readonly Key[];
+  readonly changedCount: number;
+  readonly budget: Budget;
+}
+
+export class ChangeBuckets<Key extends Hashed> {
+  readonly #buckets: (Key[] | null)[] = new Array(BUCKETS).fill(null);
   /** It has the first so many of the draft's changed keys. */
   #count = 0;
 
   /** Adds some of the keys that have changed since. False: it had them all. */
-  addSome({ changed, changedCount, budget }: Draft): boolean {
+  addSome({ changed, changedCount, budget }: Changes<Key>): boolean {
     const end = Math.min(changedCount, this.#count + ADDED_AT_ONCE);
     if (this.#count === end) return false;
     budget.spent += (WORK.KEY / 2) * (end - this.#count);
@@ -40,7 +47,7 @@ export class ChangeBuckets {
     return first;
   }
 
-  keysIn(bucket: number): readonly DraftKey[] {
+  keysIn(bucket: number): readonly Key[] {
     return this.#buckets[bucket] ?? [];
   }
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { bytesOf, dump, put, Replica } from '../../apply/testing/fixture.ts';
 import { commitInSlices, find } from '../../apply/testing/fixture-transactions.ts';
 import { WORK } from '../../budget/budget.ts';
-import { contentDigest } from '../state.ts';
+import { contentDigest } from '../totals.ts';
 import type { Draft } from './draft.ts';
 
 const KEYS = 3_000;

@@ -2,8 +2,6 @@
 
 import { WORK } from '../../budget/budget.ts';
 import { TYPE } from '../../commands/collection.ts';
-import { setSettings } from '../../features/eviction/eviction.ts';
-import { loadFence } from '../../features/follow/fence.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG, DATABASES, HELD_MARK, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
@@ -19,6 +17,7 @@ import {
 } from '../changes.ts';
 import { select } from '../databases.ts';
 import { removalId } from '../removals.ts';
+import { setSettings } from '../settings.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft } from './draft.ts';
@@ -49,16 +48,17 @@ export function exceedsQuota(state: StoreState, draft: Draft): boolean {
  */
 export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
-  if (draft.search !== null) draft.search.settle();
+  const { derived, dependents } = state.hooks;
+  derived?.commit(draft);
   if (state.revision < draft.revision) {
-    state.endedLeases.settle(draft);
+    dependents?.settle(draft);
     // Only restores and importers skip revisions.
     if (state.revision < draft.revision - 1) skipRevisions(state, draft.revision - 1);
     nextRevision(state);
   }
   state.pages.commit();
   const isDone =
-    prepareKeys(state, draft) && commitKeys(state, draft) && state.endedLeases.releaseSome();
+    prepareKeys(state, draft) && commitKeys(state, draft) && dependents?.releaseSome() !== false;
   select(state, selected);
   if (isDone && draft.settings !== null) setSettings(state, draft.settings);
   return isDone;
@@ -111,10 +111,7 @@ function commitKeys(state: StoreState, draft: Draft): boolean {
   while (draft.committedCount < draft.changedCount) {
     const key = draft.changed[draft.committedCount++]!;
     commitKey(state, draft, key);
-    if (key.database === CATALOG && !isOfHeldPop(key)) {
-      state.indexes.follow();
-      loadFence(state);
-    }
+    if (key.database === CATALOG && !isOfHeldPop(key)) state.hooks.catalogChanged?.(state);
     if (state.budget.isSpent) break;
   }
   return draft.committedCount === draft.changedCount;
@@ -122,7 +119,7 @@ function commitKeys(state: StoreState, draft: Draft): boolean {
 
 function flushTables(state: StoreState, draft: Draft): void {
   // Their keys go with the tables. A pause for them would flush a second time.
-  if (draft.changedCount === 0) state.endedLeases.forget();
+  if (draft.changedCount === 0) state.hooks.dependents?.forget();
   if (draft.flushedChanges !== null && state.removals.bucketsMax > 0) {
     for (const id of draft.flushedChanges) state.removals.note(id, state.revision);
   }

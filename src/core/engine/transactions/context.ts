@@ -2,16 +2,15 @@
 
 import type { Budget } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
-import { ListReader } from '../../commands/payload-reader.ts';
-import type { Action } from '../../features/audit/actions.ts';
+import type { FindCommand } from '../../commands/lookup.ts';
 import { TxReader } from '../../transaction-reader.ts';
+import type { StoreState } from '../state.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
+import { ListReader } from './payload-reader.ts';
 import { PHASE, Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
-
-const NONE: Uint8Array = new Uint8Array(0);
 
 export interface TxContext {
   readonly budget: Budget;
@@ -31,12 +30,6 @@ export interface TxContext {
   isLogged: boolean;
   /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
   listing: Job | null;
-  /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
-  readonly runaways: Set<string>;
-  /** The source of the batch's last EVALSHA, and the place of the value that it is a view of. */
-  readonly lastSource: { view: Uint8Array; value: Uint8Array; valueAt: number; valueBytes: number };
-  /** What the running command has done that the audit trail records (trail.ts). */
-  readonly actions: Action[];
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
   /** As in ReadTimes. Both are 0 while the fence holds back expiry. */
@@ -44,9 +37,9 @@ export interface TxContext {
   sentAt: number;
 }
 
-export function newTxContext(budget: Budget): TxContext {
+export function newTxContext(budget: Budget, findCommand: FindCommand): TxContext {
   const draft = new Draft(budget);
-  const list = new ListReader();
+  const list = new ListReader(findCommand);
   return {
     budget,
     command: new TxReader(),
@@ -59,9 +52,6 @@ export function newTxContext(budget: Budget): TxContext {
     hasDatabases: false,
     isLogged: true,
     listing: null,
-    runaways: new Set(),
-    lastSource: { view: NONE, value: NONE, valueAt: 0, valueBytes: 0 },
-    actions: [],
     now: 0,
     logTime: 0,
     sentAt: 0,
@@ -73,13 +63,12 @@ export function setEntryTime(context: TxContext, stamp: number): void {
   context.now = stamp;
   context.logTime = stamp;
   context.sentAt = 0;
-  if (context.runaways.size > 0) context.runaways.clear();
 }
 
 /** Call it after a batch, so that no entry or region is kept alive. */
-export function endBatch({ rows, list, progress, lastSource }: TxContext): void {
-  lastSource.view = NONE;
-  lastSource.value = NONE;
+export function endBatch(state: StoreState): void {
+  const { rows, list, progress } = state.scratch.transaction;
+  state.hooks.batchStopped?.(state);
   rows.release();
   if (progress.phase === PHASE.IDLE) list.end();
 }

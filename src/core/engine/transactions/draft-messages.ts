@@ -1,7 +1,8 @@
 /** What a running request has published. It leaves the store only if the request commits. */
+
 import { clearList } from '../../../base/lists.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { MessageTarget, Published } from '../../features/pubsub/publish.ts';
+import type { MessageTarget, Published } from '../messages.ts';
 
 export class DraftMessages {
   /** Where committed messages go. Null: nobody listens, so they are only counted. */

@@ -1,4 +1,5 @@
 /** Compares edits of large values with a store that is given each whole value. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, equalBytes } from '../../../base/bytes.ts';
@@ -6,8 +7,8 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { put, Replica, textOf } from '../../apply/testing/fixture.ts';
 import { commitInSlices, find } from '../../apply/testing/fixture-transactions.ts';
 import { ChangeLane } from '../change-lane.ts';
-import { contentDigest } from '../state.ts';
 import { LARGE_VALUE_BYTES } from '../table/record.ts';
+import { contentDigest } from '../totals.ts';
 import { commit } from './commit.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';

@@ -16,9 +16,6 @@ import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { ZERO_DOUBLE } from '../../../base/units.ts';
 import { type Budget, WORK } from '../../budget/budget.ts';
 import { TYPE } from '../../commands/collection.ts';
-import { DraftOrder } from '../../features/ranges/draft-order.ts';
-import type { KeyIndexes } from '../../features/ranges/key-indexes.ts';
-import { DraftSearch } from '../../features/search/index/draft-search.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import {
   CATALOG,
@@ -47,6 +44,7 @@ import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ChangeBuckets } from './change-buckets.ts';
 import { DraftKey, isNamed, makeMissing } from './draft-key.ts';
 import { PackedBytes } from './packed-bytes.ts';
+import { PHASE } from './progress.ts';
 
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
@@ -95,7 +93,7 @@ export class Draft {
   /** A script of level 5 or later runs. Its fuel bounds its listings, so they count no `workBytes`. */
   isInLongScript = false;
   /** Its listings make and use it. */
-  changeBuckets: ChangeBuckets | null = null;
+  changeBuckets: ChangeBuckets<DraftKey> | null = null;
   /** How many changed keys the commit has prepared, and how many it has stored. */
   preparedCount = 0;
   committedCount = 0;
@@ -108,8 +106,6 @@ export class Draft {
   notifier: Notifier | null = null;
   /** The key that `hold` has kept. Null: the draft has ended, or the running request has taken it over. */
   held: DraftKey | null = null;
-  /** Null: the request has not asked for `searchSpace`. */
-  search: DraftSearch | null = null;
   #state: StoreState | null = null;
   #collections: DraftCollections | null = null;
   /** By row of the index. Those beyond its count are spare. */
@@ -147,19 +143,6 @@ export class Draft {
   get collections(): DraftCollections {
     this.#collections ??= new DraftCollections(this.#state!, this);
     return this.#collections;
-  }
-
-  get indexes(): KeyIndexes {
-    return this.#state!.indexes;
-  }
-
-  get ordered(): DraftOrder {
-    return new DraftOrder(this.#state!, this);
-  }
-
-  get searchSpace(): DraftSearch {
-    this.search ??= new DraftSearch(this.#state!, this);
-    return this.search;
   }
 
   /** The time that a time to live counts from. */
@@ -251,7 +234,7 @@ export class Draft {
     this.flushedChanges = null;
     this.packed = null;
     this.settings = null;
-    this.search = null;
+    this.#state?.hooks.derived?.endDraft(this);
     this.held = null;
     this.#state = null;
     this.#record.bytes = NONE;
@@ -301,7 +284,7 @@ export class Draft {
   countLookup(key: DraftKey): void {
     if (key.exists) this.hits++;
     else this.misses++;
-    if (this.#state!.uses !== null && this.isUsing) this.#state!.uses.found(this.#state!, key);
+    if (this.isUsing) this.#state!.hooks.uses?.found(this.#state!, key);
   }
 
   /** Sets the value to bytes [at, at + count) of `bytes`, which must not change afterwards. */
@@ -376,13 +359,17 @@ export class Draft {
   remove(key: DraftKey): void {
     this.#discard(key);
     this.#noteChange(key, false);
+    const { hooks, scratch } = this.#state!;
+    // Derived data has followed the draft before its commit began.
+    if (scratch.transaction.progress.phase === PHASE.COMMIT)
+      hooks.derived?.noteRemoved(key.database, key);
   }
 
   /** Empties the database, unless the transaction has found it empty and changed nothing. */
   flush(database: number): void {
     const table = tableOf(this.#state!, database);
     if (this.isChanged || table.keys > 0) this.#flush(1 << database);
-    if (database === 0) this.searchSpace.dropAll();
+    if (database === 0) this.#state!.hooks.derived?.flush(this);
   }
 
   flushAll(): void {
@@ -391,7 +378,7 @@ export class Draft {
     for (const { database, keys } of this.#state!.tables) if (keys > 0) databases |= 1 << database;
     databases &= (1 << DATABASES) - 1;
     if (databases !== 0) this.#flush(databases);
-    this.searchSpace.dropAll();
+    this.#state!.hooks.derived?.flush(this);
   }
 
   /** False: `count` needs `noteTableKeys` first. */

@@ -1,26 +1,15 @@
 /** Merges a table's keys with a draft's changes, by (hash, key), in steps of bounded work. */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
 import { KEY_OVERHEAD_BYTES } from '../../types.ts';
-import { TableIterator } from '../table/iterator.ts';
+import { type Hashed, type Records, TableIterator } from '../table/iterator.ts';
 import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { BUCKETED_CHANGES_MIN, BUCKETS, bucketOf, ChangeBuckets } from './change-buckets.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
-
-export interface Hashed {
-  readonly hashHigh: number;
-  readonly hashLow: number;
-}
-
-/** Some of a table's records, by (hash, key). */
-export interface Records {
-  /** 0 at the end. */
-  address: number;
-  next(): void;
-}
 
 const NONE = new Uint8Array(0);
 
@@ -78,7 +67,7 @@ export class KeyWalk implements Hashed {
   #changes: Heap<DraftKey> | null = null;
   #sorted = 0;
   /** Not null: `#changes` has only those of one bucket, and the next comes from here. */
-  #buckets: ChangeBuckets | null = null;
+  #buckets: ChangeBuckets<DraftKey> | null = null;
   #nextBucket = BUCKETS;
   /** The last shard that was found to have a key that has not expired. */
   #liveShard = -1;
@@ -139,7 +128,7 @@ export class KeyWalk implements Hashed {
     if (isToCome) this.#changes.push(key);
   }
 
-  #addBucket(buckets: ChangeBuckets): void {
+  #addBucket(buckets: ChangeBuckets<DraftKey>): void {
     const bucket = buckets.firstFrom(this.#nextBucket);
     const keys = buckets.keysIn(bucket);
     this.#draft.budget.spent += bucket - this.#nextBucket + WORK.CELL * keys.length;

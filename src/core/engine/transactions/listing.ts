@@ -8,6 +8,7 @@
  * 3. Each returns false when it pauses for the budget. Call it again, with nothing else run on the
  *    store in between, until it returns true. Every call makes progress.
  */
+
 import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
 import { splitPattern } from '../../access/rights.ts';
@@ -15,13 +16,13 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
-import { recordsWith } from '../../features/ranges/prefix-records.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { TxReader } from '../../transaction-reader.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
+import type { Hashed } from '../table/iterator.ts';
 import { SHARDS } from '../table/shard.ts';
 import type { TxContext } from './context.ts';
-import { countUnexpired, type Hashed, KeyWalk } from './key-walk.ts';
+import { countUnexpired, KeyWalk } from './key-walk.ts';
 
 /** The most that the expired keys before a random key add to a transaction's work. */
 const EXPIRED_WORK_BYTES_MAX = 1024 * 1024;
@@ -59,9 +60,9 @@ function* writePage(context: TxContext): Job {
   for (let word = 0; word < 3; word++) rows.appendU32(0);
   const from = positionOf(command);
   let keysLeft = Math.min(command.second, SCAN_KEYS_MAX);
-  const records = draft.indexes.isUsed
-    ? yield* recordsWith(draft, prefixOf(command), from, keysLeft)
-    : null;
+  const { prefixRecords } = draft.store.hooks;
+  const records =
+    prefixRecords === null ? null : yield* prefixRecords(draft, prefixOf(command), from, keysLeft);
   const walk = new KeyWalk(draft, from, records);
   let bytesLeft = SCAN_BYTES_MAX;
   const isWhole = draft.isInLongScript && call.isPaged;

@@ -5,7 +5,7 @@ import { Replica } from '../../apply/testing/fixture.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import { encodeChanges } from '../../settings.ts';
 import { OPERATION, STATUS, STORED_KEY_BYTES_MAX } from '../../types.ts';
-import { contentDigest } from '../state.ts';
+import { contentDigest } from '../totals.ts';
 
 const CONFIG = { regionBytes: 16 * 1024 * 1024, scripts: STORE_SCRIPTS };
 const LONG = 'k'.repeat(STORED_KEY_BYTES_MAX);

@@ -1,10 +1,9 @@
 /** The margins by which a request that drains a queue, or that copies a cluster, may exceed the quota. */
 
-import { countedBytes } from '../../features/etcd/share.ts';
-import { isEvictionHeld } from '../../features/eviction/evict.ts';
 import { MARGIN_BYTES_MAX, MARGIN_SHARE } from '../quota/margin-size.ts';
-import { standbyRoomBytes } from '../quota/margins.ts';
+import { countedBytes, standbyRoomBytes } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
+import { isClosed } from '../state.ts';
 import type { Draft } from './draft.ts';
 
 /** What the draft may still add. Negative: it has too much. */
@@ -13,7 +12,7 @@ export function spareBytes(state: StoreState, draft: Draft, hasMargin: boolean):
   if (draft.copiesCluster) return standbyRoomBytes(state) - addedBytes;
   const { quotaBytes } = state.settings!;
   // A restore or an importer must bring every key, so `maxmemory` does not limit it.
-  const isLifted = state.limitBytes < quotaBytes && isEvictionHeld(state);
+  const isLifted = state.limitBytes < quotaBytes && isClosed(state);
   const limitBytes = isLifted ? quotaBytes : state.limitBytes;
   const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
   // A node can only guess which writes are a worker's, so those leave room for pops and moves.

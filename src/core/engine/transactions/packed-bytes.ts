@@ -5,7 +5,6 @@
  * million of them. Packing counts no work and changes no result, so it applies at every feature level.
  */
 import { copyBytes } from '../../../base/copy.ts';
-import type { DraftKey } from './draft-key.ts';
 
 /** A longer array is not packed: the limit on a request's work allows too few of them to matter. */
 const PACKED_BYTES_MAX = 2048;
@@ -17,13 +16,13 @@ export class PackedBytes {
   #buffer = NONE;
   #used = 0;
 
-  packName(key: DraftKey): void {
+  packName(key: { key: Uint8Array; keyAt: number; readonly keyBytes: number }): void {
     if (key.key.length > PACKED_BYTES_MAX) return;
     key.keyAt = this.#add(key.key, key.keyAt, key.keyBytes);
     key.key = this.#buffer;
   }
 
-  packValue(key: DraftKey): void {
+  packValue(key: { value: Uint8Array; valueAt: number; readonly valueBytes: number }): void {
     if (key.value.length > PACKED_BYTES_MAX) return;
     key.valueAt = this.#add(key.value, key.valueAt, key.valueBytes);
     key.value = this.#buffer;

@@ -3,11 +3,9 @@
 import type { Job } from '../../budget/job.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command } from '../../commands/row.ts';
-import type { Audit } from '../../features/audit/actions.ts';
-import type { SubscriberCounts } from '../../features/pubsub/subscriber-counts.ts';
 import type { DraftKey } from './draft-key.ts';
 
-export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, ETCD: 3, INDEX: 4 } as const;
+export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2, OPERATION: 3, DERIVE: 4 } as const;
 
 /** How a run of steps or commands has ended. */
 export const RUN = {
@@ -45,16 +43,16 @@ export class Progress {
   replyAt = 0;
   /** Writes the reply of the command whose steps are running. */
   reply: Reply | null = null;
-  /** The command that has paused, if it has no steps. */
+  /** Not DONE: the running command has ended its request, and this RUN says why. */
+  stop: number = RUN.DONE;
+  /** The command that has paused, if it has no steps, or the paused operation of a feature. */
   job: Job | null = null;
   /** The command that was begun last. */
   command: Command | null = null;
-  /** The running command's trait. */
-  audit: Audit | null = null;
-  /** The counts that the request has brought for its scripts. Null: nobody subscribes. */
-  subscribers: SubscriberCounts | null = null;
+  /** The bytes of the request's condition SUBSCRIBERS. Null: it has none. */
+  subscribers: Uint8Array | null = null;
   readonly observed: DraftKey[] = [];
-  /** Where the request's ticket starts, or 0, and whether the store holds its pop (held-pops.ts). */
+  /** Where the request's ticket starts, or 0, and whether the store holds its pop (`Pops` in roles.ts). */
   ticketAt = 0;
   isHeld = false;
 
@@ -68,7 +66,7 @@ export class Progress {
     this.onlyFrees = isWords;
     this.command = null;
     this.subscribers = null;
-    this.audit = null;
+    this.stop = RUN.DONE;
     this.ticketAt = 0;
     this.isHeld = false;
   }

@@ -33,7 +33,7 @@ import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { TX } from '../../transaction.ts';
 import { encodeTransaction } from '../../transaction-objects.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { logicalBytes, recordsDigest } from '../state.ts';
+import { logicalBytes, recordsDigest } from '../totals.ts';
 
 const { NO_GROWTH, AFTER_POP, RECORDS_JOB } = COMMAND_FLAG;
 

@@ -1,7 +1,7 @@
 /**
  * Runs a transaction. docs/internals/protocol/transactions.md has the rules for each command.
  *
- *   validate → conditions → commands on a draft → search indexes → limits and quota → commit → one result row
+ *   validate → conditions → commands on a draft → derived data → limits and quota → commit → one result row
  *
  * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
  */
@@ -11,9 +11,6 @@ import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { Reply } from '../../commands/replies.ts';
-import { noteFlush } from '../../features/audit/trail.ts';
-import { DraftHeldPops } from '../../features/redelivery/draft-pops.ts';
-import { concernsIndexes } from '../../features/search/index/draft-search.ts';
 import type { ResultLane } from '../../results.ts';
 import {
   ALL_DATABASES,
@@ -94,8 +91,8 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     return pushFailedCondition(context, reportedRevision(state, key, command.second), lane);
   }
   if (progress.phase !== PHASE.COMMIT) {
-    let run = progress.phase === PHASE.INDEX ? RUN.DONE : runSteps(context);
-    if (run === RUN.DONE && state.search.isUsed) run = indexChanges(state);
+    let run = progress.phase === PHASE.DERIVE ? RUN.DONE : runSteps(context);
+    if (run === RUN.DONE && state.hooks.derived !== null) run = updateDerived(state);
     if (run === RUN.PAUSED) return false;
     if (!mayCommit(state, run, lane)) return true;
   }
@@ -115,12 +112,13 @@ export function pushFailedCondition(
   return true;
 }
 
-/** Updates the search indexes after the last command, and returns a RUN. After PAUSED, call it again. */
-export function indexChanges(state: StoreState): number {
+/** Updates the derived data, which the store must have, after the last command, and returns a RUN. After PAUSED, call it again. */
+export function updateDerived(state: StoreState): number {
   const { draft, progress } = state.scratch.transaction;
-  if (progress.phase !== PHASE.INDEX && !concernsIndexes(state, draft)) return RUN.DONE;
-  progress.phase = PHASE.INDEX;
-  return draft.searchSpace.index();
+  const derived = state.hooks.derived!;
+  if (progress.phase !== PHASE.DERIVE && !derived.concerns(draft)) return RUN.DONE;
+  progress.phase = PHASE.DERIVE;
+  return derived.update(draft);
 }
 
 /** Moves on to the commit, or pushes why the transaction does not fit. */
@@ -134,7 +132,7 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) {
-    noteRefusal(state, 'keys', draft.addedBytes);
+    noteRefusal(state, state.quotaRefusals.keys, draft.addedBytes);
     lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
   } else if (draft.mayBeOversized && hasOversizedRecord(draft))
     lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
@@ -222,8 +220,7 @@ function runOnGroup(context: TxContext): boolean {
       const isOfAll = context.hasDatabases && namesAllDatabases(command);
       if (isOfAll) draft.flushAll();
       else draft.flush(draft.database);
-      new DraftHeldPops(draft.store).flush(isOfAll ? null : draft.database);
-      noteFlush(context, isOfAll ? null : draft.database);
+      draft.store.hooks.flushDrafted?.(draft.store, isOfAll ? null : draft.database);
       rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
       return true;
     }
@@ -252,3 +249,11 @@ function holds({ command, draft }: TxContext, key: DraftKey): boolean {
 
 const hasExpectedValue = ({ bytes, expectedAt, expectedBytes }: TxReader, key: DraftKey): boolean =>
   hasValue(key, bytes, expectedAt, expectedBytes);
+
+/** Runs a feature's operation in `progress.job` until it has pushed its result, or pauses. */
+export function continueOperation({ scratch }: StoreState): void {
+  const { progress } = scratch.transaction;
+  const isDone = progress.job!.next().done === true;
+  if (isDone) progress.job = null;
+  progress.phase = isDone ? PHASE.IDLE : PHASE.OPERATION;
+}

@@ -4,22 +4,20 @@
  * Exchanging the two tables would be faster. But a key's digest covers its database, and WATCH,
  * watchers, waiters and indexes all follow the changes of single keys. This way they need not know.
  */
+
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { Sorter } from '../../commands/cells/sorter.ts';
 import { TYPE } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
+import { draftOf } from './call.ts';
 import type { Draft } from './draft.ts';
 import type { DraftKey } from './draft-key.ts';
 import { KeyWalk } from './key-walk.ts';
 
 /** Returns false, and changes nothing, if one of the databases has a lease. */
-export function* swapDatabases(
-  draft: Draft,
-  keys: KeySpace,
-  one: number,
-  other: number,
-): Job<boolean> {
+export function* swapDatabases(keys: KeySpace, one: number, other: number): Job<boolean> {
+  const draft = draftOf(keys);
   const names = new Sorter(keys);
   for (const database of [one, other]) {
     if (!(yield* addNames(draft, keys, database, names))) return false;

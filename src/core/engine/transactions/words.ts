@@ -1,7 +1,7 @@
 /**
  * The general way to run commands, which are logged as their words. See docs/internals/protocol/commands.md.
  *
- *   validate → conditions → each command on a draft → search indexes → limits and quota → commit → one result row
+ *   validate → conditions → each command on a draft → derived data → limits and quota → commit → one result row
  */
 
 import { putU32BE } from '../../../base/bytes.ts';
@@ -11,14 +11,9 @@ import { authorEnd, COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../../co
 import { TYPE } from '../../commands/collection.ts';
 import { failureText } from '../../commands/failures.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
+import { SKIPPED_TEXT } from '../../commands/replies.ts';
 import { RESULT_FLAG, RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
-import { noteCommand } from '../../features/audit/trail.ts';
-import { admitWords, DraftGroup } from '../../features/follow/restore.ts';
-import { SKIPPED_TEXT } from '../../features/leases/leases.ts';
-import { decodeCounts } from '../../features/pubsub/subscriber-counts.ts';
-import { ReadKeys } from '../../features/scripts/read-keys.ts';
-import { ScriptRunner } from '../../features/scripts/runner.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
@@ -30,13 +25,15 @@ import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft-key.ts';
 import { namesMissingLongKey } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
+import { ReadKeys } from './read-keys.ts';
 import {
   beginSteps,
+  continueOperation,
   continueTransaction,
-  indexChanges,
   mayCommit,
   pushFailedCondition,
   runSteps,
+  updateDerived,
 } from './run.ts';
 
 const NONE = new Uint8Array(0);
@@ -59,7 +56,7 @@ export function runWords(
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;
   }
-  const admission = admitWords(state, list, valueAt, valueAt + valueBytes);
+  const admission = admit(state, valueAt, valueAt + valueBytes);
   if (admission !== STATUS.OK) {
     lane.push(admission, 0, NONE, 0, 0);
     return;
@@ -69,9 +66,20 @@ export function runWords(
   const isSigned = (view.flags & COMMAND_FLAG.AUTHOR) !== 0;
   const hasTicket = isSigned ? view.flags & COMMAND_FLAG.TICKET : view.keyBytes > LABEL_BYTES;
   if (hasTicket && !isRead) {
-    state.scratch.transaction.call.wholeGroup!.held.begin(isSigned ? authorEnd(view) : view.keyAt);
+    state.scratch.transaction.progress.ticketAt = isSigned ? authorEnd(view) : view.keyAt;
+    state.hooks.pops?.begin();
   }
   continueWords(state, lane);
+}
+
+/** The status with which the fence refuses the valid payload in [at, end), or OK. */
+function admit(state: StoreState, at: number, end: number): number {
+  const { flags } = state.scratch.transaction.list;
+  const { fence, hooks } = state;
+  if ((flags & COMMAND.RESTORES) !== 0) return hooks.admitStep?.(state, at, end) ?? STATUS.OK;
+  if ((flags & COMMAND.CATALOG) !== 0) return STATUS.OK;
+  if (fence.isRestoring) return STATUS.RESTORING;
+  return fence.refusesWrites && (flags & COMMAND.WRITES) !== 0 ? STATUS.READ_ONLY : STATUS.OK;
 }
 
 /** The list is valid, and stands at its start. */
@@ -100,14 +108,14 @@ export function beginWords(
   if ((flags & COMMAND_FLAG.RECORDS_JOB) !== 0)
     context.draft.recordBytesMax = 2 * valueBytes + RECORD_SLACK_BYTES;
   call.store = state;
-  call.runner ??= new ScriptRunner(state);
-  call.wholeGroup ??= new DraftGroup(state, context.draft);
   progress.commandsLeft = list.commands;
 }
 
 /** Goes on with the paused transaction, whichever its form. */
 export function resumeTransaction(state: StoreState, lane: ResultLane): void {
-  if (state.scratch.transaction.progress.isWords) continueWords(state, lane);
+  const { phase, isWords } = state.scratch.transaction.progress;
+  if (phase === PHASE.OPERATION) continueOperation(state);
+  else if (isWords) continueWords(state, lane);
   else continueTransaction(state, lane);
 }
 
@@ -118,9 +126,11 @@ export function continueWords(state: StoreState, lane: ResultLane): void {
   progress.phase = PHASE.IDLE;
   progress.reply = null;
   progress.job = null;
+  progress.subscribers = null;
   clearList(progress.observed);
   endDraft(context, lane);
   context.call.end();
+  state.hooks.requestEnded?.(state);
 }
 
 /** Returns true once the result is pushed. */
@@ -132,9 +142,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     budget.spent += WORK.KEY;
     if (list.kind === CONDITION_KIND.SUBSCRIBERS) {
       budget.spent += WORK.STEP * list.keyBytes;
-      progress.subscribers = decodeCounts(
-        list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes),
-      );
+      progress.subscribers = list.bytes.subarray(list.keyAt, list.keyAt + list.keyBytes);
       continue;
     }
     const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database);
@@ -146,7 +154,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     }
   }
   if (progress.phase !== PHASE.COMMIT) {
-    let run = progress.phase === PHASE.INDEX ? RUN.DONE : runCommands(context);
+    let run = progress.phase === PHASE.DERIVE ? RUN.DONE : runCommands(context);
     if (run === RUN.PAUSED) return false;
     if (progress.isStrict && context.call.skipsRest && run === RUN.DONE) {
       draft.isChanged = false;
@@ -154,10 +162,10 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
       return true;
     }
     if (progress.ticketAt > 0 && run === RUN.DONE && progress.phase === PHASE.DRAFT) {
-      progress.isHeld = context.call.wholeGroup!.held.hold(progress.ticketAt);
+      progress.isHeld = state.hooks.pops?.hold(progress.ticketAt) === true;
     }
-    if (run === RUN.DONE && (state.search.isUsed || draft.search !== null)) {
-      run = indexChanges(state);
+    if (run === RUN.DONE && state.hooks.derived !== null) {
+      run = updateDerived(state);
       if (run === RUN.PAUSED) return false;
     }
     draft.hasMargin ||= progress.onlyFrees;
@@ -179,9 +187,8 @@ export function pushReplies(context: TxContext, lane: ResultLane): void {
   const { call, draft, progress } = context;
   const { command } = progress;
   if (draft.isChanged && command !== null) {
-    const { takenJobs } = call.store!;
-    if (takenJobs.isNearlyFull || (command.flags & COMMAND.BLOCKS) !== 0)
-      takenJobs.note(context, command);
+    const { isNearlyFull, hooks } = call.store!;
+    if (isNearlyFull || (command.flags & COMMAND.BLOCKS) !== 0) hooks.pops?.noteWrite(command);
   }
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
@@ -204,11 +211,11 @@ function runCommands(context: TxContext): number {
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
     if (progress.job !== null && progress.job.next().done !== true) {
-      if (call.isPostponed) return RUN.POSTPONED;
+      if (progress.stop !== RUN.DONE) return progress.stop;
       return call.isTooLarge ? RUN.TOO_LARGE : RUN.PAUSED;
     }
     progress.job = null;
-    if (call.runner!.stop !== RUN.DONE) return call.runner!.stop;
+    if (progress.stop !== RUN.DONE) return progress.stop;
     if (progress.reply !== null) {
       const run = runSteps(context);
       if (run !== RUN.DONE) return run;
@@ -216,7 +223,7 @@ function runCommands(context: TxContext): number {
       progress.reply(out, call.rows);
       progress.reply = null;
     }
-    if (progress.audit !== null) noteCommand(context);
+    if (progress.command!.audit !== null) call.state.hooks.auditedCommandRan?.(call.state);
     if (!endCommand(context)) return RUN.TOO_LARGE;
     if (progress.isStrict) {
       call.skipsRest ||= out.arena.bytes[out.arena.start + progress.replyAt] === MINUS;
@@ -245,7 +252,6 @@ export function beginCommand(context: TxContext): void {
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
   progress.command = command;
-  progress.audit = command.audit;
   if (call.skipsRest) out.error(SKIPPED_TEXT);
   else if (list.hasLongKey && namesMissingLongKey(draft, command, list.args))
     out.error(failureText('KEY_TOO_LARGE'));

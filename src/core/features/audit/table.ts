@@ -3,8 +3,8 @@
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
+import { type Audit, isKind, KINDS, type Kind, WORD_BYTES_MAX } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../../commands/row.ts';
-import { type Audit, isKind, KINDS, type Kind, WORD_BYTES_MAX } from './actions.ts';
 import { counterName, RECORDS_MAX, slotName } from './record.ts';
 
 const NO_KIND = `ERR a kind is one of ${KINDS.join(', ')}`;

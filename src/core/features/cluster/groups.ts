@@ -2,6 +2,7 @@
 
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { audited } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
 import { levelOfNamed } from '../../named-settings.ts';
 import {
@@ -11,7 +12,6 @@ import {
   writePlacement,
 } from '../../placement/record.ts';
 import { encodeTail } from '../../settings.ts';
-import { audited } from '../audit/actions.ts';
 
 const WORD_BYTES_MAX = 64;
 const RECORD_BYTES_MAX = 32 * 1024;

@@ -5,10 +5,10 @@
 
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { auditMembers } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
 import { applyChange, CHANGE_WORDS_MAX, readChange } from '../../roster/change.ts';
 import { MEMBERS_RECORD, readRecord, writeRecord } from '../../roster/record.ts';
-import { auditMembers } from '../audit/actions.ts';
 
 const WORD_BYTES_MAX = 64 * 1024;
 /** Work for each byte of the record. */

@@ -1,4 +1,5 @@
 /** The invariants of etcd's keys, for `checkWholeStore`. */
+
 import { assert } from '../../../base/assert.ts';
 import { getU64 } from '../../../base/bytes.ts';
 import type { StoreState } from '../../engine/state.ts';
@@ -7,6 +8,7 @@ import { newRecordView, readRecord } from '../../engine/table/record.ts';
 import { ETCD } from '../../types.ts';
 import { type Cell, LIST } from './names.ts';
 import { headBytesOf, RECORD } from './records.ts';
+import { etcdOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 
 interface Totals {
@@ -23,7 +25,9 @@ interface Totals {
 const check = (holds: boolean, what: string): void =>
   assert(holds, 'state-machine-safety', `etcd's keys: ${what}`);
 
-export function checkEtcd({ etcd: space, tables }: StoreState): void {
+export function checkEtcd(state: StoreState): void {
+  const { tables } = state;
+  const space = etcdOf(state);
   const table = tables.find(({ database }) => database === ETCD);
   check(table === space?.records.table, 'the table was replaced');
   if (space === null || table === undefined) return;

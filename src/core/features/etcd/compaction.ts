@@ -46,10 +46,7 @@ const isSweeping = ({ sweptRevision, compacted }: EtcdSpace): boolean => sweptRe
 function isShortOfRoom(space: EtcdSpace): boolean {
   const { state, historyBytes } = space;
   const { quotaBytes, featureLevel } = state.settings!;
-  const limitBytes =
-    featureLevel < SINCE.etcdHistoryRoom
-      ? quotaBytes
-      : (state.eviction?.shareBytes ?? state.limitBytes);
+  const limitBytes = featureLevel < SINCE.etcdHistoryRoom ? quotaBytes : state.targetBytes;
   if (historyBytes <= limitBytes / WORTH_SHARE) return false;
   if (historyBytes <= Math.min(quotaBytes / WORTH_SHARE, KEPT_BYTES_MIN)) return false;
   return space.roomUnder(limitBytes) < Math.min(limitBytes / SHORT_SHARE, historyBytes);
@@ -103,7 +100,7 @@ function sweepOrCompact(space: EtcdSpace): void {
  */
 export function* makeRoom(space: EtcdSpace, bytes: number): Job<boolean> {
   if (space.roomBytes + space.historyBytes < bytes) {
-    noteRefusal(space.state, 'etcd', bytes);
+    noteRefusal(space.state, space.state.quotaRefusals.side, bytes);
     return false;
   }
   while (space.roomBytes < bytes) {

@@ -6,16 +6,12 @@
  *    from the revision itself is refused, because its events are not there.
  * 3. Only a DEL removes a key. A key may come before its lease, and a lease stays while it has keys.
  */
+
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
-import {
-  type CopiedChange,
-  type CopyPage,
-  type CopyQuery,
-  UNKNOWN_TTL_SECONDS,
-} from '../follow/etcd.ts';
 import { eraseKey, type KeyValue, restoreKey } from './changes.ts';
+import { type CopiedChange, type CopyPage, type CopyQuery, UNKNOWN_TTL_SECONDS } from './copied.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease, ttlOf } from './leases.ts';
 import { growthOf, PAGE_BYTES } from './mirror.ts';
 import { LIST } from './names.ts';
@@ -27,7 +23,7 @@ export const stampOf = ({ create, mod, count, lease, value }: Omit<KeyValue, 'ke
   `${create} ${mod} ${count} ${lease} ${crc32c(value, 0, value.length)}`;
 
 /** Applies an importer's changes. Returns null, or the reason for a refusal, which changes nothing. */
-export function* copy(
+export function* copyChanges(
   space: EtcdSpace,
   revision: number,
   changes: readonly CopiedChange[],

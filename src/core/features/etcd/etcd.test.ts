@@ -1,4 +1,5 @@
 /** What the comparison with the reference does not show (sim/check/reference/etcd/store.test.ts). */
+
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { GroupId, LogIndex, Millis, Term } from '../../../base/units.ts';
@@ -23,7 +24,7 @@ import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { fillOf } from '../eviction/fill.ts';
 import { hasHistoryWork } from './compaction.ts';
 import { EtcdRead } from './read.ts';
-import { etcdSpace } from './space.ts';
+import { etcdOf, etcdSpace } from './share.ts';
 
 const CONFIG = { group: 0, expiredPerEntryMax: 256, regionBytes: 16 * 1024 * 1024 };
 const ALL = ['\0', '\0'] as const;
@@ -142,11 +143,11 @@ test.each([
   replica.step({ kind: 'apply', entry: commandsEntry(3, 0, [commandOf(request)], 0), reads: null });
   while (state.paused !== null) {
     expect(state.budget.spent).toBeLessThan(state.budget.limit + 50_000);
-    expect(state.etcd!.revision).toBe(out.writes.count === 0 ? 1001 : 1002);
+    expect(etcdOf(state)!.revision).toBe(out.writes.count === 0 ? 1001 : 1002);
     state.budget.limit = state.budget.spent + 100_000;
     store.step(state, { kind: 'resume' }, 0 as Millis, out);
   }
-  expect([state.etcd!.revision, state.etcd!.keys]).toEqual([1002, 0]);
+  expect([etcdOf(state)!.revision, etcdOf(state)!.keys]).toEqual([1002, 0]);
 });
 
 test('a compaction restarts a read of the present, and ends a stream that has begun', () => {
@@ -181,7 +182,7 @@ test('time without a leader does not count against a lease', () => {
     const index = (state.appliedIndex + 1) as LogIndex;
     const head = { kind: ENTRY_KIND.COMMANDS, group: 0 as GroupId, term: 2 as Term, count: 0 };
     replica.apply(encodeEntry({ ...head, index, stamp }, new Uint8Array(0)));
-    return state.etcd!.keys;
+    return etcdOf(state)!.keys;
   };
   expect([60_000, 60_001, 62_001, 63_001, 63_002].map(keysAt)).toEqual([1, 1, 1, 1, 0]);
 });

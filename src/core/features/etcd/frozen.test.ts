@@ -8,7 +8,7 @@ import { OPERATION } from '../../types.ts';
 import { hasHistoryWork } from './compaction.ts';
 import { FrozenKeys, OVERTAKEN } from './frozen.ts';
 import { beginRestore } from './restore.ts';
-import { etcdSpace } from './space.ts';
+import { etcdSpace } from './share.ts';
 
 /** The keys a and b have the leases 1 and 2. The listing has paused after the first lease. */
 function begin(keptBytesMax?: number) {

@@ -10,14 +10,14 @@
  */
 
 import type { Job } from '../../budget/job.ts';
-import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
+import { type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { addLease, addRow, type Listing, newListing } from '../../etcd/file/listing.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import { INCOMPLETE, type Incompleteness, incompletenessOf } from '../follow/completeness.ts';
 import { listCells, ttlOf } from './leases.ts';
 import { LIST } from './names.ts';
 import type { Records } from './records.ts';
 import { Reply } from './reply.ts';
+import { etcdShareOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 import { isDue, walkKeys } from './walk.ts';
@@ -33,21 +33,6 @@ const KEPT_OVERHEAD_BYTES = 256;
 export const OVERTAKEN: EtcdError = {
   code: GRPC.ABORTED,
   text: "apex-kv: a compaction or an import has removed keys of the snapshot's revision; save it again",
-};
-
-export const COPYING: EtcdError = {
-  code: GRPC.FAILED_PRECONDITION,
-  text: 'apex-kv: the first copy into this cluster is unfinished, so a snapshot would lack keys; let `kv import` or the standby finish it, or save the source',
-};
-
-const REFUSALS: Readonly<Record<Incompleteness, EtcdError>> = {
-  awaiting: ETCD_ERROR.RESTORING,
-  restoring: ETCD_ERROR.RESTORING,
-  copying: COPYING,
-  emptied: {
-    code: GRPC.FAILED_PRECONDITION,
-    text: `apex-kv: this cluster is ${INCOMPLETE.emptied}, so a snapshot would lack keys; save the active cluster`,
-  },
 };
 
 export class FrozenKeys {
@@ -71,8 +56,8 @@ export class FrozenKeys {
   *list(): Job<Listing | EtcdError> {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const incomplete = incompletenessOf(space.state, 'etcd');
-      if (incomplete !== null) return REFUSALS[incomplete];
+      const { snapshotRefusal } = etcdShareOf(space.state);
+      if (snapshotRefusal !== null) return snapshotRefusal;
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);
       const steps = fill(listing, space);

@@ -6,6 +6,7 @@
  * 2. A lease ends after the commands of the first entry past its deadline. Until then it can be renewed.
  *    None ends while the group follows another cluster.
  */
+
 import { getU64, putU64 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
@@ -13,11 +14,12 @@ import { LEASE_STEP_MS_MAX } from '../../engine/lease-clock.ts';
 import { hasPassed } from '../../engine/table/record.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import type { LeaseRequest } from '../../etcd/requests.ts';
-import type { EtcdLease } from '../follow/etcd.ts';
 import { deleteKey } from './changes.ts';
 import { makeRoom } from './compaction.ts';
+import type { EtcdLease } from './copied.ts';
 import { LIST } from './names.ts';
 import { LEASE_ID_BYTES } from './records.ts';
+import { etcdShareOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 import { isDue, type Run } from './walk.ts';
 
@@ -114,7 +116,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Job<EtcdError | null> {
  * `expiredPerEntryMax` leases and keys, but splits no lease.
  */
 export function* expireSome(space: EtcdSpace): Job {
-  let left = space.state.fence.holdsEtcdLeases ? 0 : space.state.config.expiredPerEntryMax;
+  let left = etcdShareOf(space.state).holdsLeases ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
     space.names.seekWithin(space.cell.of(LIST.DEADLINES), 1);
     yield* revoke(space, space.names.lastLease());

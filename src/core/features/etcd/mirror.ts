@@ -5,14 +5,15 @@
  * 2. Each request compacts past the next revision. So a watcher or a long read learns that it has
  *    missed something.
  */
+
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1 } from '../../commands/arguments.ts';
 import { standbyLimitBytes } from '../../engine/quota/margins.ts';
-import type { CopiedChange, EtcdChange, StampPage } from '../follow/etcd.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
+import type { CopiedChange, EtcdChange, StampPage } from './copied.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
 import { LIST } from './names.ts';
 import { beginRestore, compactTo, NO_ROOM } from './restore.ts';
@@ -32,7 +33,7 @@ export function growthOf(changes: readonly (EtcdChange | CopiedChange)[]): numbe
 }
 
 /** Applies an importer's changes. Returns null, or the reason for a refusal, which changes nothing. */
-export function* mirror(
+export function* mirrorChanges(
   space: EtcdSpace,
   floor: number,
   changes: readonly EtcdChange[],

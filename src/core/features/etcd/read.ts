@@ -5,16 +5,17 @@
  * 2. If a compaction passes the revision being read, the read starts again. A revision that it
  *    names is then refused. A stream that has given parts cannot start again.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
-import { isRestoring } from '../follow/restore.ts';
 import { describeLease, listLeases } from './leases.ts';
 import { READ_REPLY_BYTES_MAX, Reply } from './reply.ts';
-import { type EtcdSpace, etcdSpace } from './space.ts';
+import { etcdSpace } from './share.ts';
+import type { EtcdSpace } from './space.ts';
 import { runOperation } from './txn.ts';
 import type { Run } from './walk.ts';
 
@@ -55,7 +56,7 @@ export class EtcdRead {
   step(): boolean {
     const space = this.#space;
     assert(space.state.paused === null, 'internal', 'half a command is exposed');
-    if (isRestoring(space.state)) return this.#end(ETCD_ERROR.RESTORING);
+    if (space.state.fence.isRestoring) return this.#end(ETCD_ERROR.RESTORING);
     if (this.#run === null || this.#isOvertaken(this.#run)) {
       if (this.#startsLeft === 0) return this.#end(ETCD_ERROR.COMPACTED);
       this.#start();

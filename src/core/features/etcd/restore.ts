@@ -3,9 +3,8 @@
 import { retireTable } from '../../engine/changes.ts';
 import { dropSubtree } from '../../engine/collections/garbage.ts';
 import { newTable } from '../../engine/databases.ts';
-import type { RestoredKey } from '../follow/backup.ts';
-import type { EtcdLease } from '../follow/etcd.ts';
 import { restoreKey, storedBytesMax } from './changes.ts';
+import type { EtcdLease, RestoredKey } from './copied.ts';
 import { GRANT_BYTES, setLease } from './leases.ts';
 import type { EtcdSpace } from './space.ts';
 

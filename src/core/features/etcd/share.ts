@@ -8,25 +8,99 @@
  *
  * A read can create the space on one replica alone. So an empty space must count like none.
  */
+
 import { SINCE } from '../../capabilities.ts';
+import { hasCapability } from '../../engine/databases.ts';
+import { featureState, renewHooks } from '../../engine/hooks.ts';
+import type { SideSpace } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
+import type { EtcdError } from '../../etcd/errors.ts';
+import { ETCD } from '../../types.ts';
+import { EtcdSpace } from './space.ts';
 
-/** The history that rule 1 leaves out. */
-export const uncountedHistoryBytes = ({ etcd, settings }: StoreState): number =>
-  etcd !== null && settings!.featureLevel >= SINCE.etcdHistoryRoom ? etcd.historyBytes : 0;
+export class EtcdShare implements SideSpace {
+  /** Null until this replica needs etcd's keys. */
+  space: EtcdSpace | null = null;
+  /** The setting `etcd-reserve`, if this group has both etcd's keys and others. Otherwise it is 0. */
+  reserveBytes = 0;
+  /** These three say what a move or a restore forbids. They follow the catalog, like the store's fence. */
+  refusesWrites = false;
+  holdsLeases = false;
+  snapshotRefusal: EtcdError | null = null;
+  readonly #state: StoreState;
 
-/** The quota without the part of the reserve that etcd's present keys and leases do not use. */
-export function unreservedQuotaBytes({ etcd, settings, etcdReserveBytes }: StoreState): number {
-  const usedBytes = etcd === null ? 0 : etcd.bytes - etcd.historyBytes;
-  return settings!.quotaBytes - Math.max(0, etcdReserveBytes - usedBytes);
+  constructor(state: StoreState) {
+    this.#state = state;
+  }
+
+  get keys(): number {
+    return this.space?.keys ?? 0;
+  }
+
+  get root(): number {
+    return this.space?.names.root ?? 0;
+  }
+
+  get earliestDeadline(): number {
+    if (this.space === null || this.holdsLeases) return Number.POSITIVE_INFINITY;
+    return this.#state.leaseClock.inLogTime(this.space.leaseDeadline);
+  }
+
+  /** The history that rule 1 leaves out. */
+  get uncountedHistoryBytes(): number {
+    if (this.space === null) return 0;
+    return hasCapability(this.#state, SINCE.etcdHistoryRoom) ? this.space.historyBytes : 0;
+  }
+
+  /** The quota without the part of the reserve that etcd's present keys and leases do not use. */
+  get unreservedQuotaBytes(): number {
+    return this.#state.settings!.quotaBytes - Math.max(0, this.reserveBytes - this.#presentBytes);
+  }
+
+  correctionBytes(limitBytes: number): number {
+    return Math.max(0, limitBytes - this.unreservedQuotaBytes) - this.uncountedHistoryBytes;
+  }
+
+  /** The source's other keys may have filled its quota before etcd's keys got their reserve. */
+  get excessBytes(): number {
+    return Math.min(this.reserveBytes, this.#presentBytes) + (this.space?.historyBytes ?? 0);
+  }
+
+  get #presentBytes(): number {
+    return this.space === null ? 0 : this.space.bytes - this.space.historyBytes;
+  }
+
+  followSettings(): void {
+    const { groupCount, named, quotaBytes } = this.#state.settings!;
+    this.reserveBytes = groupCount === 1 ? Math.min(named.etcdReserve, quotaBytes) : 0;
+    renewHooks(this.#state);
+  }
+
+  /** Call it after the tables were replaced. */
+  load(): void {
+    const { space } = this;
+    const state = this.#state;
+    if (space === null) {
+      if (state.tables.some(({ database }) => database === ETCD)) etcdSpace(state);
+      return;
+    }
+    const { revision, compacted } = space;
+    space.load();
+    // Replies to calls that began before the store was vacated still name the revision.
+    if (state.vacated !== null) Object.assign(space, { revision, compacted });
+  }
 }
 
-/** What counts against this limit when other keys grow. Every write calls it, so it sums the tables itself. */
-export function countedBytes(state: StoreState, limitBytes: number): number {
-  const { tables } = state;
-  let bytes = 0;
-  for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
-  if (state.etcd === null && state.etcdReserveBytes === 0) return bytes;
-  const reservedBytes = Math.max(0, limitBytes - unreservedQuotaBytes(state));
-  return bytes - uncountedHistoryBytes(state) + reservedBytes;
+export const etcdShareOf = featureState((state) => new EtcdShare(state));
+
+/** Null: this replica has not needed etcd's keys yet. */
+export const etcdOf = (state: StoreState): EtcdSpace | null => etcdShareOf(state).space;
+
+/** Returns the store's space, which is created on first use. The store must have been formed. */
+export function etcdSpace(state: StoreState): EtcdSpace {
+  const share = etcdShareOf(state);
+  if (share.space !== null) return share.space;
+  share.space = new EtcdSpace(state);
+  renewHooks(state);
+  return share.space;
 }

@@ -13,13 +13,13 @@
 import { getU32, getU64, getU64BE, putU32, putU64 } from '../../../base/bytes.ts';
 import { Arena } from '../../arena.ts';
 import type { Budget } from '../../budget/budget.ts';
-import type { Job } from '../../budget/job.ts';
-import { logicalBytes, type StoreState } from '../../engine/state.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { logicalBytes } from '../../engine/totals.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import { ETCD } from '../../types.ts';
 import type { FrozenKeys } from './frozen.ts';
 import { Cell, LIST, Names } from './names.ts';
 import { Records } from './records.ts';
+import { etcdShareOf } from './share.ts';
 import { Version } from './version.ts';
 
 const COUNTERS_BYTES = 64;
@@ -50,8 +50,6 @@ export class EtcdSpace {
   /** The numbers of versions that the running request and the running entry have added. */
   position = 0;
   addedVersions = 0;
-  /** The write that has paused. */
-  job: Job | null = null;
   #isChanged = false;
   /** This node's readers that copy what they need before it is swept. They change no state. */
   readonly frozen: FrozenKeys[] = [];
@@ -107,9 +105,9 @@ export class EtcdSpace {
 
   /** What a limit on the whole group leaves, or the unused reserve if that is more (share.ts). */
   roomUnder(limitBytes: number): number {
-    const { etcdReserveBytes } = this.state;
+    const { reserveBytes } = etcdShareOf(this.state);
     const leftBytes = limitBytes - logicalBytes(this.state);
-    return etcdReserveBytes === 0 ? leftBytes : Math.max(leftBytes, etcdReserveBytes - this.bytes);
+    return reserveBytes === 0 ? leftBytes : Math.max(leftBytes, reserveBytes - this.bytes);
   }
 
   get isFull(): boolean {
@@ -178,16 +176,4 @@ export class EtcdSpace {
     this.restoredKeys = getU64(bytes, 56);
     this.findLeaseDeadline();
   }
-}
-
-/** Returns the store's space, which is created on first use. The store must have been formed. */
-export function etcdSpace(state: StoreState): EtcdSpace {
-  state.etcd ??= new EtcdSpace(state);
-  return state.etcd;
-}
-
-/** Reloads the space, if the store has one. Call it after the tables were replaced. */
-export function loadEtcd(state: StoreState): void {
-  if (state.etcd !== null) state.etcd.load();
-  else if (state.tables.some(({ database }) => database === ETCD)) etcdSpace(state);
 }

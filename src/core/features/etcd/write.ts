@@ -3,24 +3,25 @@
  *
  * A request may pause at the budget. Its revision becomes the space's only when it ends.
  */
+
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { CommandView } from '../../command.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { PHASE } from '../../engine/transactions/progress.ts';
+import { continueOperation } from '../../engine/transactions/run.ts';
 import { checkRequest, isWrite, limitsAt } from '../../etcd/checks.ts';
 import { APPLY_ERRORS } from '../../etcd/command.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG_GROUP, STATUS } from '../../types.ts';
-import { isRestoring } from '../follow/restore.ts';
 import { compact, sweepSome } from './compaction.ts';
 import { expireSome, grant, renew, revoke } from './leases.ts';
 import { Reply, WRITE_REPLY_BYTES_MAX } from './reply.ts';
 import { MEASURED_REPLY_BYTES_MAX } from './reply-size.ts';
-import { type EtcdSpace, etcdSpace } from './space.ts';
+import { etcdShareOf, etcdSpace } from './share.ts';
+import type { EtcdSpace } from './space.ts';
 import { runOperation } from './txn.ts';
 import type { Run } from './walk.ts';
 
@@ -40,19 +41,12 @@ export function beginEtcdWrite(
   const request = isWhole ? checkRequest(bytes[valueAt]!, bytes, limits, valueAt + 1, end) : null;
   if (request === null || 'code' in request || !isWrite(request)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
-  } else if (isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
-  else if (state.fence.refusesEtcdWrites) lane.push(STATUS.READ_ONLY, 0, NONE, 0, 0);
+  } else if (state.fence.isRestoring) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
+  else if (etcdShareOf(state).refusesWrites) lane.push(STATUS.READ_ONLY, 0, NONE, 0, 0);
   else {
-    const space = etcdSpace(state);
-    space.job = applyRequest(space, request, lane);
-    continueEtcdWrite(state);
+    state.scratch.transaction.progress.job = applyRequest(etcdSpace(state), request, lane);
+    continueOperation(state);
   }
-}
-
-export function continueEtcdWrite({ etcd, scratch }: StoreState): void {
-  const isDone = etcd!.job!.next().done === true;
-  if (isDone) etcd!.job = null;
-  scratch.transaction.progress.phase = isDone ? PHASE.IDLE : PHASE.ETCD;
 }
 
 function* applyRequest(space: EtcdSpace, request: Request, lane: ResultLane): Job {
@@ -89,6 +83,8 @@ function* runOther(run: Run, request: Request): Job<EtcdError | null> {
 
 /** Expires leases, sweeps history and saves the counters, after the commands of each entry. */
 export function* endEtcdEntry(space: EtcdSpace): Job {
+  // Once the space is used, it has pages.
+  if (space.state.pages.isUnused) return;
   yield* expireSome(space);
   yield* sweepSome(space);
   space.save();

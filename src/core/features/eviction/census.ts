@@ -11,6 +11,7 @@
 import type { StoreState } from '../../engine/state.ts';
 import { logicalBytesOf, type Table } from '../../engine/table/table.ts';
 import { DATABASES } from '../../types.ts';
+import { evictionOf } from './eviction.ts';
 import { Walk } from './walk.ts';
 
 const REST_MS_MIN = 1000;
@@ -27,7 +28,7 @@ class Tally {
   readonly walk: Walk;
 
   constructor(state: StoreState) {
-    const { scope, leased } = state.eviction!;
+    const { scope, leased } = evictionOf(state)!;
     const { featureLevel } = state.settings!;
     this.revision = state.revision;
     this.walk = new Walk((record, database, table) => {
@@ -92,7 +93,7 @@ export class Census {
   advance(now: number, most: number): number {
     const state = this.#state;
     if (this.#running === null && !this.#isDue(now)) return 0;
-    if (!state.eviction!.leased.isKnown) return 0;
+    if (!evictionOf(state)!.leased.isKnown) return 0;
     this.#running ??= new Tally(state);
     const tally = this.#running;
     const mixed = this.#tables().filter((table) => this.#isMixed(table));
@@ -112,12 +113,13 @@ export class Census {
   }
 
   #tables(): Table[] {
-    const { tables, eviction } = this.#state;
+    const { tables } = this.#state;
+    const eviction = evictionOf(this.#state);
     return tables.filter(({ database, keys }) => keys > 0 && eviction!.scope.hasDatabase(database));
   }
 
   #isMixed({ leaseKeys }: Table): boolean {
-    const { scope } = this.#state.eviction!;
+    const { scope } = evictionOf(this.#state)!;
     return scope.hasPrefixes || scope.hasAllNames || scope.isVolatile || leaseKeys > 0;
   }
 }

@@ -1,4 +1,5 @@
 /** What apply does with a leader's choice. sim/scenarios/limits/eviction.test.ts has the leader. */
+
 import { expect, test } from 'vitest';
 import { concatBytes, putU32, putU64 } from '../../../base/bytes.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -6,6 +7,7 @@ import { bytesOf, type Command, commandsEntry, put, Replica } from '../../apply/
 import { call, reply } from '../../apply/testing/fixture-words.ts';
 import { SINCE } from '../../capabilities.ts';
 import { OPERATION, STATUS } from '../../types.ts';
+import { cacheOf, evictionOf } from './eviction.ts';
 import { Sweep } from './sweep.ts';
 
 function evict(victims: Readonly<Record<string, number>>, isExhausted = false): Command {
@@ -36,7 +38,7 @@ test('a victim stays if it was written, or has left the scope, since it was chos
   expect(reply(replica, 'MGET a:cold a:new b')).toBe('*3\r\n_\r\n$1\r\nv\r\n$1\r\nv\r\n');
   reply(replica, 'EVICTION SET maxmemory-prefixes b maxmemory-policy noeviction');
   replica.one(evict(victims));
-  expect(replica.state.evictedKeys).toBe(1);
+  expect(cacheOf(replica.state).evictedKeys).toBe(1);
 });
 
 test('maxmemory refuses writes only while the log says that nothing is left, also after a snapshot', () => {
@@ -74,10 +76,10 @@ test('a replica that loads a snapshot finds the keys of its leases before it off
   replica.one(put('free', 'v'));
   const { state } = replica.restored();
   const sweep = new Sweep(state);
-  sweep.next(state.eviction!, 1);
+  sweep.next(evictionOf(state)!, 1);
   expect(sweep.count).toBe(0);
-  while (state.eviction!.leased.isSurveying) state.eviction!.leased.continueSurvey(0);
-  sweep.next(state.eviction!, 1);
+  while (evictionOf(state)!.leased.isSurveying) evictionOf(state)!.leased.continueSurvey(0);
+  sweep.next(evictionOf(state)!, 1);
   const { bytes, keyAt, keyBytes } = sweep.recordOf(0);
   expect([sweep.count, ...bytes.subarray(keyAt, keyAt + keyBytes)]).toEqual([
     1,

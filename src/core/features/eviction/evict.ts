@@ -2,6 +2,7 @@
  * Applies EVICT (victims.ts). The leader chose from an earlier state, so a victim stays if it was
  * written since, or if the settings no longer allow its eviction. The others go in one revision.
  */
+
 import { getU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -10,10 +11,10 @@ import { EVICTION } from '../../engine/change-lane.ts';
 import { dropStoredTrees, nextRevision, removeRecord, storeRecord } from '../../engine/changes.ts';
 import { select } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
+import { isClosed } from '../../engine/state.ts';
 import { hasPassed, NO_DEADLINE, readRecord } from '../../engine/table/record.ts';
 import { CATALOG, STATUS } from '../../types.ts';
-import { isRestoring } from '../follow/restore.ts';
-import { type Eviction, EXHAUSTED_RECORD, setSettings } from './eviction.ts';
+import { cacheOf, type Eviction, EXHAUSTED_RECORD, renewEviction } from './eviction.ts';
 import {
   areVictimsValid,
   databaseAt,
@@ -23,10 +24,6 @@ import {
   VICTIM_BYTES,
 } from './victims.ts';
 
-/** Whether a group whose policy evicts must keep all its keys for now. */
-export const isEvictionHeld = (state: StoreState): boolean =>
-  state.fence.refusesWrites || isRestoring(state);
-
 /** Removes the victims that an EVICT command lists, and returns a STATUS. */
 export function evict(state: StoreState, bytes: Uint8Array, view: CommandView): number {
   const { valueAt } = view;
@@ -34,14 +31,16 @@ export function evict(state: StoreState, bytes: Uint8Array, view: CommandView): 
   const isValid =
     state.settings!.featureLevel >= SINCE.eviction && areVictimsValid(bytes, valueAt, end);
   if (!isValid) return STATUS.MALFORMED;
-  const { eviction, revision } = state;
-  if (eviction === null || isEvictionHeld(state)) return STATUS.OK;
+  const { revision } = state;
+  const cache = cacheOf(state);
+  const { eviction } = cache;
+  if (eviction === null || isClosed(state)) return STATUS.OK;
   for (let at = valueAt + HEAD_BYTES; at < end; at += VICTIM_BYTES + keyBytesAt(bytes, at)) {
     if (!locateVictim(state, eviction, bytes, at)) continue;
     if (state.revision === revision) nextRevision(state);
     dropStoredTrees(state);
     removeRecord(state, EVICTION);
-    state.evictedKeys++;
+    cache.evictedKeys++;
   }
   eviction.counts.cacheKeys = getU32(bytes, valueAt);
   if (eviction.isExhausted !== (getU32(bytes, valueAt + 4) === 1)) flipExhausted(state);
@@ -75,5 +74,5 @@ function flipExhausted(state: StoreState): void {
     Object.assign(write, name, value, { deadline: NO_DEADLINE, revision });
     storeRecord(state);
   }
-  setSettings(state, state.settings!);
+  renewEviction(state);
 }

@@ -7,19 +7,20 @@
  *    So a write need not fail because the leader has misjudged it, or is still catching up.
  * 4. A leader that finds nothing to evict says so in the log. Rule 2 then holds until it takes that back.
  */
-import { SINCE } from '../../capabilities.ts';
+
 import { latin1Bytes } from '../../commands/arguments.ts';
 import { readCatalog } from '../../engine/catalog.ts';
-import { bucketsMaxOf } from '../../engine/removals.ts';
-import { clientKeys, type StoreState } from '../../engine/state.ts';
+import { featureState, renewHooks } from '../../engine/hooks.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { clientKeys } from '../../engine/totals.ts';
 import type { NamedSettings } from '../../named-settings.ts';
 import { maxMemoryShare } from '../../settings.ts';
-import { CATALOG_GROUP, type Settings } from '../../types.ts';
+import { CATALOG_GROUP } from '../../types.ts';
 import { Census } from './census.ts';
 import { LeasedKeys } from './leased-keys.ts';
 import { Scope } from './scope.ts';
 import { UseCounts } from './use-counts.ts';
-import { renewUses } from './uses.ts';
+import { KeyUses } from './uses.ts';
 
 /** The catalog has this record while the leader finds nothing to evict (rule 4). */
 export const EXHAUSTED_RECORD = latin1Bytes('exhausted');
@@ -48,26 +49,46 @@ export interface Eviction {
   readonly census: Census;
 }
 
-/** Puts the settings into force. Call it also when EXHAUSTED_RECORD may have been added or removed. */
-export function setSettings(state: StoreState, settings: Settings): void {
+/** A store's state as a cache. */
+interface Cache {
+  /** Null: the policy evicts nothing. */
+  eviction: Eviction | null;
+  /** Null: nobody needs to know which keys are used. */
+  uses: KeyUses | null;
+  /** Keys that this replica has removed to make room. */
+  evictedKeys: number;
+}
+
+export const cacheOf = featureState((): Cache => ({ eviction: null, uses: null, evictedKeys: 0 }));
+
+export const evictionOf = (state: StoreState): Eviction | null => cacheOf(state).eviction;
+
+/** Follows the settings. Call it also when EXHAUSTED_RECORD may have been added or removed. */
+export function renewEviction(state: StoreState, before = state.settings): void {
+  const cache = cacheOf(state);
+  const settings = state.settings!;
   const { quotaBytes, groupCount, named } = settings;
-  if (state.settings !== settings) state.eviction?.census.restart();
-  state.settings = settings;
-  for (const table of state.tables) table.setLevel(settings.featureLevel);
-  const remembers = settings.featureLevel >= SINCE.watchedAbsence;
-  state.removals.bucketsMax = remembers ? bucketsMaxOf(groupCount) : 0;
+  if (before !== settings) cache.eviction?.census.restart();
   const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
   const share = maxMemoryShare(settings);
   const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;
   const isOn = hasKeys && named.maxmemoryPolicy !== 'noeviction';
-  state.eviction = isOn ? renewed(state, named, shareBytes) : null;
-  state.limitBytes = state.eviction?.isExhausted === false ? quotaBytes : shareBytes;
-  state.etcdReserveBytes = groupCount === 1 ? Math.min(named.etcdReserve, quotaBytes) : 0;
+  cache.eviction = isOn ? renewed(state, named, shareBytes) : null;
+  state.limitBytes = cache.eviction?.isExhausted === false ? quotaBytes : shareBytes;
+  state.targetBytes = shareBytes;
   renewUses(state);
 }
 
+/** Call it when the store's eviction has changed, or to change `hot`. */
+export function renewUses(state: StoreState, hot = cacheOf(state).uses?.hot ?? null): void {
+  const cache = cacheOf(state);
+  const { eviction } = cache;
+  cache.uses = eviction === null && hot === null ? null : new KeyUses(eviction, hot);
+  renewHooks(state);
+}
+
 function renewed(state: StoreState, named: NamedSettings, shareBytes: number): Eviction {
-  const before = state.eviction;
+  const before = evictionOf(state);
   const scope = new Scope(state.settings!);
   const counts = before?.counts ?? new UseCounts(() => clientKeys(state));
   counts.isByFrequency = named.maxmemoryPolicy.endsWith('lfu');

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { reply } from '../../apply/testing/fixture-words.ts';
-import { logicalBytes } from '../../engine/state.ts';
+import { logicalBytes } from '../../engine/totals.ts';
+import { evictionOf } from './eviction.ts';
 import { fillOf } from './fill.ts';
 
 const QUOTA = 100_000;
@@ -17,9 +18,9 @@ function filled(settings: string, featureLevel = 6): Replica {
 }
 
 function counted({ state }: Replica, now = 0) {
-  while (state.eviction?.leased.isSurveying) state.eviction.leased.continueSurvey(0);
-  do state.eviction?.census.advance(now, 0);
-  while (state.eviction?.census.isRunning);
+  while (evictionOf(state)?.leased.isSurveying) evictionOf(state)!.leased.continueSurvey(0);
+  do evictionOf(state)?.census.advance(now, 0);
+  while (evictionOf(state)?.census.isRunning);
   return fillOf(state);
 }
 
@@ -36,7 +37,7 @@ test.each([
   const replica = filled(settings, level);
   for (const each of [replica, replica.restored()]) {
     expect(counted(each)).toEqual({ pinnedBytes, limitBytes: 5000 });
-    expect(each.state.eviction?.census.hasFoundNone ?? true).toBe(pinnedBytes === 300);
+    expect(evictionOf(each.state)?.census.hasFoundNone ?? true).toBe(pinnedBytes === 300);
   }
 });
 

@@ -3,9 +3,10 @@
  * `kv status`, `kv doctor` and the dashboard all take it from here. Apply never reads it.
  */
 
-import { logicalBytes, type StoreState } from '../../engine/state.ts';
-import { uncountedHistoryBytes, unreservedQuotaBytes } from '../etcd/share.ts';
-import { isEvictionHeld } from './evict.ts';
+import { isClosed, type StoreState } from '../../engine/state.ts';
+import { logicalBytes } from '../../engine/totals.ts';
+import { etcdOf, etcdShareOf } from '../etcd/share.ts';
+import { evictionOf } from './eviction.ts';
 
 export interface Fill {
   /** The data that the group can neither evict nor compact to make room for a write. */
@@ -16,35 +17,27 @@ export interface Fill {
 
 /** Returns how full the group is. The store must have been formed. */
 export function fillOf(state: StoreState): Fill {
-  const isHeld = isHeldNow(state);
-  const limitBytes = isHeld ? state.settings!.quotaBytes : usualLimitBytes(state);
+  const isHeld = isClosed(state);
+  const limitBytes = isHeld ? state.settings!.quotaBytes : state.targetBytes;
   const freeable = (isHeld ? 0 : evictableBytes(state)) + compactableBytes(state, limitBytes);
   return {
     pinnedBytes: Math.max(0, logicalBytes(state) - freeable),
-    limitBytes: Math.min(limitBytes, Math.max(1, unreservedQuotaBytes(state))),
+    limitBytes: Math.min(limitBytes, Math.max(1, etcdShareOf(state).unreservedQuotaBytes)),
   };
 }
 
-/** The catalog must not be read in the middle of an entry, so what was read last counts then. */
-const isHeldNow = (state: StoreState): boolean =>
-  state.paused === null
-    ? isEvictionHeld(state)
-    : state.fence.refusesWrites || state.restore.attempt !== null;
-
-const usualLimitBytes = ({ eviction, limitBytes }: StoreState): number =>
-  eviction?.shareBytes ?? limitBytes;
-
 /** The census counts only keys. Search indexes are assumed to shrink in the same proportion. */
 function evictableBytes(state: StoreState): number {
-  const { eviction, search } = state;
+  const eviction = evictionOf(state);
+  const indexBytes = state.hooks.derived?.bytes ?? 0;
   if (eviction === null || eviction.isExhausted) return 0;
   const keyBytes = eviction.census.evictableBytes;
-  const share = Math.min(1, keyBytes / Math.max(1, logicalBytes(state) - search.bytes));
-  return keyBytes + Math.floor(share * search.bytes);
+  const share = Math.min(1, keyBytes / Math.max(1, logicalBytes(state) - indexBytes));
+  return keyBytes + Math.floor(share * indexBytes);
 }
 
 /** Below level 6, only the quota makes a store compact etcd's history. A lower `maxmemory` does not. */
 const compactableBytes = (state: StoreState, limitBytes: number): number =>
   limitBytes === state.settings!.quotaBytes
-    ? (state.etcd?.historyBytes ?? 0)
-    : uncountedHistoryBytes(state);
+    ? (etcdOf(state)?.historyBytes ?? 0)
+    : etcdShareOf(state).uncountedHistoryBytes;

@@ -3,9 +3,11 @@
 import { encodeUtf8 } from '../../../base/text.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { KeyUse } from '../../commands/key-space.ts';
+import { audited } from '../../commands/audit.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../../commands/row.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
+import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import {
   NAMED_SETTINGS,
   type NamedChange,
@@ -15,8 +17,9 @@ import {
 } from '../../named-settings.ts';
 import { plainText } from '../../setting-kinds.ts';
 import { checkMaxMemory } from '../../settings.ts';
-import { audited } from '../audit/actions.ts';
 import { settingWord } from '../settings/general.ts';
+import { evictionOf } from './eviction.ts';
+import { idOf } from './use-counts.ts';
 
 export const EVICTION_SETTINGS: readonly NamedKey[] = [
   'maxmemory',
@@ -72,20 +75,22 @@ const NO_IDLE_TIME = 'ERR Idle time is not tracked while maxmemory-policy is noe
 const NOT_ALONE = 'ERR Only one node knows the use of a key, so ask outside scripts and MULTI';
 
 const about =
-  (fact: keyof KeyUse, untracked: string): Run =>
+  (fact: 'frequencyOf' | 'idleSecondsOf', untracked: string): Run =>
   (args, keys, out) => {
     const key = keys.anyKey(args, 2);
     if (!key.exists) return out.null();
-    const use = keys.useOf(key);
-    if (typeof use !== 'string') return out.integer(use[fact]);
-    out.error(use === 'untracked' ? untracked : NOT_ALONE);
+    const eviction = evictionOf(storeOf(keys));
+    if (eviction === null) return out.error(untracked);
+    // Replicas differ in what they know of a key's use.
+    if (!keys.isLoneRead) return out.error(NOT_ALONE);
+    out.integer(eviction.counts[fact](idOf(keys.database, (key as DraftKey).hashHigh | 0)));
   };
 
 // biome-ignore format: a table
 export const USE_COMMANDS = commands('generic', SINCE.eviction, [
-  ['OBJECT|FREQ key', 3, READS | SHALLOW, [2, 2, 1], about('frequency', NO_FREQUENCY),
+  ['OBJECT|FREQ key', 3, READS | SHALLOW, [2, 2, 1], about('frequencyOf', NO_FREQUENCY),
     'Returns how often a key was used lately, while eviction is on', { isUse: false }],
-  ['OBJECT|IDLETIME key', 3, READS | SHALLOW, [2, 2, 1], about('idleSeconds', NO_IDLE_TIME),
+  ['OBJECT|IDLETIME key', 3, READS | SHALLOW, [2, 2, 1], about('idleSecondsOf', NO_IDLE_TIME),
     'Returns the seconds since a key was used, while eviction is on', { isUse: false }],
 ]);
 

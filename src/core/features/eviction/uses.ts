@@ -6,6 +6,7 @@
  * to the others (node/cache/shared-reads.ts).
  */
 
+import type { Uses } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { Table } from '../../engine/table/table.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
@@ -17,7 +18,7 @@ import { idOf } from './use-counts.ts';
 /** At most this many reads wait to be sent to other replicas. Further reads count only on this one. */
 export const UNSHARED_READS_MAX = 32 * 1024;
 
-export class KeyUses {
+export class KeyUses implements Uses {
   readonly eviction: Eviction | null;
   readonly hot: HotCounts | null;
 
@@ -26,7 +27,6 @@ export class KeyUses {
     this.hot = hot;
   }
 
-  /** Records that a read outside the log has found the key. `hashHigh` is signed. */
   read(database: number, hashHigh: number): void {
     this.hot?.note(database, hashHigh, true);
     if (this.eviction === null) return;
@@ -36,35 +36,29 @@ export class KeyUses {
     if (unsharedReads.length < UNSHARED_READS_MAX) unsharedReads.push(id);
   }
 
-  /** Records that a log entry has written or read the key. */
   logged(database: number, hashHigh: number): void {
     this.hot?.note(database, hashHigh, false);
     this.eviction?.counts.note(idOf(database, hashHigh));
   }
 
-  /** Records that a reading command has looked the key up. */
   found({ scratch }: StoreState, { exists, database, hashHigh }: DraftKey): void {
     if (!exists || database >= DATABASES) return;
     if (scratch.transaction.progress.isRead) this.read(database, hashHigh | 0);
     else this.logged(database, hashHigh | 0);
   }
 
-  /** Records that a read has found the key in this row of the table's look-ahead. */
   readAhead({ database, ahead, hashHigh }: Table, row: number): void {
     this.read(database, (ahead.isSkipped ? hashHigh : ahead.high[row]!) | 0);
   }
 
-  /** Records that `scratch.write` is about to be stored in the slot located last. */
   written({ table: { database, address, hashHigh }, scratch }: StoreState): void {
     if (database >= DATABASES) return;
     const { eviction } = this;
     if (address === 0) eviction?.counts.noteNewKey(eviction.scope.has(database, scratch.write));
     this.logged(database, hashHigh | 0);
   }
-}
 
-/** Rebuilds `state.uses`. Call it when `state.eviction` has changed, or to change `hot`. */
-export function renewUses(state: StoreState, hot = state.uses?.hot ?? null): void {
-  const { eviction } = state;
-  state.uses = eviction === null && hot === null ? null : new KeyUses(eviction, hot);
+  attached(revision: number): void {
+    this.eviction?.leased.add(revision);
+  }
 }

@@ -8,113 +8,42 @@
  * change (docs/internals/protocol/tools.md).
  */
 
-import { asciiBytes, encodeUtf8 } from '../../../base/text.ts';
+import { encodeUtf8 } from '../../../base/text.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
-import type { Span } from '../../commands/collection.ts';
+import { auditAttempt } from '../../commands/audit.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
+import { inGroup, RESTORE_RECORD, restoreRecordIn } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
 import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../../etcd/checks.ts';
 import { namedAt } from '../../named-settings.ts';
-import type { SettingChange } from '../../settings.ts';
-import type { Settings } from '../../types.ts';
-import { auditAttempt } from '../audit/actions.ts';
+import type { RestoredKey } from '../etcd/copied.ts';
+import { addRestored, addRestoredLease, beginRestore } from '../etcd/restore.ts';
+import { etcdSpace } from '../etcd/share.ts';
+import { scriptsOf } from '../scripts/services.ts';
 import { mergeUsers } from '../users/public.ts';
-import type {
-  CopiedChange,
-  CopyPage,
-  CopyQuery,
-  EtcdChange,
-  EtcdLease,
-  StampPage,
-} from './etcd.ts';
-import type { MovedApi } from './phases.ts';
+import { countKeys, etcdRefusal, isEmptyIn } from './contents.ts';
 
-export const RESTORE_RECORD = asciiBytes('restore');
 /** A record holds 52 bits of revision. This leaves 2^44 above the highest floor. */
 export const REVISION_FLOOR_MAX = 2 ** 52 - 2 ** 44;
 
-/** The group's held pops, as a running command sees them. redelivery/held-pop.ts has their bytes. */
-export interface HeldPops {
-  /** The committed tickets in order, with one character for each byte. */
-  tickets(): string[];
-  /** Null: the ticket is not held, or its pop has more than `bytesMax`. */
-  read(ticket: Span, bytesMax?: number): Uint8Array | null;
-  /** `bytes` must not change afterwards. */
-  write(ticket: Span, bytes: Uint8Array): void;
-  remove(ticket: Span): void;
-  /** Gives the pop's record the request's revision. */
-  renew(ticket: Span): void;
-  /** Puts their elements back, as many as one request may. Returns how many of the pops are left. */
-  giveBack(tickets: readonly Span[]): Job<number>;
-}
-
-/** A group as a whole, as a running command sees it. */
-export interface WholeGroup {
-  readonly id: number;
-  readonly held: HeldPops;
-  readonly settings: Settings;
-  /** Expired keys count until they are removed. */
-  readonly isEmpty: boolean;
-  isEmptyIn(api: MovedApi): boolean;
-  owns(key: Span): boolean;
-  /** The stored keys of all databases that have not expired, and etcd's. */
-  countKeys(): Job<number>;
-  flushAll(): void;
-  /** If this command or a later one of the request fails, the request changes nothing. */
-  undoOnError(): void;
-  /** Lets the request exceed the quota as far as a source with the same quota may. */
-  useStandbyLimit(): void;
-  /** The request gets a revision, although it changes no key. */
-  takeRevision(): void;
-  /** They take effect when the request commits. */
-  changeSettings(changes: readonly SettingChange[]): void;
-  /** The request's revision becomes higher than this. */
-  raiseRevision(floor: number): void;
-  /** These five act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
-  beginEtcd(floor: number): string | null;
-  addToEtcd(restored: RestoredKey): string | null;
-  addEtcdLease(lease: EtcdLease, restored: RestoredKey | null): string | null;
-  mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Job<string | null>;
-  copyEtcd(revision: number, changes: readonly CopiedChange[]): Job<string | null>;
-  etcdPage(query: CopyQuery): CopyPage;
-  etcdStamps(from: Uint8Array, count: number): StampPage;
-}
-
-export interface RestoredKey {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  /** Its revisions, and what etcd calls its version. */
-  readonly create: number;
-  readonly mod: number;
-  readonly count: number;
-}
-
 export const attemptIn = (args: Arguments): string => latin1(args.view(3).subarray(0, 65));
-
-const recordIn = (keys: KeySpace): string => latin1(keys.bytes(keys.catalog(RESTORE_RECORD)));
-
-export const isBeingRestored = (keys: KeySpace): boolean => recordIn(keys).startsWith('filling ');
 
 function setRecord(keys: KeySpace, record: string): void {
   keys.replace(keys.catalog(RESTORE_RECORD), latin1Bytes(record));
 }
 
-export const inGroup =
-  (run: Run): Run =>
-  (args, keys, out) =>
-    args.integer(2) === keys.group.id ? run(args, keys, out) : out.error('ERR no such group');
-
 function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
   const { group } = keys;
   const { clusterId, groupCount, quotaBytes, durability, scriptBudget } = group.settings;
-  const count = yield* group.countKeys();
+  const count = yield* countKeys(keys);
   const fields: [string, string | number][] = [
     ['cluster', clusterId],
     ['groups', groupCount],
-    ['restore', recordIn(keys)],
+    ['restore', restoreRecordIn(keys)],
     ['keys', count],
     ['time', keys.clockMs],
     ['quota', quotaBytes],
@@ -141,9 +70,9 @@ const begin: Run = (args, keys, out) => {
   const floor = args.integer(4) ?? -1;
   if (!/^\w{1,64}$/.test(attempt)) return out.error('ERR an attempt has 1 to 64 letters or digits');
   if (floor < 0 || floor > REVISION_FLOOR_MAX) return out.error('ERR the revision is out of range');
-  const record = recordIn(keys);
+  const record = restoreRecordIn(keys);
   if (!record.endsWith(` ${attempt}`)) {
-    if (!record.startsWith('filling ') && !keys.group.isEmpty) {
+    if (!record.startsWith('filling ') && !isEmptyIn(keys)) {
       return out.error('ERR CLUSTER_NOT_EMPTY the group holds keys');
     }
     keys.group.raiseRevision(floor);
@@ -155,13 +84,15 @@ const begin: Run = (args, keys, out) => {
 
 const fill: Run = (_args, _keys, out) => out.raw('+OK\r\n');
 
-const script: Run = (args, { scripts }, out) => scripts.load(args.view(3), out, false);
+const script: Run = (args, keys, out) => scriptsOf(keys).load(args.view(3), out, false);
 
-const beginEtcd: Run = (args, { group }, out) => {
+const beginEtcd: Run = (args, keys, out) => {
   const floor = args.integer(4) ?? -1;
   if (floor < 0 || floor > REVISION_FLOOR_MAX) return out.error('ERR the revision is out of range');
-  const error = group.beginEtcd(floor);
-  return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
+  const error = etcdRefusal(keys);
+  if (error !== null) return out.error(`ERR ${error}`);
+  beginRestore(etcdSpace(storeOf(keys)), floor);
+  out.raw('+OK\r\n');
 };
 
 const KEY_WORDS = 5;
@@ -171,7 +102,7 @@ function* fillEtcd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   for (let at = 4; at < args.count; at += KEY_WORDS) {
     const restored = restoredKeyIn(args, at);
     const error = isValidKey(restored, keys.level)
-      ? keys.group.addToEtcd(restored)
+      ? (etcdRefusal(keys) ?? addRestored(etcdSpace(storeOf(keys)), restored))
       : 'a key is not valid';
     if (error !== null) return out.error(`ERR ${error}`);
     if (keys.isDue) yield;
@@ -189,7 +120,8 @@ const fillEtcdLease: Run = (args, keys, out) => {
     return out.error('ERR the lease is not valid');
   const restored = hasKey ? restoredKeyIn(args, LEASE_WORDS) : null;
   if (restored !== null && !isValidKey(restored)) return out.error('ERR a key is not valid');
-  const error = keys.group.addEtcdLease({ id, ttlSeconds, leftMs: 1000 * ttlSeconds }, restored);
+  const lease = { id, ttlSeconds, leftMs: 1000 * ttlSeconds };
+  const error = etcdRefusal(keys) ?? addRestoredLease(etcdSpace(storeOf(keys)), lease, restored);
   return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
 };
 
@@ -212,7 +144,7 @@ export function isValidKey(
 /** The users change with the end, so that they cannot lock the restore out before it. */
 const end: Run = (args, keys, out) => {
   const attempt = attemptIn(args);
-  const record = recordIn(keys);
+  const record = restoreRecordIn(keys);
   if (!record.endsWith(` ${attempt}`)) return out.error('ERR this attempt is not the current one');
   if (record.startsWith('filling ')) {
     const error = args.count > 4 ? mergeUsers(keys, args.view(4)) : null;

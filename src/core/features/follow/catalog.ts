@@ -4,12 +4,14 @@
  * A command on the catalog must be sent alone, so it cannot come after FOLLOW APPLY. These name the
  * attempt themselves, so that a late one cannot change a cluster that has been promoted since.
  */
+
 import { SINCE } from '../../capabilities.ts';
+import { audited, auditUsers } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
-import { audited, auditUsers } from '../audit/actions.ts';
+import { inGroup } from '../../commands/whole-group.ts';
 import { changingSettings } from '../settings/general.ts';
 import { removingUsers } from '../users/public.ts';
-import { attemptIn, inGroup } from './backup.ts';
+import { attemptIn } from './backup.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';
 
 const AFTER_ATTEMPT = 4;

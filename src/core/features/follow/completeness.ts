@@ -4,10 +4,13 @@
  * It reads only replicated records, so a node, a snapshot and a replayed archive give the same answer.
  * It does not tell whether a replica is current. For that a tool asks the leader for a position.
  */
+
 import { latin1 } from '../../commands/arguments.ts';
+import { RESTORE_RECORD } from '../../commands/whole-group.ts';
 import { readCatalog } from '../../engine/catalog.ts';
-import { clientKeys, type StoreState } from '../../engine/state.ts';
-import { RESTORE_RECORD } from './backup.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { clientKeys } from '../../engine/totals.ts';
+import { etcdOf } from '../etcd/share.ts';
 import { AOF_IMPORTER, EMPTIED, REJOINER } from './owners.ts';
 import {
   FOLLOW_RECORD,
@@ -70,5 +73,8 @@ export type KeysByApi = Readonly<Record<'redis' | 'etcd', 'none' | 'complete' | 
 export function keysByApiOf(state: StoreState): KeysByApi {
   const judge = (api: MovedApi, keys: number) =>
     incompletenessOf(state, api) !== null ? 'incomplete' : keys > 0 ? 'complete' : 'none';
-  return { redis: judge('redis', clientKeys(state)), etcd: judge('etcd', state.etcd?.keys ?? 0) };
+  return {
+    redis: judge('redis', clientKeys(state)),
+    etcd: judge('etcd', etcdOf(state)?.keys ?? 0),
+  };
 }

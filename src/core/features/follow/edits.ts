@@ -2,6 +2,7 @@
  * What an importer needs to copy another cluster, and no client's command can do (ADR 0076). The writes
  * run only in a group that follows, so only after FOLLOW APPLY.
  */
+
 import { USERS_BYTES_MAX } from '../../access/record.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -21,8 +22,8 @@ import {
   SHALLOW,
 } from '../../commands/row.ts';
 import { LEASE, LIST } from '../../commands/value-types.ts';
+import { inGroup } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { inGroup } from './backup.ts';
 import { AWAITING_USERS_RECORD } from './phases.ts';
 
 const FIRST_ELEMENT = 5;

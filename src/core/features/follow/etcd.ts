@@ -19,62 +19,25 @@ import {
   type Run,
   SHALLOW,
 } from '../../commands/row.ts';
+import { inGroup } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
 import { TTL_SECONDS_MAX } from '../../etcd/checks.ts';
 import {
-  attemptIn,
-  inGroup,
-  isValidKey,
-  REVISION_FLOOR_MAX,
-  type RestoredKey,
-  restoredKeyIn,
-} from './backup.ts';
+  type AnyChange,
+  type ChangeOf,
+  COPY_LISTS,
+  KINDS_OF_APPLY,
+  KINDS_OF_COPY,
+  type StampPage,
+} from '../etcd/copied.ts';
+import { copyChanges, pageOf } from '../etcd/copy.ts';
+import { mirrorChanges, stampsOf } from '../etcd/mirror.ts';
+import { etcdOf, etcdSpace } from '../etcd/share.ts';
+import { attemptIn, isValidKey, REVISION_FLOOR_MAX, restoredKeyIn } from './backup.ts';
+import { etcdRefusal } from './contents.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';
 
-type Change =
-  | ({ readonly kind: 'PUT'; readonly lease: bigint } & RestoredKey)
-  | { readonly kind: 'DEL'; readonly key: Uint8Array }
-  | ({ readonly kind: 'GRANT' } & EtcdLease)
-  | { readonly kind: 'DROP'; readonly id: bigint }
-  | { readonly kind: 'REVOKEALL' }
-  | { readonly kind: 'CLEAR' };
-
-type ChangeOf<Kind> = Extract<Change, { readonly kind: Kind }>;
-
-const KINDS_OF_APPLY = ['PUT', 'DEL', 'GRANT', 'REVOKEALL'] as const;
-const KINDS_OF_COPY = ['PUT', 'DEL', 'GRANT', 'DROP', 'CLEAR'] as const;
-const LISTS = ['KEYS', 'LEASES'] as const;
-
-export type EtcdChange = ChangeOf<(typeof KINDS_OF_APPLY)[number]>;
-export type CopiedChange = ChangeOf<(typeof KINDS_OF_COPY)[number]>;
-
-export interface EtcdLease {
-  readonly id: bigint;
-  readonly ttlSeconds: number;
-  readonly leftMs: number;
-}
-
-export interface StampPage {
-  /** Two keys with the same stamp have the same value and the same numbers. */
-  readonly stamps: readonly (readonly [key: Uint8Array, stamp: string])[];
-  /** The key at which the next page starts, or null on the last page. */
-  readonly next: Uint8Array | null;
-}
-
-export interface CopyQuery {
-  readonly list: (typeof LISTS)[number];
-  readonly from: Uint8Array;
-  readonly count: number;
-}
-
-export interface CopyPage extends StampPage {
-  readonly revision: number;
-  /** The length of the whole list. */
-  readonly total: number;
-}
-
-/** The TTL of a lease that a copied key names, until a GRANT gives the true one. */
-export const UNKNOWN_TTL_SECONDS = 1;
 export const STAMPS_MAX = 1000;
 /** The number of words in each kind of change, including the word that names the kind. */
 const WORDS = { PUT: 7, DEL: 2, GRANT: 4, DROP: 2, REVOKEALL: 1, CLEAR: 1 } as const;
@@ -84,9 +47,9 @@ const FIRST_CHANGE = 5;
 function changeAt(
   args: Arguments,
   at: number,
-  kinds: readonly Change['kind'][],
+  kinds: readonly AnyChange['kind'][],
   level: number,
-): Change | null {
+): AnyChange | null {
   const kind = kinds.find((it) => args.is(at, it));
   if (kind === undefined || at + WORDS[kind] > args.count) return null;
   if (kind === 'REVOKEALL') return { kind };
@@ -105,7 +68,7 @@ function changeAt(
 }
 
 /** Returns the changes, or the error to reply with. */
-function changesIn<Kind extends Change['kind']>(
+function changesIn<Kind extends AnyChange['kind']>(
   args: Arguments,
   keys: KeySpace,
   kinds: readonly Kind[],
@@ -115,7 +78,7 @@ function changesIn<Kind extends Change['kind']>(
   const { phase, api, attempt } = recordIn(keys);
   const isClosed = phase === 'following' && api !== 'redis';
   if (!isClosed || attempt !== attemptIn(args)) return NOT_APPLIED.OTHER_ATTEMPT;
-  const changes: Change[] = [];
+  const changes: AnyChange[] = [];
   for (let at = FIRST_CHANGE; at < args.count; at += WORDS[changes.at(-1)!.kind]) {
     const change = changeAt(args, at, kinds, keys.level);
     if (change === null || (change.kind === 'PUT' && change.mod > floor)) {
@@ -129,14 +92,17 @@ function changesIn<Kind extends Change['kind']>(
 function* apply(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const changes = changesIn(args, keys, KINDS_OF_APPLY);
   if (typeof changes === 'string') return out.error(changes);
-  const error = yield* keys.group.mirrorEtcd(args.integer(4)!, changes);
+  const error =
+    etcdRefusal(keys) ??
+    (yield* mirrorChanges(etcdSpace(storeOf(keys)), args.integer(4)!, changes));
   return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
 }
 
 function* copy(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const changes = changesIn(args, keys, KINDS_OF_COPY);
   if (typeof changes === 'string') return out.error(changes);
-  const error = yield* keys.group.copyEtcd(args.integer(4)!, changes);
+  const error =
+    etcdRefusal(keys) ?? (yield* copyChanges(etcdSpace(storeOf(keys)), args.integer(4)!, changes));
   return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
 }
 
@@ -150,17 +116,17 @@ function writePage({ stamps, next }: StampPage, out: RespWriter): void {
   }
 }
 
-const scan: Run = (args, { group }, out) => {
+const scan: Run = (args, keys, out) => {
   const count = args.integer(4) ?? 0;
   if (count < 1 || count > STAMPS_MAX) return out.error('ERR the count is out of range');
-  writePage(group.etcdStamps(args.view(3), count), out);
+  writePage(stampsOf(etcdOf(storeOf(keys)), args.view(3), count), out);
 };
 
-const listPage: Run = (args, { group }, out) => {
-  const [list, count] = [LISTS.find((it) => args.is(3, it)), args.integer(5) ?? -1];
+const listPage: Run = (args, keys, out) => {
+  const [list, count] = [COPY_LISTS.find((it) => args.is(3, it)), args.integer(5) ?? -1];
   if (list === undefined) return out.error('ERR the list must be KEYS or LEASES');
   if (count < 0 || count > STAMPS_MAX) return out.error('ERR the count is out of range');
-  const page = group.etcdPage({ list, from: args.view(4), count });
+  const page = pageOf(etcdOf(storeOf(keys)), { list, from: args.view(4), count });
   out.array(3);
   out.integer(page.revision);
   out.integer(page.total);

@@ -3,6 +3,7 @@ import { BACKUP_COMMANDS } from './backup.ts';
 import { FOLLOW_CATALOG_COMMANDS } from './catalog.ts';
 import { FOLLOW_EDIT_COMMANDS } from './edits.ts';
 import { FOLLOW_ETCD_COMMANDS } from './etcd.ts';
+import { admitStep, loadFence } from './fence.ts';
 import { FOLLOW_COMMANDS } from './phases.ts';
 import { STANDBY_COMMANDS } from './standby.ts';
 
@@ -15,4 +16,10 @@ export const FOLLOW_FEATURE: Feature = {
     ...FOLLOW_CATALOG_COMMANDS,
     ...FOLLOW_ETCD_COMMANDS,
   ],
+  hooks: () => ({
+    catalogChanged: loadFence,
+    settingsSet: loadFence,
+    loaded: loadFence,
+    admitStep,
+  }),
 };

@@ -4,34 +4,40 @@
  * The source may have renewed a key whose time is up here. So only its commands remove keys. Until
  * the cut-over, deadlines are judged at time 0, and a time to live still counts from log time.
  *
- * The fence repeats the catalog's record in plain fields, so that asking it costs no call.
+ * The fence repeats the catalog's records in plain fields, so that asking it costs no call.
  */
 
+import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
+import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
+import { STATUS } from '../../types.ts';
+import { etcdShareOf } from '../etcd/share.ts';
+import { attemptIn } from './backup.ts';
+import { INCOMPLETE, type Incompleteness, incompletenessOf } from './completeness.ts';
 import { FOLLOW_RECORD, type FollowRecord, PHASES, readFollowRecord } from './phases.ts';
+import { fillingAttemptOf } from './restore.ts';
 
 const NONE = new Uint8Array(0);
 
-export interface Fence {
-  /** These two are for the keys of the databases. */
-  refusesWrites: boolean;
-  holdsExpiry: boolean;
-  /** These two are the same for etcd's keys. A move into one API leaves the other open (ADR 0073). */
-  refusesEtcdWrites: boolean;
-  holdsEtcdLeases: boolean;
-}
+export const COPYING: EtcdError = {
+  code: GRPC.FAILED_PRECONDITION,
+  text: 'apex-kv: the first copy into this cluster is unfinished, so a snapshot would lack keys; let `kv import` or the standby finish it, or save the source',
+};
 
-export const newFence = (): Fence => ({
-  refusesWrites: false,
-  holdsExpiry: false,
-  refusesEtcdWrites: false,
-  holdsEtcdLeases: false,
-});
+const REFUSALS: Readonly<Record<Incompleteness, EtcdError>> = {
+  awaiting: ETCD_ERROR.RESTORING,
+  restoring: ETCD_ERROR.RESTORING,
+  copying: COPYING,
+  emptied: {
+    code: GRPC.FAILED_PRECONDITION,
+    text: `apex-kv: this cluster is ${INCOMPLETE.emptied}, so a snapshot would lack keys; save the active cluster`,
+  },
+};
 
 /** Whether the group refuses the writers of any API. */
-export const isFenced = ({ fence }: StoreState): boolean =>
-  fence.refusesWrites || fence.refusesEtcdWrites;
+export const isFenced = (state: StoreState): boolean =>
+  state.fence.refusesWrites || etcdShareOf(state).refusesWrites;
 
 export const followRecordOf = (state: StoreState): FollowRecord =>
   readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
@@ -47,6 +53,25 @@ export function loadFence(state: StoreState): void {
   }
   fence.refusesWrites = refusesWrites;
   fence.holdsExpiry = holdsExpiry;
-  fence.refusesEtcdWrites = ofEtcd.refusesWrites;
-  fence.holdsEtcdLeases = ofEtcd.holdsExpiry;
+  fence.isRestoring = fillingAttemptOf(state) !== null;
+  // A move into one API leaves the other open (ADR 0073).
+  const etcd = etcdShareOf(state);
+  const incomplete = incompletenessOf(state, 'etcd');
+  etcd.refusesWrites = ofEtcd.refusesWrites;
+  etcd.holdsLeases = ofEtcd.holdsExpiry;
+  etcd.snapshotRefusal = incomplete === null ? null : REFUSALS[incomplete];
+}
+
+/** The status that refuses the step of a restore or a move in [at, end), or OK. */
+export function admitStep(state: StoreState, at: number, end: number): number {
+  const { list } = state.scratch.transaction;
+  list.begin(list.bytes, at, end);
+  list.skipConditions();
+  const first = list.next();
+  const leads = hasFlag(first, COMMAND.FILLS);
+  if (!leads && list.commands > 1) return STATUS.MALFORMED;
+  if (first.passesFence) return state.fence.isRestoring ? STATUS.RESTORING : STATUS.OK;
+  if (isFenced(state)) return STATUS.READ_ONLY;
+  if (!leads) return STATUS.OK;
+  return fillingAttemptOf(state) === attemptIn(list.args) ? STATUS.OK : STATUS.RESTORING;
 }

@@ -16,13 +16,17 @@ import { asciiBytes } from '../../../base/text.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { auditAttempt } from '../../commands/audit.ts';
 import { spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../../commands/row.ts';
+import { inGroup } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { auditAttempt } from '../audit/actions.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
+import { heldPopsOf } from '../redelivery/draft-pops.ts';
 import { mergeUsers } from '../users/public.ts';
-import { attemptIn, inGroup, REVISION_FLOOR_MAX } from './backup.ts';
+import { attemptIn, REVISION_FLOOR_MAX } from './backup.ts';
+import { isEmptyIn } from './contents.ts';
 
 export const FOLLOW_RECORD = asciiBytes('follow');
 /** The record of a finished move, which a move into the other API has replaced. */
@@ -109,7 +113,7 @@ const status: Run = (_, keys, out) => {
   const { spreadPrefixes } = group.settings.named;
   const fields = Object.entries({
     ...record,
-    empty: Number(group.isEmpty),
+    empty: Number(isEmptyIn(keys)),
     groups: group.settings.groupCount,
     tagPatterns: group.settings.named.tagPatterns,
     ...(spreadPrefixes !== '' && { spreadPrefixes }),
@@ -122,8 +126,8 @@ const status: Run = (_, keys, out) => {
     ...(keys.level >= SINCE.movesByApi && {
       api,
       earlier: latin1(keys.bytes(keys.catalog(EARLIER_RECORD))),
-      redisEmpty: Number(group.isEmptyIn('redis')),
-      etcdEmpty: Number(group.isEmptyIn('etcd')),
+      redisEmpty: Number(isEmptyIn(keys, 'redis')),
+      etcdEmpty: Number(isEmptyIn(keys, 'etcd')),
     }),
   });
   out.map(fields.length);
@@ -144,7 +148,7 @@ function begin(args: Arguments, keys: KeySpace, out: RespWriter, api: MovedApi =
     // A move that is under way keeps its API, and only a move into all keys may replace a seal.
     const isKept = isFollowing || record.phase === 'sealed';
     if (isKept && record.api !== api) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
-    if (!isFollowing && !keys.group.isEmptyIn(api)) {
+    if (!isFollowing && !isEmptyIn(keys, api)) {
       return out.error('ERR CLUSTER_NOT_EMPTY the group holds keys');
     }
     if (api !== 'all' && record.phase === 'ended' && record.api !== api) {
@@ -212,8 +216,8 @@ function* end(args: Arguments, keys: KeySpace, out: RespWriter): Job {
     keys.remove(users);
     setRecord(keys, { ...record, phase: 'ended' });
     // The nodes of the source cannot settle its pops here. The leader returns those that do not fit.
-    const tickets = record.api === 'etcd' ? [] : keys.group.held.tickets();
-    yield* keys.group.held.giveBack(tickets.map((ticket) => spanOf(latin1Bytes(ticket))));
+    const tickets = record.api === 'etcd' ? [] : heldPopsOf(storeOf(keys)).tickets();
+    yield* heldPopsOf(storeOf(keys)).giveBack(tickets.map((ticket) => spanOf(latin1Bytes(ticket))));
   }
   out.raw('+OK\r\n');
 }

@@ -4,11 +4,13 @@
  * Both times of a report are by the clocks of the cluster that stores it. So its nodes can tell the
  * report's age, whatever the clocks of the importer and the source say.
  */
+
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { auditAttempt } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SHALLOW } from '../../commands/row.ts';
-import { auditAttempt } from '../audit/actions.ts';
-import { attemptIn, inGroup } from './backup.ts';
+import { inGroup } from '../../commands/whole-group.ts';
+import { attemptIn } from './backup.ts';
 import {
   BAD_ATTEMPT,
   isAttempt,

@@ -3,7 +3,7 @@ import { checkWholeStore } from '../../apply/check.ts';
 import { Replica } from '../../apply/testing/fixture.ts';
 import { get, newReplica, send } from '../../apply/testing/fixture-json.ts';
 import { call, reply, runInSlices } from '../../apply/testing/fixture-words.ts';
-import { contentDigest } from '../../engine/state.ts';
+import { contentDigest } from '../../engine/totals.ts';
 import { STATUS } from '../../types.ts';
 import {
   DEPTH_MAX,

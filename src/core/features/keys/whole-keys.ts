@@ -39,6 +39,7 @@ import {
   TWO_KEYS,
   translated,
 } from '../../commands/row.ts';
+import { swapDatabases } from '../../engine/transactions/swap.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../../transaction.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { forEachKey } from '../strings/public.ts';
@@ -119,7 +120,7 @@ const swapdb: Run = function* (args, keys, out): Job {
   if (Math.min(one, other) < 0 || Math.max(one, other) >= DATABASES) {
     return out.error('ERR DB index is out of range');
   }
-  if (one === other || (yield* keys.swap(one, other))) return out.raw('+OK\r\n');
+  if (one === other || (yield* swapDatabases(keys, one, other))) return out.raw('+OK\r\n');
   out.error('ERR SWAPDB cannot move a lease or a lock. End those of both databases first.');
 };
 

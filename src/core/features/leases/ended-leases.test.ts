@@ -1,14 +1,15 @@
 /** Leases and the rest of the store. collections/reference.test.ts compares the commands' replies. */
+
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { checkWholeStore } from '../../apply/check.ts';
 import { type Command, keyed, put, Replica, textOf } from '../../apply/testing/fixture.ts';
 import { call, reply, runInSlices } from '../../apply/testing/fixture-words.ts';
 import { CHANGE, ChangeLane } from '../../engine/change-lane.ts';
-import { contentDigest, logicalBytes } from '../../engine/state.ts';
+import type { Published } from '../../engine/messages.ts';
+import { contentDigest, logicalBytes } from '../../engine/totals.ts';
 import { classOfLetter } from '../../event-classes.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import type { Published } from '../pubsub/publish.ts';
 import { LEASE_KEYS_MAX } from './leases.ts';
 
 const OK = '+OK\r\n';

@@ -4,9 +4,9 @@
  * Whatever takes a lease's place notes its cells here, and calls `release` before the revision
  * advances again. Between commands nothing is noted.
  */
+
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget/budget.ts';
-import { latin1 } from '../../commands/arguments.ts';
 import { copyOf, ORDER, TYPE } from '../../commands/collection.ts';
 import { LEASE } from '../../commands/value-types.ts';
 import { CHANGE } from '../../engine/change-lane.ts';
@@ -16,6 +16,7 @@ import { storedSpace } from '../../engine/collections/stored-space.ts';
 import { SMALL_HEAD_BYTES, TYPED } from '../../engine/collections/typed-value.ts';
 import { select } from '../../engine/databases.ts';
 import { reportReleased } from '../../engine/reports.ts';
+import type { Dependents } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { hasPassed, isLease, type RecordView, readRecord } from '../../engine/table/record.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
@@ -46,7 +47,7 @@ export function storedLeaseCells(state: StoreState, { bytes, valueAt }: RecordVi
   return cells;
 }
 
-export class EndedLeases {
+export class EndedLeases implements Dependents {
   readonly #state: StoreState;
   readonly #attached: Attached[] = [];
 
@@ -58,7 +59,6 @@ export class EndedLeases {
     return this.#attached.length === 0;
   }
 
-  /** `cells` is a lease's first sequence. Returns the work that its keys will cost. */
   note(cells: Cursor, database: number, kind: number = CHANGE.DELETE): number {
     let work = 0;
     for (let has = cells.seek(cells.count - 1); has; has = cells.previous()) {
@@ -70,7 +70,6 @@ export class EndedLeases {
     return work;
   }
 
-  /** The same for a lease of the selected table that no draft has opened. */
   noteStored(record: RecordView): void {
     const { deadline } = record;
     const state = this.#state;
@@ -92,20 +91,17 @@ export class EndedLeases {
       const key = draft.find(name, 0, name.length, database);
       if (key.revision !== revision || key.type === TYPE.LEASE) continue;
       draft.remove(key);
-      // The request has indexed its keys before this.
-      if (database === 0 && this.#state.search.isUsed) this.#state.search.noteRemoved(latin1(name));
       draft.notifier?.endStep({ operation: TX.DELETE, expiry: EXPIRY.NONE });
     }
   }
 
-  /** Returns the number of keys that were noted. It does not pause, so it is for one lease. */
+  /** It does not pause, so it is for one lease. */
   release(): number {
     const count = this.#attached.length;
     while (this.#attached.length > 0) this.#remove(this.#attached.pop()!);
     return count;
   }
 
-  /** False: the budget is spent first. Call it again then. */
   releaseSome(): boolean {
     while (this.#attached.length > 0) {
       this.#remove(this.#attached.pop()!);

@@ -47,7 +47,6 @@ const REVISION_BYTES = 8;
 export const FIELD = { OWNER: 0, VALUE: 1 } as const;
 
 const NO_LEASE = 'NOLEASE The lease has ended, or has another token.';
-export const SKIPPED_TEXT = 'NOLEASE Not run, because an earlier LEASE GUARD or ATTACH has failed.';
 const BAD_TIME = "ERR invalid expire time in 'lease' command";
 const TOO_MANY = `ERR A lease has at most ${LEASE_KEYS_MAX} keys, with 256 KiB of names`;
 

@@ -4,15 +4,16 @@ import type { StoreState } from '../../engine/state.ts';
 import { TableIterator } from '../../engine/table/iterator.ts';
 import { newRecordView, readRecord } from '../../engine/table/record.ts';
 import { startsWith } from './declared.ts';
+import { indexesOf } from './key-indexes.ts';
 import { NameTree } from './name-tree.ts';
 
 /** The tree has exactly the names that rule 1 of key-indexes.ts asks for. */
 export function checkIndexes(state: StoreState): void {
-  if (!state.indexes.isUsed && state.pages.isUnused) return;
+  if (!indexesOf(state).isUsed && state.pages.isUnused) return;
   const tree = new NameTree(storedSpace(state));
   const record = newRecordView();
   let cells = Number(tree.root !== 0);
-  for (const index of state.indexes.declared) {
+  for (const index of indexesOf(state).declared) {
     const table = state.tables.find(({ database }) => database === index.database);
     if (table === undefined) continue;
     const walk = new TableIterator(table);

@@ -1,18 +1,22 @@
 /** The keys of an index as a draft sees them: the tree, without expired keys, and with its changes. */
+
 import { assert } from '../../../base/assert.ts';
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
 import { EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collection.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
 import { tableOf } from '../../engine/databases.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { hasPassed, newRecordView, readRecord } from '../../engine/table/record.ts';
+import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { lengthOf, readRange } from '../../engine/transactions/draft-values.ts';
 import { CATALOG, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { type Declared, INDEXES_RECORD, readDeclared } from './declared.ts';
-import { type Bounds, isWithin, type OrderedKey, type OrderedKeys } from './ordered-keys.ts';
+import { indexesOf } from './key-indexes.ts';
+import { type Bounds, isWithin, type OrderedKey } from './ordered-keys.ts';
 
 const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
   key.subarray(keyAt, keyAt + keyBytes);
@@ -42,7 +46,11 @@ class StoredKey implements OrderedKey {
   }
 }
 
-export class DraftOrder implements OrderedKeys {
+export const orderedKeysOf = (keys: KeySpace): DraftOrder =>
+  new DraftOrder(storeOf(keys), draftOf(keys));
+
+/** `walk` and `count` need a complete index. They yield after each bit of work, so that the command can pause. */
+export class DraftOrder {
   readonly #state: StoreState;
   readonly #draft: Draft;
 
@@ -61,7 +69,7 @@ export class DraftOrder implements OrderedKeys {
     const record = draft.isChanged
       ? draft.find(INDEXES_RECORD, 0, INDEXES_RECORD.length, CATALOG)
       : null;
-    if (record?.isChanged !== true) return this.#state.indexes.declared;
+    if (record?.isChanged !== true) return indexesOf(this.#state).declared;
     draft.budget.spent += WORK.STEP * lengthOf(record);
     return readDeclared(readRange(record, 0, lengthOf(record)));
   }
@@ -73,7 +81,7 @@ export class DraftOrder implements OrderedKeys {
       if (change !== null) changes.push(change);
       yield null;
     }
-    const { tree } = this.#state.indexes;
+    const { tree } = indexesOf(this.#state);
     const { from, to } = this.#ranks(index, bounds);
     const stored = new StoredKey();
     if (from < to) tree.seek(isReverse ? to - 1 : from);
@@ -104,7 +112,7 @@ export class DraftOrder implements OrderedKeys {
 
   #ranks(index: Declared, bounds: Bounds) {
     if (this.#draft.isFlushed(index.database)) return { from: 0, to: 0 };
-    return this.#state.indexes.tree.ranksOf(index, bounds);
+    return indexesOf(this.#state).tree.ranksOf(index, bounds);
   }
 
   /** Null stands for a key outside the bounds. */

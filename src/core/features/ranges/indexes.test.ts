@@ -1,4 +1,5 @@
 /** Indexes with trees of several levels, beside the reference store. */
+
 import { expect, test } from 'vitest';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
@@ -23,9 +24,10 @@ import {
 } from '../../apply/testing/fixture-words.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { hasGarbage } from '../../engine/collections/garbage.ts';
-import { contentDigest } from '../../engine/state.ts';
+import { contentDigest } from '../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { INDEXES_MAX } from './declared.ts';
+import { indexesOf } from './key-indexes.ts';
 
 const PLAIN = { flags: 0, database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const NONE = new Uint8Array(0);
@@ -37,7 +39,7 @@ const names = (count: number, prefix = 'k/'): string[] =>
 function indexed(keys: readonly string[], prefix = 'k/'): Replica {
   const replica = Replica.formed({}, { ...CONFIG, expiredPerEntryMax: 256 });
   reply(replica, ['MSET', ...keys.flatMap((key) => [key, 'v'])], ['INDEX', 'ADD', prefix]);
-  while (replica.state.indexes.isBuilding) replica.run([]);
+  while (indexesOf(replica.state).isBuilding) replica.run([]);
   return replica;
 }
 
@@ -125,7 +127,7 @@ test('a snapshot in the middle of a build leads to the same index', () => {
   const restored = new Replica(CONFIG);
   expect(restored.load(concatBytes(parts)).failed).toBe(null);
   for (const command of later) runInSlices(restored, [command], 2_000);
-  for (const each of [replica, restored]) while (each.state.indexes.isBuilding) each.run([]);
+  for (const each of [replica, restored]) while (indexesOf(each.state).isBuilding) each.run([]);
   expect(contentDigest(restored.state)).toEqual(contentDigest(replica.state));
   expect(reply(restored, 'RANGE k/ LIMIT 0 WITHCOUNT')).toContain('count\r\n:1000\r\n');
   checkWholeStore(restored.state);

@@ -6,6 +6,7 @@
  * 2. Only adding and removing a record changes the tree. Both are final, so nothing is undone.
  * 3. `declared` and the tree's totals are copies of replicated state. `load` reads them again.
  */
+
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Span } from '../../commands/collection.ts';
@@ -15,6 +16,7 @@ import { nextRevision } from '../../engine/changes.ts';
 import { newPart } from '../../engine/collections/cursor.ts';
 import { storedSpace } from '../../engine/collections/stored-space.ts';
 import { tableOf } from '../../engine/databases.ts';
+import { featureState, renewHooks } from '../../engine/hooks.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { TableIterator } from '../../engine/table/iterator.ts';
 import { recordKeyAt, recordKeyBytes } from '../../engine/table/record.ts';
@@ -129,9 +131,11 @@ export class KeyIndexes {
   }
 
   #use(list: readonly Declared[]): void {
+    const { isUsed, isBuilding } = this;
     this.declared = list;
     this.isUsed = list.length > 0;
     this.isBuilding = list.some(({ built }) => built < COMPLETE);
+    if (isUsed !== this.isUsed || isBuilding !== this.isBuilding) renewHooks(this.#state);
   }
 
   #read(): Declared[] {
@@ -143,3 +147,5 @@ export class KeyIndexes {
     writeCatalog(state, INDEXES_RECORD, writeDeclared(this.declared), nextRevision(state));
   }
 }
+
+export const indexesOf = featureState((state) => new KeyIndexes(state));

@@ -1,7 +1,6 @@
 /** The keys of an index in the order of their bytes, as a running command sees them. */
 import { compareBytes } from '../../../base/bytes.ts';
 import type { Span } from '../../commands/collection.ts';
-import type { Declared } from './declared.ts';
 
 /** The keys from `low` on, and before `high`. All have the prefix of the index that is read. */
 export interface Bounds {
@@ -30,14 +29,4 @@ export interface OrderedKey {
   readonly revision: number;
   /** Only for a string. */
   value(): Span;
-}
-
-/** Its generators yield after each bit of work, so that the command can pause. */
-export interface OrderedKeys {
-  readonly declared: readonly Declared[];
-  readonly group: number;
-  /** The index must be complete for these two. Null stands for work without a key. */
-  walk(index: Declared, bounds: Bounds, isReverse: boolean): Iterable<OrderedKey | null>;
-  /** The sum of what it yields is the number of keys. */
-  count(index: Declared, bounds: Bounds): Iterable<number>;
 }

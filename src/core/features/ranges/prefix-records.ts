@@ -2,18 +2,21 @@
  * Lets a scan visit only the keys with its prefix, if an index has them and that costs less than the
  * whole table. They still come in hash order, so a cursor is valid with and without the index.
  */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { spanOf } from '../../commands/collection.ts';
+import type { Hashed, Records } from '../../engine/table/iterator.ts';
 import { recordKeyAt, recordKeyBytes } from '../../engine/table/record.ts';
 import type { Slab } from '../../engine/table/slab.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
-import { compareHashes, type Hashed, type Records } from '../../engine/transactions/key-walk.ts';
+import { compareHashes } from '../../engine/transactions/key-walk.ts';
 import { SCAN_KEYS_MAX } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { COMPLETE, indexFor } from './declared.ts';
+import { indexesOf } from './key-indexes.ts';
 import { boundsOf } from './ordered-keys.ts';
 
 interface Found extends Hashed {
@@ -33,7 +36,8 @@ export function* recordsWith(
   from: Hashed,
   pageKeys: number,
 ): Job<Records | null> {
-  const { table, budget, indexes } = draft;
+  const { table, budget } = draft;
+  const indexes = indexesOf(draft.store);
   const index = indexFor(indexes.declared, draft.database, spanOf(prefix));
   const isPrefix = prefix.length > 0 && prefix.length <= KEY_BYTES_MAX;
   if (!isPrefix || draft.isChanged || index?.built !== COMPLETE) return null;

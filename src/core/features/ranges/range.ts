@@ -2,6 +2,7 @@
  * RANGE: one page of keys in the order of their bytes. See
  * docs/internals/protocol/commands.md.
  */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
@@ -12,6 +13,7 @@ import { nameOfType } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import { COMPLETE, type Declared, indexFor } from './declared.ts';
+import { orderedKeysOf } from './draft-order.ts';
 import { type Bounds, boundsOf, type OrderedKey } from './ordered-keys.ts';
 
 const LIMIT_DEFAULT = 100;
@@ -86,7 +88,7 @@ function writeKey(out: RespWriter, key: OrderedKey, hasValues: boolean): number 
 
 export function* countKeys(keys: KeySpace, index: Declared, bounds: Bounds) {
   let count = 0;
-  for (const part of keys.ordered.count(index, bounds)) {
+  for (const part of orderedKeysOf(keys).count(index, bounds)) {
     count += part;
     if (keys.isDue) yield;
   }
@@ -96,7 +98,7 @@ export function* countKeys(keys: KeySpace, index: Declared, bounds: Bounds) {
 export function* range(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const query = readRange(args);
   if (typeof query === 'string') return out.error(query);
-  const { ordered } = keys;
+  const ordered = orderedKeysOf(keys);
   const index = indexFor(ordered.declared, keys.database, args.span(1));
   if (index === null || index.built < COMPLETE) return out.error(index ? BUILDING : NO_INDEX);
   keys.charge(args.spanBytes);

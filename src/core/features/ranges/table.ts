@@ -1,4 +1,5 @@
 /** RANGE, and the commands that declare its indexes. The store builds them (features/ranges). */
+
 import { equalBytes } from '../../../base/bytes.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
@@ -22,6 +23,7 @@ import {
   INDEXES_RECORD,
   writeDeclared,
 } from './declared.ts';
+import { orderedKeysOf } from './draft-order.ts';
 import { boundsOf } from './ordered-keys.ts';
 import { countKeys, range } from './range.ts';
 
@@ -42,7 +44,7 @@ const add: Run = (args, keys, out) => {
   if (args.bytes[2]! > INDEX_PREFIX_BYTES_MAX) {
     return out.error(`ERR The prefix of an index has at most ${INDEX_PREFIX_BYTES_MAX} bytes`);
   }
-  const list = keys.ordered.declared;
+  const list = orderedKeysOf(keys).declared;
   if (!list.some((index) => isNamed(index, args, keys))) {
     if (list.length === INDEXES_MAX) {
       return out.error(`ERR There are at most ${INDEXES_MAX} indexes. Remove one first.`);
@@ -55,7 +57,7 @@ const add: Run = (args, keys, out) => {
 };
 
 const remove: Run = (args, keys, out) => {
-  const list = keys.ordered.declared;
+  const list = orderedKeysOf(keys).declared;
   const kept = list.filter((index) => !isNamed(index, args, keys));
   if (kept.length < list.length) declare(keys, kept);
   out.integer(list.length - kept.length);
@@ -83,7 +85,7 @@ export function writeIndex(out: RespWriter, { prefix, database, percent, keys }:
 }
 
 const list: Run = function* (_, keys, out) {
-  const { declared } = keys.ordered;
+  const { declared } = orderedKeysOf(keys);
   out.array(declared.length);
   for (const index of declared) {
     const { prefix, database, built } = index;

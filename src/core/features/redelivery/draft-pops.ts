@@ -17,7 +17,6 @@ import { compareBytes, concatBytes, equalBytes, getU32 } from '../../../base/byt
 import { copyBytes } from '../../../base/copy.ts';
 import { formatDouble } from '../../../base/double.ts';
 import { asciiBytes } from '../../../base/text.ts';
-import { storeCommand } from '../../apply/table.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -25,16 +24,23 @@ import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
-import { ONE_KEY } from '../../commands/row.ts';
+import { type Command, ONE_KEY, type PopEnd } from '../../commands/row.ts';
 import { LIST, ZSET } from '../../commands/value-types.ts';
 import { tableOf } from '../../engine/databases.ts';
+import { featureState } from '../../engine/hooks.ts';
+import type { Pops } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { TableIterator } from '../../engine/table/iterator.ts';
 import { NO_DEADLINE, newRecordView, readRecord } from '../../engine/table/record.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
-import { CATALOG, KEY_BYTES_MAX, KEY_OVERHEAD_BYTES } from '../../types.ts';
-import type { HeldPops } from '../follow/backup.ts';
+import {
+  CATALOG,
+  DATABASES,
+  HELD_NAME_BYTES,
+  KEY_BYTES_MAX,
+  KEY_OVERHEAD_BYTES,
+} from '../../types.ts';
 import { addMember, scoreIn } from '../zsets/public.ts';
 import { HeldKeys } from './held-keys.ts';
 import {
@@ -42,9 +48,7 @@ import {
   encodeHeldPop,
   type HeldPop,
   HOLDER_BYTES,
-  NAME_BYTES,
   PART_BYTES,
-  type PopEnd,
   partsOf,
   readHeldPop,
   recordName,
@@ -56,6 +60,7 @@ import {
   wordsPerElement,
   writeHeldPop,
 } from './held-pop.ts';
+import { TakenJobs } from './taken-jobs.ts';
 
 /** Rule 2: from this size of the catalog on, the quota judges a held pop like any other growth. */
 const FREE_CATALOG_BYTES = 64 * 1024 * 1024;
@@ -91,7 +96,13 @@ export function forEachHeld(
   }
 }
 
-export class DraftHeldPops implements HeldPops {
+export class DraftHeldPops implements Pops {
+  /** Elements of held pops that this replica has put back, and that it has dropped. */
+  returnedElements = 0;
+  droppedElements = 0;
+  /** By database: this replica has applied a flush after all pops below this revision. No result depends on it. */
+  readonly flushRevisions = new Float64Array(DATABASES);
+  readonly takenJobs = new TakenJobs();
   readonly #state: StoreState;
   readonly #context: TxContext;
   readonly #keys = new HeldKeys();
@@ -106,14 +117,16 @@ export class DraftHeldPops implements HeldPops {
     this.#context = state.scratch.transaction;
   }
 
-  /** Begins a request that has a ticket at `ticketAt`. */
-  begin(ticketAt: number): void {
-    this.#context.progress.ticketAt = ticketAt;
+  noteWrite(command: Command): void {
+    this.takenJobs.note(this.#context, command);
+  }
+
+  begin(): void {
     this.#scriptWrites = 0;
     this.#removed = null;
   }
 
-  /** Call it before each write of a script in such a request. The member's score is gone afterwards. */
+  /** Call it before each write of a script in a request with a ticket. The member's score is gone afterwards. */
   noteScriptWrite({ name }: { readonly name: string }, args: Arguments): void {
     const { call, draft } = this.#context;
     this.#removed = null;
@@ -143,7 +156,7 @@ export class DraftHeldPops implements HeldPops {
     const bytes = writeHeldPop(call.allocate(sizeOfHeldPop(pop)), pop);
     this.write({ source, at: ticketAt, bytes: TICKET_BYTES }, bytes);
     if (tableOf(this.#state, CATALOG).logicalBytes >= FREE_CATALOG_BYTES) {
-      draft.addedBytes += NAME_BYTES + bytes.length + KEY_OVERHEAD_BYTES;
+      draft.addedBytes += HELD_NAME_BYTES + bytes.length + KEY_OVERHEAD_BYTES;
     }
     return true;
   }
@@ -151,7 +164,7 @@ export class DraftHeldPops implements HeldPops {
   /** Null: the request is no lone pop, has taken nothing, or the setting excludes it. */
   #popOfRequest(): HeldPop | null {
     const { list, call, draft } = this.#context;
-    const command = list.commands === 1 ? storeCommand(list.args) : null;
+    const command = list.commands === 1 ? this.#state.config.findCommand(list.args) : null;
     if (command === null) return null;
     if (command.popEnd === null) return this.#popOfScript();
     if (draft.changedCount !== 1) return null;
@@ -192,8 +205,8 @@ export class DraftHeldPops implements HeldPops {
     // An importer flushes a standby after it has copied the pops of its source.
     if (state.settings!.featureLevel < SINCE.defaultRedelivery || state.fence.refusesWrites) return;
     const { revision } = this.#context.draft;
-    if (database === null) state.flushRevisions.fill(revision);
-    else state.flushRevisions[database] = revision;
+    if (database === null) this.flushRevisions.fill(revision);
+    else this.flushRevisions[database] = revision;
     const tickets: Span[] = [];
     forEachHeld(state, (ticket, _, its) => {
       if ((database ?? its) === its) tickets.push(spanOf(Uint8Array.from(ticket)));
@@ -203,6 +216,7 @@ export class DraftHeldPops implements HeldPops {
     for (const ticket of tickets) this.remove(ticket);
   }
 
+  /** The committed tickets in order, with one character for each byte. */
   tickets(): string[] {
     const tickets: string[] = [];
     forEachHeld(this.#state, (ticket) => tickets.push(latin1(ticket)));
@@ -210,6 +224,7 @@ export class DraftHeldPops implements HeldPops {
     return tickets.sort();
   }
 
+  /** Null: the ticket is not held, or its pop has more than `bytesMax`. */
   read(ticket: Span, bytesMax = Number.POSITIVE_INFINITY): Uint8Array | null {
     const parts = partsOf(ticket, (name) => this.#valueOf(name));
     const bytes = parts.reduce((sum, { length }) => sum + length, 0);
@@ -224,6 +239,7 @@ export class DraftHeldPops implements HeldPops {
     return record.exists ? call.bytes(record) : null;
   }
 
+  /** `bytes` must not change afterwards. */
   write(ticket: Span, bytes: Uint8Array): void {
     const { call } = this.#context;
     let [part, isLonger] = [0, false];
@@ -245,12 +261,14 @@ export class DraftHeldPops implements HeldPops {
     }
   }
 
+  /** Gives the pop's record the request's revision. */
   renew(ticket: Span): void {
     const { call } = this.#context;
     call.touch(call.catalog(recordName(ticket, 0)));
     call.spend(WORK.KEY);
   }
 
+  /** Puts their elements back, as many as one request may. Returns how many of the pops are left. */
   *giveBack(tickets: readonly Span[]): Job<number> {
     const { call, draft } = this.#context;
     const held: { readonly ticket: Span; readonly revision: number }[] = [];
@@ -296,10 +314,10 @@ export class DraftHeldPops implements HeldPops {
     const deadline =
       found.exists || expiresAt === null ? null : clamped(expiresAt + draft.clockOffset);
     if (collection === null || (deadline !== null && draft.logTime > deadline)) {
-      this.#state.droppedElements += count;
+      this.droppedElements += count;
       return;
     }
-    this.#state.returnedElements += count;
+    this.returnedElements += count;
     draft.notifier?.beginCommand(EVENTS[end], call.args);
     const { cells } = collection;
     for (let at = words.length - width; at >= first; at -= width) {
@@ -311,6 +329,8 @@ export class DraftHeldPops implements HeldPops {
     draft.endCommand();
   }
 }
+
+export const heldPopsOf = featureState((state) => new DraftHeldPops(state));
 
 const [CR, DOLLAR, COMMA, MINUS, ZERO] = [0x0d, 0x24, 0x2c, 0x2d, 0x30];
 

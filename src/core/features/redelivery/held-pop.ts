@@ -9,21 +9,27 @@
  * Numbers are big-endian, and the elements are in the order of the reply. See
  * docs/internals/formats/catalog.md#held-pops.
  */
+
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { parseDouble } from '../../../base/double.ts';
 import { type Span, viewOf } from '../../commands/collection.ts';
-import { DATABASES, HELD_MARK, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../types.ts';
+import type { PopEnd } from '../../commands/row.ts';
+import {
+  DATABASES,
+  HELD_ELEMENTS_AT,
+  HELD_MARK,
+  HELD_NAME_BYTES,
+  KEY_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from '../../types.ts';
 
 export const TICKET_BYTES = 16;
 /** The first bytes of a ticket name the run of a node. */
 export const HOLDER_BYTES = 8;
-/** The name of a held pop's first record in the catalog is HELD_MARK and its ticket. */
-export const NAME_BYTES = 1 + TICKET_BYTES;
 /** A record of exactly this size may be continued by another, whose name has one more byte. */
 export const PART_BYTES = 128 * 1024;
 export const PARTS_MAX = 128;
-export const ELEMENTS_AT = 8;
 export const DATABASE_AT = 12;
 const HEAD_BYTES = 16;
 const EXPIRY_BYTES = 8;
@@ -31,8 +37,7 @@ const EXPIRY_BYTES = 8;
 const SAFE_HIGH = 0x20_0000;
 
 /** Where the elements go back to. The position in this list is part of the format. */
-export const POP_ENDS = ['LEFT', 'RIGHT', 'SCORE'] as const;
-export type PopEnd = (typeof POP_ENDS)[number];
+export const POP_ENDS = ['LEFT', 'RIGHT', 'SCORE'] as const satisfies readonly PopEnd[];
 
 export interface HeldPop {
   readonly revision: number;
@@ -52,10 +57,10 @@ export const scoreOfWord = ({ source, at, bytes }: Span): number =>
 
 /** The name of one of a held pop's records. */
 export function recordName({ source, at }: Span, part: number): Uint8Array {
-  const name = new Uint8Array(NAME_BYTES + Math.sign(part));
+  const name = new Uint8Array(HELD_NAME_BYTES + Math.sign(part));
   name[0] = HELD_MARK;
   copyBytes(name, 1, source, at, TICKET_BYTES);
-  if (part > 0) name[NAME_BYTES] = part;
+  if (part > 0) name[HELD_NAME_BYTES] = part;
   return name;
 }
 
@@ -68,7 +73,7 @@ export function sizeOfHeldPop({ key, words, expiresAt }: HeldPop): number {
 /** Fills `target`, which has the size that `sizeOfHeldPop` returns. */
 export function writeHeldPop(target: Uint8Array, pop: HeldPop): Uint8Array {
   putU64BE(target, 0, pop.revision);
-  putU32BE(target, ELEMENTS_AT, pop.words.length / wordsPerElement(pop.end));
+  putU32BE(target, HELD_ELEMENTS_AT, pop.words.length / wordsPerElement(pop.end));
   putU32BE(target, 12, (pop.database << 24) | (POP_ENDS.indexOf(pop.end) << 16));
   let at = putWord(target, HEAD_BYTES, pop.key);
   for (const word of pop.words) at = putWord(target, at, word);
@@ -109,7 +114,7 @@ export function readHeldPop(source: Uint8Array): HeldPop | null {
   }
   const [key, database, end] = [words.shift(), source[DATABASE_AT]!, POP_ENDS[source[13]!]];
   if (key === undefined || key.bytes > KEY_BYTES_MAX || end === undefined) return null;
-  const count = getU32BE(source, ELEMENTS_AT) * wordsPerElement(end);
+  const count = getU32BE(source, HELD_ELEMENTS_AT) * wordsPerElement(end);
   const expiry = words.length === count + 1 ? words.pop()! : null;
   if (
     expiry !== null &&
@@ -138,6 +143,6 @@ export function partsOf(ticket: Span, find: (name: Uint8Array) => Uint8Array | n
 
 /** The ticket in the name of a record of the catalog, or null if it is no first record of a held pop. */
 export const ticketIn = ({ source, at, bytes }: Span): Uint8Array | null =>
-  bytes === NAME_BYTES && source[at] === HELD_MARK
+  bytes === HELD_NAME_BYTES && source[at] === HELD_MARK
     ? viewOf({ source, at: at + 1, bytes: TICKET_BYTES })
     : null;

@@ -4,6 +4,7 @@
  * Each of them may run twice, and ignores a ticket that is not held. So a node that does not learn
  * an outcome simply sends the command again.
  */
+
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
@@ -20,8 +21,10 @@ import {
   SHALLOW,
   SLOW,
 } from '../../commands/row.ts';
+import { inGroup } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { inGroup } from '../follow/backup.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
+import { heldPopsOf } from './draft-pops.ts';
 import { readHeldPop, TICKET_BYTES } from './held-pop.ts';
 
 /** The most tickets in one command. */
@@ -45,7 +48,7 @@ const forEachTicket = (action: 'remove' | 'renew'): Run =>
     const tickets = ticketsIn(args);
     if (tickets === null) return out.error(BAD_TICKETS);
     for (const ticket of tickets) {
-      keys.group.held[action](ticket);
+      heldPopsOf(storeOf(keys))[action](ticket);
       if (keys.isDue) yield;
     }
     out.raw('+OK\r\n');
@@ -54,7 +57,7 @@ const forEachTicket = (action: 'remove' | 'renew'): Run =>
 function* giveBack(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const tickets = ticketsIn(args);
   if (tickets === null) return out.error(BAD_TICKETS);
-  out.integer(yield* keys.group.held.giveBack(tickets));
+  out.integer(yield* heldPopsOf(storeOf(keys)).giveBack(tickets));
 }
 
 /** The reply to RELEASE has at most this many bytes of held pops. */
@@ -63,7 +66,7 @@ const RELEASED_BYTES_MAX = 4 * 1024 * 1024;
 function* release(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const tickets = ticketsIn(args);
   if (tickets === null) return out.error(BAD_TICKETS);
-  const { held } = keys.group;
+  const held = heldPopsOf(storeOf(keys));
   let room = RELEASED_BYTES_MAX;
   out.array(tickets.length);
   for (const ticket of tickets) {
@@ -83,7 +86,7 @@ const copy: Run = (args, keys, out) => {
   const pop = args.bytes[2] === TICKET_BYTES ? readHeldPop(bytes) : null;
   const isValid = pop !== null && (hasDefaults ? keys.group.owns(pop.key) : pop.expiresAt === null);
   if (!isValid) return out.error('ERR the ticket or the held pop is not valid');
-  keys.group.held.write(spanOf(args.view(2)), bytes);
+  heldPopsOf(storeOf(keys)).write(spanOf(args.view(2)), bytes);
   out.raw('+OK\r\n');
 };
 
@@ -91,7 +94,7 @@ const PAGE_BYTES = 1024 * 1024;
 
 /** A page is empty only at the end. It ends before the pop that would make it too large. */
 function* list(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { held } = keys.group;
+  const held = heldPopsOf(storeOf(keys));
   const after = latin1(args.view(3).subarray(0, TICKET_BYTES));
   const page: Uint8Array[] = [];
   let bytes = 0;

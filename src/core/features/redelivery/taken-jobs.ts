@@ -6,12 +6,13 @@
  * It is no part of the replicated state, and no result depends on it. Only the leader reads it, before it
  * proposes a request (node/proposals/job-records.ts).
  */
+
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { COMMAND, type Command, hasFlag, ONE_KEY } from '../../commands/row.ts';
 import { marginOf } from '../../engine/quota/margin-size.ts';
+import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
-import { countedBytes } from '../etcd/share.ts';
 import { MarkedJobs, takenJob } from './marks.ts';
 
 /** At least this many jobs are remembered, and at most twice as many. */
@@ -23,8 +24,6 @@ const CR = 0x0d;
 const LF = 0x0a;
 
 export class TakenJobs {
-  /** While it is false, only blocking commands are noted, and the leader examines no write. */
-  isNearlyFull = false;
   /** The newer jobs come first. */
   generations: readonly MarkedJobs[] = [];
   /** What records have added since the last call of `excessBytes`. */

@@ -9,12 +9,13 @@ import type { Arguments } from '../../commands/arguments.ts';
 import { error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../commands/row.ts';
 import { slotOf } from '../../commands/slot.ts';
-import { logicalBytes, type StoreState } from '../../engine/state.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { logicalBytes } from '../../engine/totals.ts';
 import { DATABASES } from '../../types.ts';
+import { channels, numpat, numsub } from '../pubsub/in-scripts.ts';
 import { COUNTED } from '../pubsub/subscriber-counts.ts';
 import { redisVersionAt } from '../settings/redis-version.ts';
 import type { ScriptCall } from './callable.ts';
-import { channels, numpat, numsub } from './subscribers.ts';
 
 type Translate = (call: ScriptCall) => Reply;
 type Section = readonly [title: string, lines: readonly string[]];

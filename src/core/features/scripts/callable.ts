@@ -1,6 +1,5 @@
 /** The commands that a script can call. Scripts see these texts, so they are replicated behaviour. */
 
-import { STORE_COMMANDS } from '../../apply/table.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { readDatabase } from '../../commands/databases.ts';
@@ -73,8 +72,8 @@ function releasedRows(rows: readonly Callable[]): Callable[] {
   });
 }
 
-const CALLABLE: readonly Callable[] = [
-  ...STORE_COMMANDS.filter(isCallable),
+/** The commands that a node answers outside a script. */
+const LOCAL_ROWS: readonly Callable[] = [
   ...NODE_COMMANDS,
   ...translated<Translate>('connection', 0, [
     ['PING', -1, LOCAL, NO_KEY, ping, ''],
@@ -84,8 +83,6 @@ const CALLABLE: readonly Callable[] = [
   ...translated<Translate>('server', 0, [['TIME', 1, LOCAL, NO_KEY, time, '']]),
 ];
 
-const indexAt = indexByLevel(CALLABLE, releasedRows);
-
 /** Redis' commands about a connection, a node or scripts. A level's own rows come first. */
 const OUTSIDE = (
   'ACL AUTH CLIENT CLUSTER COMMAND CONFIG DISCARD EVAL EVALSHA EVALSHA_RO EVAL_RO EXEC FUNCTION ' +
@@ -94,13 +91,26 @@ const OUTSIDE = (
 ).split(' ');
 const MORE_OUTSIDE = [...OUTSIDE, 'FCALL', 'FCALL_RO', 'LATENCY', 'ROLE', 'WAITAOF'];
 
-/** The command at that feature level, or the text of an error. */
-export function findCallable(args: Arguments, level: number): Callable | string {
-  const index = indexAt(level);
-  const command = index.find(args);
-  if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
-  const isParent = index.entry(args, 0) !== null;
-  const outside = level < SINCE.moreInScripts ? OUTSIDE : MORE_OUTSIDE;
-  if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
-  return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
+/** Returns the command at that feature level, or the text of an error. */
+export type FindCallable = (args: Arguments, level: number) => Callable | string;
+
+/** By the table of commands, so that all stores share one index. */
+const FINDERS = new WeakMap<readonly Command[], FindCallable>();
+
+export function callableAmong(commands: readonly Command[]): FindCallable {
+  if (!FINDERS.has(commands)) FINDERS.set(commands, newFinder(commands));
+  return FINDERS.get(commands)!;
+}
+
+function newFinder(commands: readonly Command[]): FindCallable {
+  const indexAt = indexByLevel([...commands.filter(isCallable), ...LOCAL_ROWS], releasedRows);
+  return (args, level) => {
+    const index = indexAt(level);
+    const command = index.find(args);
+    if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
+    const isParent = index.entry(args, 0) !== null;
+    const outside = level < SINCE.moreInScripts ? OUTSIDE : MORE_OUTSIDE;
+    if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
+    return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
+  };
 }

@@ -1,4 +1,5 @@
 /** A replica that replays the effects of scripts must be indistinguishable from one that runs them. */
+
 import { describe, expect, test } from 'vitest';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import {
@@ -20,13 +21,13 @@ import {
   textOf,
 } from '../../apply/testing/fixture.ts';
 import { call } from '../../apply/testing/fixture-words.ts';
-import { contentDigest } from '../../engine/state.ts';
+import type { Published } from '../../engine/messages.ts';
+import { contentDigest } from '../../engine/totals.ts';
 import { entryHeaderCrc } from '../../entry.ts';
 import { readClasses } from '../../event-classes.ts';
 import { OPERATION, type Settings } from '../../types.ts';
+import { renewUses } from '../eviction/eviction.ts';
 import { HotCounts } from '../eviction/hot-counts.ts';
-import { renewUses } from '../eviction/uses.ts';
-import type { Published } from '../pubsub/publish.ts';
 import { areWellFormed, ENTRY_EFFECTS_BYTES_MAX } from './effects.ts';
 import { EntryEffects } from './entry-effects.ts';
 

@@ -10,11 +10,14 @@
  * 4. The sample follows from the entry alone, so all followers run the same scripts. Together they then
  *    outvote a leader whose run was wrong.
  */
+
 import type { RespWriter } from '../../commands/writer.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { RUN } from '../../engine/transactions/progress.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { cacheOf } from '../eviction/eviction.ts';
 import { EffectsReader, EffectsWriter } from './effects.ts';
+import { scriptingOf, scriptsOf } from './services.ts';
 
 export const WAY = {
   /** Lua runs the script. */
@@ -90,8 +93,8 @@ export class EntryEffects {
 
   /** Call it after the first slice of a script that is recorded or compared. Its reply begins at `mark`. */
   endScript({ scratch }: StoreState, fuel: number, out: RespWriter, mark: number): void {
-    const { call, draft, list } = scratch.transaction;
-    const hasEnded = !call.scripts.isPaused && call.scripts.stop === RUN.DONE;
+    const { call, draft, list, progress } = scratch.transaction;
+    const hasEnded = !scriptsOf(call).isPaused && progress.stop === RUN.DONE;
     if (hasEnded && draft.workBytes <= WORK_BYTES_MAX) {
       this.writer.end(list.args.at[0]!, fuel, out, mark);
     }
@@ -104,13 +107,18 @@ export class EntryEffects {
     this.reader.close();
   }
 
-  #wayOf({ scratch, uses, config }: StoreState): number {
-    const { call, list, progress } = scratch.transaction;
+  #wayOf(state: StoreState): number {
+    const { call, list, progress } = state.scratch.transaction;
     if (progress.commandsLeft > 1 || call.readKeys !== null) return WAY.RUN;
     if (this.#isRecording) return WAY.RECORD;
     const place = list.args.at[0]!;
-    const isObserved = (uses !== null && uses.hot !== null) || config.scripts.observer?.isOn;
-    if (isObserved === true || !this.reader.seek(place)) return WAY.RUN;
+    const countsHotKeys = state.hooks.uses !== null && cacheOf(state).uses!.hot !== null;
+    if (
+      countsHotKeys ||
+      scriptingOf(state).services!.observer?.isOn === true ||
+      !this.reader.seek(place)
+    )
+      return WAY.RUN;
     const hash = Math.imul(this.#sampleSeed ^ place, 0x9e37_79b1) >>> 12;
     return (hash + 1) % this.#sampleEvery === 0 ? WAY.COMPARE : WAY.REPLAY;
   }

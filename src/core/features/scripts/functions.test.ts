@@ -1,4 +1,5 @@
 /** What the reference store does not model: limits, the engine's cache, and damaged dumps. */
+
 import { describe, expect, test } from 'vitest';
 import { dumpOf } from '../../../../sim/check/reference/scripts/known-libraries.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
@@ -9,7 +10,7 @@ import { type Command, commandsEntry, Replica, rowsOf } from '../../apply/testin
 import { latin1Bytes } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
 import type { Script, ScriptEngine } from '../../commands/script-engine.ts';
-import { contentDigest, logicalBytes } from '../../engine/state.ts';
+import { contentDigest, logicalBytes } from '../../engine/totals.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 
 const configOf = (engine: ScriptEngine) => ({

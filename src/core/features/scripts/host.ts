@@ -9,16 +9,17 @@
  * have another command only if it leaves something behind: it selects a database, draws a random number,
  * or makes a key count as used for eviction.
  */
+
 import { copyBytes } from '../../../base/copy.ts';
 import { denialOf } from '../../access/check.ts';
 import { ALL_RIGHTS, type Rights } from '../../access/rights.ts';
-import { hasLongKey, takesStoredLongKeys } from '../../apply/table.ts';
 import { Arena } from '../../arena.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { failureText } from '../../commands/failures.ts';
+import { hasLongKey, takesStoredLongKeys } from '../../commands/long-keys.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import {
@@ -35,10 +36,13 @@ import { RUN } from '../../engine/transactions/progress.ts';
 import { beginSteps, runSteps } from '../../engine/transactions/run.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
+import { evictionOf } from '../eviction/eviction.ts';
+import { heldPopsOf } from '../redelivery/draft-pops.ts';
 import { indexNameIn } from '../search/definitions/rows.ts';
-import { type Callable, findCallable, UNKNOWN } from './callable.ts';
+import { type Callable, callableAmong, type FindCallable, UNKNOWN } from './callable.ts';
 import type { EffectsReader, EffectsWriter } from './effects.ts';
 import { Fuel } from './fuel.ts';
+import type { ScriptServices } from './services.ts';
 
 const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 const NONE = new Uint8Array(0);
@@ -61,6 +65,8 @@ export class Host implements ScriptHost {
   /** Null: the script's effects are not recorded. */
   effects: EffectsWriter | null = null;
   readonly #state: StoreState;
+  readonly #services: ScriptServices;
+  readonly #find: FindCallable;
   /** The draft refers to the words of earlier commands, so all are kept until the request ends. */
   readonly #words = new Arena();
   readonly #args = new Arguments();
@@ -80,7 +86,9 @@ export class Host implements ScriptHost {
   /** The script while it is paused. */
   readonly #paused = { fuel: 0, canPause: () => true };
 
-  constructor(state: StoreState) {
+  constructor(state: StoreState, services: ScriptServices) {
+    this.#services = services;
+    this.#find = callableAmong(state.config.commands);
     this.#state = state;
   }
 
@@ -103,7 +111,7 @@ export class Host implements ScriptHost {
       ? budget.spent + WORK.FUEL * (fuel.sliceEnd - fuel.granted + script.fuel)
       : WORK.FUEL * fuel.earned;
     budget.spent += WORK.KEY + WORK.STEP * words.count;
-    const command = findCallable(words, this.#state.settings!.featureLevel);
+    const command = this.#find(words, this.#state.settings!.featureLevel);
     const fault = typeof command === 'string' ? command : this.#faultOf(command, words);
     let run: number = RUN.DONE;
     if (fault !== null) out.error(fault);
@@ -122,7 +130,7 @@ export class Host implements ScriptHost {
     budget.limit = Number.POSITIVE_INFINITY;
     this.#hasLongKey = false;
     while (effects.nextCommand(this.#args)) {
-      const command = findCallable(this.#args, settings!.featureLevel);
+      const command = this.#find(this.#args, settings!.featureLevel);
       out.isResp3 = effects.isResp3;
       if (typeof command === 'string' || this.#begin(command, null, out) !== RUN.DONE) return false;
       out.arena.rewind();
@@ -176,14 +184,13 @@ export class Host implements ScriptHost {
   }
 
   mayCall(words: Arguments): boolean | null {
-    const command = findCallable(words, this.#state.settings!.featureLevel);
+    const command = this.#find(words, this.#state.settings!.featureLevel);
     if (typeof command === 'string') return command === UNKNOWN ? null : false;
     return this.#denial(command, words) === null;
   }
 
   log(level: number, line: string): void {
-    const { config, scratch } = this.#state;
-    config.scripts.log(level, line, !scratch.transaction.progress.isRead);
+    this.#services.log(level, line, !this.#state.scratch.transaction.progress.isRead);
   }
 
   #denial(command: Callable, words: Arguments) {
@@ -217,7 +224,7 @@ export class Host implements ScriptHost {
       return failureText('KEY_TOO_LARGE');
     }
     if (longest > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
-    const { observer } = this.#state.config.scripts;
+    const { observer } = this.#services;
     if (observer?.isOn) observer.noteScriptCommand(command, words);
     if (this.#state.settings!.groupCount === 1 || this.#staysInGroup(command, words)) return null;
     const { spreadPrefixes } = this.#state.settings!.named;
@@ -243,14 +250,18 @@ export class Host implements ScriptHost {
   }
 
   #beginRecorded(command: Callable, words: Arguments, out: RespWriter): number {
-    const { eviction, scratch } = this.#state;
+    const { scratch, hooks } = this.#state;
     const { call, draft } = scratch.transaction;
     const { draws } = call;
     const { database, hits } = draft;
     const effects = this.effects!;
     const run = this.#begin(command, words, out);
     if (run !== RUN.DONE || this.#hasLongKey) effects.cancel();
-    const isUse = eviction !== null && draft.isUsing && draft.hits !== hits;
+    const isUse =
+      draft.isUsing &&
+      draft.hits !== hits &&
+      hooks.uses !== null &&
+      evictionOf(this.#state) !== null;
     const leavesTrace = isUse || call.draws !== draws || draft.database !== database;
     if (!leavesTrace || hasFlag(command, COMMAND.WRITES)) return run;
     const { source, at, spanBytes } = this.#args;
@@ -270,7 +281,8 @@ export class Host implements ScriptHost {
     }
     if ((command.flags & COMMAND.WRITES) !== 0) {
       this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
-      if (context.progress.ticketAt > 0) call.wholeGroup!.held.noteScriptWrite(command, this.#args);
+      if (context.progress.ticketAt > 0)
+        heldPopsOf(this.#state).noteScriptWrite(command, this.#args);
     }
     this.#out = out;
     this.#outBefore = out.arena.used - out.arena.start;

@@ -14,12 +14,13 @@ import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { StoreState } from '../../engine/state.ts';
+import { isClosed } from '../../engine/state.ts';
 import { newRecordView, readRecord } from '../../engine/table/record.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { SCRIPTS } from '../../types.ts';
-import { isEvictionHeld } from '../eviction/evict.ts';
-import { SHA_BYTES } from './table.ts';
+import { evictionOf } from '../eviction/eviction.ts';
+import { SHA_BYTES } from './forms.ts';
 
 export const SCRIPTS_BYTES_MAX = 64 * 1024 * 1024;
 /** This much fits even on a full quota or disk. A client must load the script that frees a lock. */
@@ -58,10 +59,10 @@ export function loadedSource({ tables, slab }: StoreState, sha: Uint8Array): Uin
 
 /** A program that writes its data into each source would otherwise crowd the keys out. */
 function queuedBytesMax(state: StoreState): number {
-  const { settings, eviction, limitBytes } = state;
+  const { settings, limitBytes } = state;
+  const eviction = evictionOf(state);
   // A restore or an importer must bring every script.
-  if (settings!.featureLevel < SINCE.fewQueuedScripts || isEvictionHeld(state))
-    return SCRIPTS_BYTES_MAX;
+  if (settings!.featureLevel < SINCE.fewQueuedScripts || isClosed(state)) return SCRIPTS_BYTES_MAX;
   const shareBytes = eviction?.shareBytes ?? limitBytes;
   return Math.max(SCRIPTS_BYTES_RESERVED, Math.floor(shareBytes / QUEUED_SHARE));
 }

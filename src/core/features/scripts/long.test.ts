@@ -1,4 +1,5 @@
 /** Scripts that run for several turns, from feature level 5 on. */
+
 import { describe, expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { checkWholeStore } from '../../apply/check.ts';
@@ -13,7 +14,7 @@ import {
 } from '../../apply/testing/fixture.ts';
 import { WORK } from '../../budget/budget.ts';
 import { CONDITION_KIND, encodeCommandList } from '../../commands/payload.ts';
-import { contentDigest } from '../../engine/state.ts';
+import { contentDigest } from '../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { COUNTED, SubscriberCounts, UNCOUNTED } from '../pubsub/subscriber-counts.ts';
 import { BUDGETS_PER_LONG_REQUEST, SLICES_PER_BUDGET } from './fuel.ts';

@@ -1,7 +1,7 @@
 /**
  * Runs and loads the scripts of one request. See ADR 0029.
  *
- * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
+ * A script that exceeds a limit sets `progress.stop`. The request then ends without a commit, so neither the
  * script nor the commands before it have changed anything.
  *
  * A long script runs in slices (ADR 0029). Its own fuel says where a slice ends, and the turn's budget
@@ -10,6 +10,7 @@
  * A pipeline can put many runs of one endless script into an entry, and each would take seconds. So once
  * a long script has exceeded a limit, it may not be long again in that entry or batch of reads.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
@@ -30,26 +31,26 @@ import {
 import { SCRIPT_FLAG, scriptFlags } from '../../commands/shebang.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { tableOf } from '../../engine/databases.ts';
+import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { spareBytes } from '../../engine/transactions/margin.ts';
 import { RUN } from '../../engine/transactions/progress.ts';
 import { CATALOG, SCRIPTS } from '../../types.ts';
-import { countedBytes } from '../etcd/share.ts';
 import { type EntryEffects, WAY } from './entry-effects.ts';
-import { Host } from './host.ts';
-import { Library, sourceOf } from './library.ts';
-import { Names } from './names.ts';
 import {
   type FunctionCall,
   NO_SCRIPT,
   type ScriptForm,
-  type Scripts,
   SHA_BYTES,
   SHA_WORK,
   SOURCE_BYTES_MAX,
-} from './table.ts';
+} from './forms.ts';
+import { Host } from './host.ts';
+import { Library, sourceOf } from './library.ts';
+import { Names } from './names.ts';
+import type { ScriptServices } from './services.ts';
 
 /** So much fuel of loading libraries counts as one byte of a request's work. That allows a few seconds. */
 const LOAD_FUEL_PER_BYTE = 8;
@@ -58,13 +59,16 @@ const TOO_LARGE = 'ERR The script is larger than 1 MiB. Pass its data as argumen
 const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
 const NOTHING: Script = { sha: '', source: new Uint8Array(0) };
 
-export class ScriptRunner implements Scripts {
-  /** A RUN value. */
-  stop: number = RUN.DONE;
+export class ScriptRunner {
   readonly library: Library;
   readonly #state: StoreState;
   readonly #context: TxContext;
+  readonly #services: ScriptServices;
   readonly #host: Host;
+  /** The long scripts that have exceeded a limit in this entry or batch of reads. */
+  readonly #runaways = new Set<string>();
+  /** The source of the batch's last EVALSHA, and the place of the value that it is a view of. */
+  readonly #lastSource = { view: NOTHING.source, value: NOTHING.source, valueAt: 0, valueBytes: 0 };
   readonly #run: ScriptRun;
   /** Every EVAL and EVALSHA reuses this object. */
   readonly #script = { ...NOTHING };
@@ -76,11 +80,12 @@ export class ScriptRunner implements Scripts {
   #lastSha = '\0'.repeat(SHA_BYTES);
   readonly #lastKey = new Uint8Array(SHA_BYTES);
 
-  constructor(state: StoreState) {
+  constructor(state: StoreState, services: ScriptServices) {
+    this.#services = services;
     this.#state = state;
     this.#context = state.scratch.transaction;
     this.library = new Library(state);
-    this.#host = new Host(state);
+    this.#host = new Host(state, services);
     const { args } = this.#context.list;
     this.#run = newScriptRun({ script: NOTHING, args, firstKey: 3 });
   }
@@ -103,24 +108,32 @@ export class ScriptRunner implements Scripts {
     assert(usedAtPause <= fuel.most, 'internal', 'a script goes on without fuel');
   }
 
-  /** Call it when a request ends. */
-  end(): void {
+  readonly batchBegins = (): void => {
+    if (this.#runaways.size > 0) this.#runaways.clear();
+  };
+
+  readonly batchStopped = (): void => {
+    this.#lastSource.view = NOTHING.source;
+    this.#lastSource.value = NOTHING.source;
+  };
+
+  readonly requestEnded = (): void => {
     this.#script.source = NOTHING.source;
     if (this.#run.script === NOTHING) return;
-    this.stop = RUN.DONE;
     this.#fuelUsed = 0;
     this.#run.script = NOTHING;
     this.#run.table = null;
     this.#host.release();
-  }
+  };
 
+  /** The words are valid, and `keys` of them are KEYS. A script that has paused returns its job. */
   run(
     args: Arguments,
     keys: number,
     { isBySha, isReadOnly }: ScriptForm,
     out: RespWriter,
   ): Job | undefined {
-    const { budget, config } = this.#state;
+    const { budget } = this.#state;
     const before = budget.spent;
     const source = isBySha ? null : args.view(1);
     if (source !== null && source.length > SOURCE_BYTES_MAX) {
@@ -150,12 +163,13 @@ export class ScriptRunner implements Scripts {
     // A missing script would look cheap.
     if (fault === NO_SCRIPT) return;
     const hasPaused = this.#paused !== null;
-    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
+    this.#services.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
     return hasPaused ? this.#rest(budget.spent - before) : undefined;
   }
 
+  /** Like `run`, for a function of a library. */
   call(args: Arguments, keys: number, call: FunctionCall, out: RespWriter): Job | undefined {
-    const { budget, config } = this.#state;
+    const { budget } = this.#state;
     const before = budget.spent;
     this.#run.script = call.script;
     const record = call.record as DraftKey;
@@ -167,13 +181,14 @@ export class ScriptRunner implements Scripts {
     this.#run.seed = this.#context.call.hashOf(args.span(1));
     this.#start(call.flags, call.isReadOnly, out);
     const hasPaused = this.#paused !== null;
-    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
+    this.#services.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
     return hasPaused ? this.#rest(budget.spent - before) : undefined;
   }
 
+  /** Runs a library's code, and returns what it registers, or an error. It stores nothing. */
   loadLibrary(library: Script): readonly LibraryFunction[] | string {
-    const { budget, config } = this.#state;
-    const { engine } = config.scripts;
+    const { budget } = this.#state;
+    const { engine } = this.#services;
     const loaded = engine.load(library);
     this.#context.call.charge(Math.ceil(engine.fuelUsed / LOAD_FUEL_PER_BYTE));
     budget.spent += WORK.FUEL * engine.localFuel;
@@ -182,10 +197,12 @@ export class ScriptRunner implements Scripts {
     return loaded.functions;
   }
 
+  /** Libraries lie in the catalog, but the quota judges their bytes like those of keys. */
   countLibraries(addedBytes: number): void {
     this.#context.draft.addedBytes += addedBytes;
   }
 
+  /** A pinned script stays until SCRIPT FLUSH. Writes its SHA-1 or an error. */
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void {
     if (source.length > SOURCE_BYTES_MAX) {
       out.error(TOO_LARGE);
@@ -221,7 +238,7 @@ export class ScriptRunner implements Scripts {
     host.isReadOnly = isReadOnly || (flags & SCRIPT_FLAG.NO_WRITES) !== 0;
     host.beganByFreeing = null;
     host.rights = this.#context.list.rights;
-    const { observer } = this.#state.config.scripts;
+    const { observer } = this.#services;
     if ((flags & SCRIPT_FLAG.NO_CLUSTER) !== 0 && observer?.isOn) observer.noteNoCluster();
     if ((flags & SCRIPT_FLAG.NO_CLUSTER) !== 0 && !call.isHome) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
@@ -233,8 +250,9 @@ export class ScriptRunner implements Scripts {
 
   /** Runs the script's first slice, which is all of most scripts. */
   #execute(out: RespWriter): void {
-    const { budget, config, settings } = this.#state;
-    const { call, draft, progress, runaways } = this.#context;
+    const { budget, settings } = this.#state;
+    const { call, draft, progress } = this.#context;
+    const runaways = this.#runaways;
     const { spent, limit } = budget;
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
@@ -247,10 +265,10 @@ export class ScriptRunner implements Scripts {
     call.isInScript = true;
     // Also after it has run away, so that its commands give the same replies.
     draft.isInLongScript = isAtLongLevel;
-    const effects = progress.isRead ? undefined : config.scripts.effects;
+    const effects = progress.isRead ? undefined : this.#services.effects;
     if (effects !== undefined) effects.counts.all++;
     const way = effects?.isOn === true ? effects.beginScript(this.#state) : WAY.RUN;
-    if (way === WAY.RUN) this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
+    if (way === WAY.RUN) this.#endSlice(this.#services.engine.run(this.#run, this.#host, out), 0);
     else if (way === WAY.REPLAY) this.#replay(effects!, out);
     else this.#record(effects!, out);
     budget.spent += spent;
@@ -261,7 +279,7 @@ export class ScriptRunner implements Scripts {
     const { mark } = out;
     const usedBefore = this.#fuelUsed;
     this.#host.effects = effects.writer;
-    this.#endSlice(this.#state.config.scripts.engine.run(this.#run, this.#host, out), 0);
+    this.#endSlice(this.#services.engine.run(this.#run, this.#host, out), 0);
     this.#host.effects = null;
     effects.endScript(this.#state, this.#fuelUsed - usedBefore, out, mark);
   }
@@ -288,8 +306,9 @@ export class ScriptRunner implements Scripts {
 
   /** The other slices of a script that has paused after `firstWork`. */
   *#rest(firstWork: number): Job {
-    const { budget, config } = this.#state;
-    const { call, list, progress, runaways } = this.#context;
+    const { budget } = this.#state;
+    const { call, list, progress } = this.#context;
+    const runaways = this.#runaways;
     const host = this.#host;
     for (let work = firstWork; this.#paused !== null; ) {
       if (budget.isSpent) yield;
@@ -303,16 +322,16 @@ export class ScriptRunner implements Scripts {
       work += budget.spent;
       budget.spent += spent;
       budget.limit = limit;
-      config.scripts.ran(list.args, work, !progress.isRead, true);
+      this.#services.ran(list.args, work, !progress.isRead, true);
     }
-    if (this.stop !== RUN.DONE) runaways.add(this.#name);
+    if (this.#context.progress.stop !== RUN.DONE) runaways.add(this.#name);
   }
 
   /** Leaves the slice's work in the budget's count. `usedBefore`: the fuel of the earlier slices. */
   #endSlice(outcome: ScriptOutcome | PausedScript, usedBefore: number): void {
-    const { budget, config } = this.#state;
+    const { budget } = this.#state;
     const { call, draft, list } = this.#context;
-    const { engine } = config.scripts;
+    const { engine } = this.#services;
     const host = this.#host;
     call.isInScript = false;
     call.args = list.args;
@@ -326,8 +345,9 @@ export class ScriptRunner implements Scripts {
     this.#fuelUsed += used;
     draft.isInLongScript = false;
     if (host.beganByFreeing === true) draft.hasMargin = true;
-    if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.stop = RUN.OUT_OF_FUEL;
-    else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY) this.stop = RUN.OUT_OF_MEMORY;
+    if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.#context.progress.stop = RUN.OUT_OF_FUEL;
+    else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY)
+      this.#context.progress.stop = RUN.OUT_OF_MEMORY;
     else if (outcome === SCRIPT_OUTCOME.ABORTED) this.#abort();
   }
 
@@ -341,7 +361,7 @@ export class ScriptRunner implements Scripts {
 
   /** The host has stopped the script, perhaps in the middle of a command. */
   #abort(): void {
-    this.stop = this.#host.stop;
+    this.#context.progress.stop = this.#host.stop;
     this.#paused?.drop();
     this.#paused = null;
     this.#context.progress.isInStep = false;
@@ -355,12 +375,12 @@ export class ScriptRunner implements Scripts {
   }
 
   #compile(script: Script): string | null {
-    const { budget, config, settings } = this.#state;
+    const { budget, settings } = this.#state;
     // The engine accepts the shebangs of the highest level.
     const flags = scriptFlags(script.source, settings!.featureLevel);
     if (typeof flags === 'string') return flags;
-    const fault = config.scripts.engine.compile(script);
-    budget.spent += WORK.FUEL * config.scripts.engine.localFuel;
+    const fault = this.#services.engine.compile(script);
+    budget.spent += WORK.FUEL * this.#services.engine.localFuel;
     return fault;
   }
 
@@ -393,7 +413,7 @@ export class ScriptRunner implements Scripts {
   /** A view is an allocation, so a pipeline that repeats one script reuses it. */
   #sourceIn(record: DraftKey): Uint8Array {
     if (!record.exists) return NOTHING.source;
-    const last = this.#context.lastSource;
+    const last = this.#lastSource;
     const { value, valueAt, valueBytes } = record;
     if (value !== last.value || valueAt !== last.valueAt || valueBytes !== last.valueBytes) {
       last.view = sourceOf(record);

@@ -1,4 +1,5 @@
 /** What the reference store does not model: limits, eviction, and the cost of commands. */
+
 import { describe, expect, test } from 'vitest';
 import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
@@ -18,7 +19,7 @@ import { COMMAND_FLAG } from '../../command.ts';
 import { Arguments, latin1Bytes } from '../../commands/arguments.ts';
 import { CommandList, encodeCommandList } from '../../commands/payload.ts';
 import type { Script, ScriptEngine } from '../../commands/script-engine.ts';
-import { contentDigest, logicalBytes } from '../../engine/state.ts';
+import { contentDigest, logicalBytes } from '../../engine/totals.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { BUDGETS_PER_REQUEST, KEYS_PER_BUDGET } from './fuel.ts';
 import { QUEUE_PLACES, SCRIPTS_BYTES_RESERVED } from './library.ts';

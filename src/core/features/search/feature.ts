@@ -1,6 +1,23 @@
 import type { Feature } from '../feature.ts';
+import { doSearchWork } from './index/background.ts';
+import { checkSearchIndexes } from './index/check.ts';
+import { searchOf } from './index/search-indexes.ts';
 import { SEARCH_COMMANDS } from './table.ts';
 
 export const SEARCH_FEATURE: Feature = {
   commands: SEARCH_COMMANDS,
+  hooks(state) {
+    const search = searchOf(state);
+    const { vectors } = search;
+    return {
+      loaded: () => search.load(),
+      postponed: vectors.postponed,
+      ...((search.isUsed || search.request !== null) && { derived: search }),
+      ...(search.isUsed && {
+        background: (_, budget) => vectors.doBackground(search.catalog.indexes, budget),
+      }),
+      ...(search.isBusy && { endEntry: doSearchWork }),
+    };
+  },
+  check: checkSearchIndexes,
 };

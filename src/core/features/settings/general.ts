@@ -4,6 +4,7 @@ import type { Failure } from '../../../base/errors.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
+import { audited } from '../../commands/audit.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from '../../commands/row.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../../placement/record.ts';
@@ -24,7 +25,6 @@ import {
   type SettingChange,
 } from '../../settings.ts';
 import type { Settings } from '../../types.ts';
-import { audited } from '../audit/actions.ts';
 import { notificationsIn } from './notifications.ts';
 
 export const SETTING_WORD_BYTES_MAX = 4096;

@@ -2,10 +2,10 @@
 
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { audited } from '../../commands/audit.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from '../../commands/row.ts';
 import { classesText, readClasses } from '../../event-classes.ts';
-import { audited } from '../audit/actions.ts';
 
 export const NOTIFICATIONS_RECORD = latin1Bytes('notify');
 

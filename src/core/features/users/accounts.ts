@@ -30,9 +30,9 @@ import {
 } from '../../access/rules.ts';
 import { SINCE } from '../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { auditUsers } from '../../commands/audit.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../../commands/row.ts';
-import { auditUsers } from '../audit/actions.ts';
 
 export const USER_WORDS_MAX = 512;
 

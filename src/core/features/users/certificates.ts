@@ -14,9 +14,9 @@ import {
 } from '../../access/revoked-keys.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { audited } from '../../commands/audit.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../../commands/row.ts';
-import { audited } from '../audit/actions.ts';
 
 /** Work for each byte of the record. */
 const TEXT_WORK = 16;

@@ -10,15 +10,11 @@
  */
 
 import { ACCESS } from '../../access/rights.ts';
-import {
-  hasLongKey,
-  storeCommand,
-  storeCommandNamed,
-  takesStoredLongKeys,
-} from '../../apply/table.ts';
+import { storeCommand, storeCommandNamed } from '../../apply/table.ts';
 import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
+import { hasLongKey, takesStoredLongKeys } from '../../commands/long-keys.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';

@@ -3,13 +3,14 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
 import type { Rights } from '../../access/rights.ts';
+import { storeCommand } from '../../apply/table.ts';
 import { SINCE } from '../../capabilities.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList } from '../../commands/payload.ts';
-import { ListReader } from '../../commands/payload-reader.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
+import { ListReader } from '../../engine/transactions/payload-reader.ts';
 import { HeldKeys } from '../../features/redelivery/held-keys.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { DATABASES } from '../../types.ts';
@@ -203,7 +204,7 @@ export class Call implements Translation {
   readonly payload = new Payload();
   readonly list = new CommandList();
   readonly reader = new TxReader();
-  readonly listReader = new ListReader();
+  readonly listReader = new ListReader(storeCommand);
   /** Until the request is charged: its only command, if `args` went into the row as they are. */
   lone: Command | null = null;
   database = 0;

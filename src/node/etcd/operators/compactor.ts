@@ -7,7 +7,9 @@
  *    watchers and reads have the time between two rounds.
  * 3. The next round repeats a request that has failed.
  */
+
 import { KIND } from '../../../core/etcd/requests.ts';
+import { etcdOf, etcdShareOf } from '../../../core/features/etcd/share.ts';
 import { encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { hasState } from '../readiness.ts';
 import { type EtcdNode, groupOf, storeOf } from '../state.ts';
@@ -32,7 +34,7 @@ export class Compactor {
   runRound(node: EtcdNode): void {
     const { now } = node;
     this.dueAt = now + ROUND_MS_MIN;
-    const space = hasState(node) ? storeOf(node).etcd : null;
+    const space = hasState(node) ? etcdOf(storeOf(node)) : null;
     if (space === null || !space.isUsed) return;
     const { raft, store } = groupOf(node);
     const { etcdHistoryAgeMs: ageMs, etcdHistoryRevisions: count } = store.settings!.named;
@@ -42,7 +44,7 @@ export class Compactor {
     const byCount = count === 0 ? 0 : space.revision - count;
     const revision = Math.min(Math.max(byAge, byCount), this.#lastRevision);
     this.#lastRevision = space.revision;
-    if (raft.leading === null || revision <= space.compacted || store.fence.refusesEtcdWrites)
+    if (raft.leading === null || revision <= space.compacted || etcdShareOf(store).refusesWrites)
       return;
     const message = encodeMessage('CompactionRequest', { revision });
     node.etcd.writes.add({ kind: KIND.COMPACT, revision }, message, () => {});

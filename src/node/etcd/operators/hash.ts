@@ -11,7 +11,6 @@ import { ETCD_ERROR, type EtcdError } from '../../../core/etcd/errors.ts';
 import { Reply } from '../../../core/features/etcd/reply.ts';
 import type { EtcdSpace } from '../../../core/features/etcd/space.ts';
 import { walkKeys } from '../../../core/features/etcd/walk.ts';
-import { isRestoring } from '../../../core/features/follow/restore.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { deny } from '../logins.ts';
 import type { ReadJob } from '../reads.ts';
@@ -48,7 +47,7 @@ class KeyHash implements ReadJob {
       this.#hashed = revision;
       this.#steps = null;
     }
-    if (isRestoring(state)) this.error = ETCD_ERROR.RESTORING;
+    if (state.fence.isRestoring) this.error = ETCD_ERROR.RESTORING;
     else if (this.#hashed < oldest) this.error = ETCD_ERROR.COMPACTED;
     else if (this.#hashed > revision) this.error = ETCD_ERROR.FUTURE_REVISION;
     if (this.error !== null) return true;

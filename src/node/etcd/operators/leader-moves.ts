@@ -1,5 +1,7 @@
 /** MoveLeader: the leader of group 0 transfers its leadership, and answers once the target leads. */
+
 import { ETCD_ERROR, type EtcdError, etcd, GRPC } from '../../../core/etcd/errors.ts';
+import { etcdOf } from '../../../core/features/etcd/share.ts';
 import type { Call } from '../../../core/protocol/grpc/call.ts';
 import { decodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
@@ -60,7 +62,7 @@ export function answerLeaderMoves(node: EtcdNode): void {
     const isDone = node.routes[0]?.replica?.raft.leader === target.id;
     if (!isDone && node.now - since < node.config.requestTimeoutMs) continue;
     leaderMoves.delete(move);
-    if (isDone) answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts: [] });
+    if (isDone) answer(node, call, { revision: etcdOf(storeOf(node))?.revision ?? 0, parts: [] });
     else answer(node, call, ETCD_ERROR.TIMEOUT);
   }
 }

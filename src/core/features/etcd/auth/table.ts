@@ -20,9 +20,9 @@ import {
 } from '../../../access/rules.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { audited, auditUsers } from '../../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../../commands/row.ts';
 import type { EtcdError } from '../../../etcd/errors.ts';
-import { audited, auditUsers } from '../../audit/actions.ts';
 import { locksOut, readLines } from '../../users/public.ts';
 import { Accounts, isUnreserved } from './accounts.ts';
 import { AUTH_ERROR } from './errors.ts';

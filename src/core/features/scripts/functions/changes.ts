@@ -1,4 +1,5 @@
 /** The commands that change the libraries. Each changes all that it names, or nothing. */
+
 import { sha1Hex } from '../../../../base/sha1.ts';
 import type { Job } from '../../../budget/job.ts';
 import { refusalIn } from '../../../budget/refusal.ts';
@@ -11,7 +12,8 @@ import { expect, OPCODE } from '../../../rdb/format.ts';
 import { TOO_LONG } from '../../../rdb/input.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../../rdb/payload.ts';
 import { CATALOG_GROUP } from '../../../types.ts';
-import { SHA_WORK, SOURCE_BYTES_MAX } from '../table.ts';
+import { SHA_WORK, SOURCE_BYTES_MAX } from '../forms.ts';
+import { scriptsOf } from '../services.ts';
 import { LIBRARIES_BYTES_MAX, LIBRARIES_MAX, Libraries, NO_ROOM, PARSE_WORK } from './libraries.ts';
 import { ADOPTED_RECORD, readLibrary, type StoredLibrary, storedOf } from './records.ts';
 
@@ -32,14 +34,14 @@ function compile(
   if (isTaken(header.name)) return `ERR Library '${header.name}' already exists`;
   keys.spend(SHA_WORK * source.length);
   const script = { sha: sha1Hex(source), source };
-  const functions = keys.scripts.loadLibrary(script);
+  const functions = scriptsOf(keys).loadLibrary(script);
   if (typeof functions === 'string') return functions;
   if (functions.length === 0) return 'ERR No functions registered';
   return storedOf(header.name, functions, script);
 }
 
 function finish(keys: KeySpace, libraries: Libraries, fault: string | null, out: RespWriter): void {
-  keys.scripts.countLibraries(libraries.addedBytes);
+  scriptsOf(keys).countLibraries(libraries.addedBytes);
   if (fault === null) out.raw('+OK\r\n');
   else out.error(fault);
 }
@@ -55,7 +57,7 @@ export function* load(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (typeof library === 'string') return out.error(library);
   const { name } = library;
   const fault = yield* libraries.exchange(libraries.list.has(name) ? [name] : [], [library]);
-  keys.scripts.countLibraries(libraries.addedBytes);
+  scriptsOf(keys).countLibraries(libraries.addedBytes);
   if (fault === null) out.string(name);
   else out.error(fault);
 }

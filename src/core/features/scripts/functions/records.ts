@@ -8,12 +8,13 @@
  *   `function name`   the name as it was registered, its flags and its library. The key is in lower case
  *   `adopted`         outside group 0: the revision of group 0's `libraries` that this group has copied
  */
+
 import { concatBytes } from '../../../../base/bytes.ts';
 import { asciiBytes } from '../../../../base/text.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import type { LibraryFunction, Script } from '../../../commands/script-engine.ts';
 import { isName, NAME_BYTES_MAX } from '../../../commands/shebang.ts';
-import { SHA_BYTES } from '../table.ts';
+import { SHA_BYTES } from '../forms.ts';
 
 export const LIBRARIES_RECORD = asciiBytes('libraries');
 export const ADOPTED_RECORD = asciiBytes('adopted');

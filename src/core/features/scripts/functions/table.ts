@@ -3,6 +3,7 @@
 import { WORK } from '../../../budget/budget.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { latin1 } from '../../../commands/arguments.ts';
+import { audited, auditLoad } from '../../../commands/audit.ts';
 import {
   CHANGES,
   COMMAND,
@@ -14,7 +15,7 @@ import {
   SLOW,
 } from '../../../commands/row.ts';
 import { NAME_BYTES_MAX } from '../../../commands/shebang.ts';
-import { audited, auditLoad } from '../../audit/actions.ts';
+import { scriptsOf } from '../services.ts';
 import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../table.ts';
 import { adopt, flush, load, remove, restore } from './changes.ts';
 import { functionKey, libraryKey, readFunction, scriptIn } from './records.ts';
@@ -35,7 +36,7 @@ const call =
     const script = scriptIn(stored);
     // Finding the source passes all descriptions, which may have megabytes.
     keys.spend(stored.length - script.source.length);
-    return keys.scripts.call(
+    return scriptsOf(keys).call(
       args,
       count,
       { script, library, record, name, flags, isReadOnly },

@@ -4,6 +4,7 @@
  *
  * Each needs the rights to read and to write all keys that the index covers.
  */
+
 import { ACCESS } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
@@ -11,6 +12,7 @@ import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Run } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
+import { searchSpaceOf } from '../index/search-indexes.ts';
 import { indexNamed, SEARCH_RECORD_BYTES_MAX, type SearchCatalog } from './catalog.ts';
 import {
   ALIASES_MAX,
@@ -38,7 +40,7 @@ const SHARED_AT_ONCE_MAX = 16;
 export const NOT_ALL_KEYS = 'NOPERM No permissions to access all the keys that the index covers';
 
 export const mayAccess = (keys: KeySpace, access: number, { prefixes }: Definition): boolean =>
-  prefixes.every((prefix) => keys.search.allows(access, prefix));
+  prefixes.every((prefix) => searchSpaceOf(keys).allows(access, prefix));
 
 export const missingIndex = (keys: KeySpace, args: Arguments, word = 1): string =>
   noSuchIndex(keys, `${args.quoted(word)}: no such index`);
@@ -55,7 +57,8 @@ function wordsFrom(args: Arguments, first: number, keys: KeySpace): string[] | n
 }
 
 function change(keys: KeySpace, out: RespWriter, changed: Partial<SearchCatalog>): void {
-  if (keys.search.change({ ...keys.search.catalog, ...changed })) out.raw('+OK\r\n');
+  if (searchSpaceOf(keys).change({ ...searchSpaceOf(keys).catalog, ...changed }))
+    out.raw('+OK\r\n');
   else out.error(`ERR All indexes' definitions have at most ${SEARCH_RECORD_BYTES_MAX} bytes`);
 }
 
@@ -94,7 +97,9 @@ function placementAdvice(spreadPrefixes: string, prefix: string): string {
 
 /** Whether some key would be in too many indexes. Such a key starts with the longest of their prefixes. */
 function* isCrowded(keys: KeySpace, added: Definition): Job<boolean> {
-  const others = keys.search.catalog.indexes.filter(({ keyType }) => keyType === added.keyType);
+  const others = searchSpaceOf(keys).catalog.indexes.filter(
+    ({ keyType }) => keyType === added.keyType,
+  );
   if (others.length < INDEXES_PER_KEY_MAX) return false;
   const prefixes = [added, ...others].flatMap((index) => index.prefixes);
   for (const prefix of new Set(prefixes)) {
@@ -112,12 +117,13 @@ export function* create(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (keys.database !== 0) return out.error('Cannot create index on db != 0');
   if (definitionAt(keys, args) !== null) return out.error('Index already exists');
   const words = wordsFrom(args, 1, keys);
-  const added = words === null ? DEFINITION_TOO_LONG : readDefinition(keys.search.freeId, words);
+  const added =
+    words === null ? DEFINITION_TOO_LONG : readDefinition(searchSpaceOf(keys).freeId, words);
   if (typeof added === 'string') return out.error(added);
   if (!mayAccess(keys, ACCESS.BOTH, added)) return out.error(NOT_ALL_KEYS);
   const fault = placementFault(keys, added);
   if (fault !== null) return out.error(fault);
-  const { indexes, dropping } = keys.search.catalog;
+  const { indexes, dropping } = searchSpaceOf(keys).catalog;
   if (indexes.length + dropping.length >= SEARCH_INDEXES_MAX) {
     return out.error(`ERR There are at most ${SEARCH_INDEXES_MAX} search indexes. Drop one first.`);
   }
@@ -141,14 +147,16 @@ export const alter: Run = (args, keys, out) => {
   const words = wordsFrom(args, schemaAt + 2, keys);
   keys.charge(SCHEMA_BYTE_WORK * old.words.join(' ').length);
   const altered =
-    words === null ? DEFINITION_TOO_LONG : withAttributes(keys.search.freeId, old, words);
+    words === null ? DEFINITION_TOO_LONG : withAttributes(searchSpaceOf(keys).freeId, old, words);
   if (typeof altered === 'string') return out.error(altered);
-  const indexes = keys.search.catalog.indexes.map((index) => (index === old ? altered : index));
+  const indexes = searchSpaceOf(keys).catalog.indexes.map((index) =>
+    index === old ? altered : index,
+  );
   change(keys, out, { indexes });
 };
 
 export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const { indexes, dropping, aliases } = keys.search.catalog;
+  const { indexes, dropping, aliases } = searchSpaceOf(keys).catalog;
   if (args.count === 4 && args.is(2, DROP_STEP.AWAIT)) {
     const id = args.integer(3);
     return dropping.some((index) => index.id === id) ? out.integer(id!) : out.raw('+OK\r\n');
@@ -159,14 +167,14 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
   const deletes = isAwaited || args.is(2, 'DD');
   if (args.count > (deletes ? 3 : 2)) return out.error('Unknown argument');
   if (!mayAccess(keys, ACCESS.BOTH, dropped)) return out.error(NOT_ALL_KEYS);
-  let most = keys.search.deletedAtOnceMax;
+  let most = searchSpaceOf(keys).deletedAtOnceMax;
   if (isAwaited) {
     const isShared = yield* sharesKeys(keys, dropped);
     most = Math.min(most, isShared ? SHARED_AT_ONCE_MAX : AWAITED_AT_ONCE_MAX);
   }
   const hasKeysLeft = deletes ? yield* deleteKeys(keys, dropped, most) : false;
   if (typeof hasKeysLeft === 'string') return out.error(hasKeysLeft);
-  keys.search.change({
+  searchSpaceOf(keys).change({
     indexes: indexes.filter((index) => index !== dropped),
     dropping: hasKeysLeft ? [...dropping, dropped] : dropping,
     aliases: new Map([...aliases].filter(([, name]) => name !== dropped.name)),
@@ -177,7 +185,7 @@ export function* dropIndex(args: Arguments, keys: KeySpace, out: RespWriter): Jo
 
 /** Whether some key could be a document of this index and of another. */
 function* sharesKeys(keys: KeySpace, index: Definition): Job<boolean> {
-  for (const other of keys.search.catalog.indexes) {
+  for (const other of searchSpaceOf(keys).catalog.indexes) {
     if (other === index || other.keyType !== index.keyType) continue;
     for (const prefix of other.prefixes) {
       if (index.prefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own)))
@@ -227,7 +235,7 @@ export const setAlias =
     if (args.bytes[1]! > NAME_BYTES_MAX) {
       return out.error(`ERR An alias has at most ${NAME_BYTES_MAX} bytes`);
     }
-    const { catalog } = keys.search;
+    const { catalog } = searchSpaceOf(keys);
     const alias = args.text(1);
     const index = definitionAt(keys, args, 2);
     if (index === null || index.name !== args.text(2)) {
@@ -249,7 +257,7 @@ export const setAlias =
   };
 
 export const deleteAlias: Run = (args, keys, out) => {
-  const aliases = new Map(keys.search.catalog.aliases);
+  const aliases = new Map(searchSpaceOf(keys).catalog.aliases);
   if (definitionAt(keys, args) === null || !aliases.delete(args.text(1))) {
     // An importer cannot learn the aliases that its Redis had before the snapshot.
     return keys.isFollowing ? out.raw('+OK\r\n') : out.error('Alias does not exist');

@@ -1,7 +1,9 @@
 /** How a command finds an index and begins to read it. */
+
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { searchSpaceOf } from '../index/search-indexes.ts';
 import { indexNamed } from './catalog.ts';
 import type { Definition } from './definition.ts';
 import type { IndexReader } from './reader.ts';
@@ -9,7 +11,7 @@ import type { IndexReader } from './reader.ts';
 /** Finds an index by its name or an alias. Only database 0 has indexes. */
 export function findDefinition(keys: KeySpace, name: string): Definition | null {
   if (keys.database !== 0) return null;
-  const { catalog } = keys.search;
+  const { catalog } = searchSpaceOf(keys);
   keys.spend(WORK.STEP * catalog.indexes.length);
   return indexNamed(catalog, catalog.aliases.get(name) ?? name);
 }
@@ -20,7 +22,7 @@ export const noSuchIndex = (keys: KeySpace, text: string): string =>
 
 /** A string is the text of an error reply. It checks no rights. */
 export function* openIndex(keys: KeySpace, definition: Definition): Job<IndexReader | string> {
-  const opened = yield* keys.search.open(definition);
+  const opened = yield* searchSpaceOf(keys).open(definition);
   if (typeof opened !== 'number') return opened;
   return (
     `ERR Index '${definition.name}' is still being built (${Math.floor(100 * opened)} %). ` +

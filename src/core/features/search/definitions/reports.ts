@@ -1,4 +1,5 @@
 /** The commands that describe indexes: FT.INFO, FT._LIST, FT._DEFINITIONS and FT.TAGVALS. */
+
 import { formatDouble } from '../../../../base/double.ts';
 import { ACCESS } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
@@ -6,6 +7,7 @@ import type { Job } from '../../../budget/job.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
+import { searchSpaceOf } from '../index/search-indexes.ts';
 import { vectorInfo } from '../vectors/attribute.ts';
 import { commandsOfCatalog } from './catalog.ts';
 import { definitionAt, mayAccess, missingIndex, NOT_ALL_KEYS } from './changes.ts';
@@ -127,7 +129,7 @@ function progressOf({ failures, failure, builtShare, isStalled }: IndexStatus): 
 export function* info(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const definition = definitionAt(keys, args);
   if (definition === null) return out.error(missingIndex(keys, args));
-  const status = yield* keys.search.status(definition);
+  const status = yield* searchSpaceOf(keys).status(definition);
   const failure = mayAccess(keys, ACCESS.READ, definition) ? status.failure : null;
   const pairs = [
     ...describe(definition),
@@ -140,7 +142,7 @@ export function* info(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 export function* listIndexes(_: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const indexes = keys.database === 0 ? keys.search.catalog.indexes : [];
+  const indexes = keys.database === 0 ? searchSpaceOf(keys).catalog.indexes : [];
   out.set(indexes.length);
   for (const { name } of indexes) {
     // Redis sends simple strings, which cannot hold a line break.
@@ -151,7 +153,7 @@ export function* listIndexes(_: Arguments, keys: KeySpace, out: RespWriter): Job
 }
 
 export function* listDefinitions(_: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const commands = commandsOfCatalog(keys.search.catalog);
+  const commands = commandsOfCatalog(searchSpaceOf(keys).catalog);
   out.array(commands.length);
   for (const words of commands) {
     writeValue(out, words);

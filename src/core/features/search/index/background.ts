@@ -7,6 +7,7 @@
  *    changes meanwhile, even only its expiry, leaves that index and so stays.
  *    This waits while the group refuses writes.
  */
+
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
@@ -14,16 +15,17 @@ import { latin1Bytes } from '../../../commands/arguments.ts';
 import { writeCatalog } from '../../../engine/catalog-writes.ts';
 import { CHANGE } from '../../../engine/change-lane.ts';
 import { dropStoredTrees, nextRevision, removeRecord } from '../../../engine/changes.ts';
+import { countedBytes } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
+import { isClosed } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import { hasPassed, readRecord } from '../../../engine/table/record.ts';
-import { countedBytes } from '../../etcd/share.ts';
-import { isEvictionHeld } from '../../eviction/evict.ts';
 import { COMPLETE } from '../../ranges/declared.ts';
 import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
+import { searchOf } from './search-indexes.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
 import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 
@@ -41,23 +43,24 @@ export const isQuotaFull = (state: StoreState): boolean =>
   countedBytes(state, state.limitBytes) >= state.limitBytes;
 
 const mayBuild = (state: StoreState): boolean =>
-  state.search.unbuilt.size > 0 && !isQuotaFull(state);
+  searchOf(state).unbuilt.size > 0 && !isQuotaFull(state);
 
 const mayDelete = (state: StoreState): boolean =>
-  state.search.catalog.dropping.length > 0 && !isEvictionHeld(state);
+  searchOf(state).catalog.dropping.length > 0 && !isClosed(state);
 
-/** Whether the next entry would do some of this work. Ask `search.isBusy` first, which costs no call. */
+/** Whether the next entry would do some of this work. */
 export const hasSearchWork = (state: StoreState): boolean => mayBuild(state) || mayDelete(state);
 
 export function* doSearchWork(state: StoreState): Job {
-  const { search } = state;
+  const search = searchOf(state);
   if (mayDelete(state)) yield* deleteSome(state, search.catalog.dropping[0]!);
   if (mayBuild(state)) yield* buildSome(state, search.unbuilt.keys().next().value!);
 }
 
 /** Keys that share a hash are indexed in the same step. */
 function* buildSome(state: StoreState, definition: Definition): Job {
-  const { search, budget, config } = state;
+  const { budget, config } = state;
+  const search = searchOf(state);
   const table = state.tables[0]!;
   const update = new IndexUpdate(state, search.catalog);
   const walk = new TableIterator(table);
@@ -89,7 +92,8 @@ function* buildSome(state: StoreState, definition: Definition): Job {
 
 /** Each deletion takes its key out of the index. The index goes when it has no keys left. */
 function* deleteSome(state: StoreState, definition: Definition): Job {
-  const { search, config } = state;
+  const { config } = state;
+  const search = searchOf(state);
   const head = headOf(definition);
   const revision = nextRevision(state);
   search.beginStep();
@@ -116,7 +120,7 @@ function deleteKey(state: StoreState, name: Uint8Array): void {
 }
 
 function endDropping(state: StoreState, definition: Definition, revision: number): void {
-  const { search } = state;
+  const search = searchOf(state);
   const dropping = search.catalog.dropping.filter((index) => index !== definition);
   const update = new IndexUpdate(state, { ...search.catalog, dropping });
   update.drop(definition);

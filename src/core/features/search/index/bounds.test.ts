@@ -1,4 +1,5 @@
 /** Indexing has limits, and pauses wherever it is long. */
+
 import { expect, test } from 'vitest';
 import type { Millis } from '../../../../base/units.ts';
 import { checkWholeStore } from '../../../apply/check.ts';
@@ -12,7 +13,7 @@ import {
 } from '../../../apply/testing/fixture.ts';
 import { Session } from '../../../apply/testing/fixture-queries.ts';
 import { call, readCall } from '../../../apply/testing/fixture-words.ts';
-import { contentDigest } from '../../../engine/state.ts';
+import { contentDigest } from '../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 
 const CONFIG = { regionBytes: 2 ** 22, preimageBytesMax: 2 ** 24, expiredPerEntryMax: 256 };

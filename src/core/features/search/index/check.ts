@@ -1,4 +1,5 @@
 /** The search indexes equal a scan of the keys, for `checkWholeStore`. */
+
 import { assert } from '../../../../base/assert.ts';
 import { equalBytes } from '../../../../base/bytes.ts';
 import { complete } from '../../../budget/job.ts';
@@ -10,6 +11,7 @@ import type { Definition } from '../definitions/definition.ts';
 import type { Outcome } from './analysis.ts';
 import { DocumentCell, documentIn, documentValue, headOf, KIND, u32 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
+import { searchOf } from './search-indexes.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
 import { checkVectors } from './vectors/check.ts';
 
@@ -17,7 +19,7 @@ const NONE = new Uint8Array(0);
 
 /** Checks rules 1 and 4 of search-indexes.ts. No request may be running. */
 export function checkSearchIndexes(state: StoreState): void {
-  const { search } = state;
+  const search = searchOf(state);
   const { indexes, dropping } = search.catalog;
   const record = readCatalog(state, SEARCH_RECORD)?.value ?? NONE;
   assert(equalBytes(record, writeSearchCatalog(search.catalog)), 'internal', 'stale definitions');
@@ -63,7 +65,7 @@ function checkIndex(state: StoreState, definition: Definition): number {
     if (name === null) continue;
     table.hashRecord(walk.address);
     if (table.hashHigh >= totals.built) continue;
-    const { outcome } = complete(analyzeStored(state, definition, name, state.search));
+    const { outcome } = complete(analyzeStored(state, definition, name, searchOf(state)));
     assert(holds(tree, head, name, outcome), 'internal', 'a search index differs from its key');
     cells += Number(tree.get(head + KIND.FAILURE + name) !== null);
     const stored = tree.get(head + KIND.NAME + name);

@@ -13,6 +13,7 @@ import {
 } from '../definitions/catalog.ts';
 import { ATTRIBUTES_MAX, INDEXES_PER_KEY_MAX, PREFIXES_MAX } from '../definitions/definition.ts';
 import { readDefinition } from '../definitions/schema.ts';
+import { searchOf } from './search-indexes.ts';
 
 const formed = (): Replica => Replica.formed({ quotaBytes: 2 ** 30 });
 
@@ -67,7 +68,7 @@ test.each([
 ])('FT.CREATE refuses what it cannot do (%#)', (words, error) => {
   const replica = formed();
   expect(reply(replica, `FT.CREATE i ${words}`)).toContain(error);
-  expect(replica.state.search.isUsed).toBe(false);
+  expect(searchOf(replica.state).isUsed).toBe(false);
 });
 
 test('only so many indexes may cover one key', () => {

@@ -1,4 +1,5 @@
 /** One index as a running command reads it: the tree with the command's overlay. */
+
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { StoreState } from '../../../engine/state.ts';
@@ -32,6 +33,7 @@ import { findKey, sourceOf } from './key-source.ts';
 import type { Lengths } from './lengths.ts';
 import { CellList, DocumentsByKey, TermList } from './lists.ts';
 import type { Overlay } from './overlay.ts';
+import { searchOf } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
 const DRAFT_WORK = 32 * WORK.KEY;
@@ -126,7 +128,7 @@ export class DraftIndex implements IndexReader {
 
   lengthOf(document: number, kind: Length): number {
     if (document >= FIRST_UNSTORED) return this.document(document)[kind];
-    this.#lengths ??= this.#state.search.lengthsOf(this.definition);
+    this.#lengths ??= searchOf(this.#state).lengthsOf(this.definition);
     this.#lengthsTree ??= new IndexTree(this.#state);
     return this.#lengths.of(document, kind, this.#lengthsTree);
   }

@@ -4,6 +4,7 @@
  * A request updates the tree once, between its last command and the check of the quota. A search inside
  * it changes no page (overlay.ts). So a follower that replays a script without its reads gets the same tree.
  */
+
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import { TYPE } from '../../../commands/collection.ts';
@@ -25,13 +26,13 @@ import {
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import type { IndexReader } from '../definitions/reader.ts';
-import type { IndexStatus, SearchSpace } from '../definitions/search-space.ts';
+import type { IndexStatus } from '../definitions/search-space.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { DraftIndex } from './draft-index.ts';
 import { sourceOf } from './key-source.ts';
 import { Overlay } from './overlay.ts';
-import { covering } from './search-indexes.ts';
+import { covering, type SearchIndexes, searchOf } from './search-indexes.ts';
 import { statusOf } from './status.ts';
 import { IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
@@ -59,18 +60,17 @@ function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: Sear
 }
 
 /** False: the draft can be committed without an update of the indexes. */
-export function concernsIndexes(state: StoreState, draft: Draft): boolean {
-  const { search } = state;
-  const { catalog } = search;
+export function concernsIndexes(search: SearchIndexes, draft: Draft): boolean {
+  const { catalog, request } = search;
   if (!draft.isChanged) return false;
-  if (draft.search !== null && draft.search.catalog !== catalog) return true;
+  if (request !== null && request.catalog !== catalog) return true;
   if (draft.changedCount !== 1) return search.isUsed;
-  const name = changedName(state, draft.changed[0]!, catalog);
+  const name = changedName(draft.store, draft.changed[0]!, catalog);
   if (name === null) return false;
   return catalog.dropping.length > 0 || covering(catalog.indexes, name, search).length > 0;
 }
 
-export class DraftSearch implements SearchSpace {
+export class DraftSearch {
   catalog: SearchCatalog;
   readonly #state: StoreState;
   readonly #draft: Draft;
@@ -81,21 +81,23 @@ export class DraftSearch implements SearchSpace {
   constructor(state: StoreState, draft: Draft) {
     this.#state = state;
     this.#draft = draft;
-    this.catalog = state.search.catalog;
+    this.catalog = searchOf(state).catalog;
   }
 
-  /** The cells of an index that the request has dropped are still in the tree. */
+  /** An id that no index has, or has had when the request began: a dropped one's cells are still in the tree. */
   get freeId(): number {
-    const used = [byId(this.catalog), byId(this.#state.search.catalog)];
+    const used = [byId(this.catalog), byId(searchOf(this.#state).catalog)];
     let id = 0;
     while (used.some((ids) => ids.has(id))) id++;
     return id;
   }
 
+  /** FT.DROPINDEX DD deletes up to so many keys in its own request. Later entries delete a larger index. */
   get deletedAtOnceMax(): number {
     return DELETED_SHARE * this.#state.config.expiredPerEntryMax;
   }
 
+  /** False: the record would be too large, and nothing has changed. Dropping an index never fails. */
   change(catalog: SearchCatalog): boolean {
     const draft = this.#draft;
     const value = writeSearchCatalog(catalog);
@@ -115,6 +117,7 @@ export class DraftSearch implements SearchSpace {
     if (!isEmptyCatalog(this.catalog)) this.change(NO_INDEXES);
   }
 
+  /** A number is the `builtShare` of an index whose build is too far from its end. */
   *open(definition: Definition): Job<IndexReader | number> {
     const overlay = new Overlay(this.#state, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
@@ -128,6 +131,7 @@ export class DraftSearch implements SearchSpace {
     return statusOf(this.#state, overlay);
   }
 
+  /** Only with USES_RIGHTS: whether the caller has this ACCESS to all keys with the prefix. */
   allows(access: number, prefix: string): boolean {
     return this.#state.scratch.transaction.list.rights.allowsKeys(access, 0, prefix);
   }
@@ -142,7 +146,7 @@ export class DraftSearch implements SearchSpace {
 
   /** Call it when the commit begins. */
   settle(): void {
-    if (this.#update !== null) this.#state.search.settle(this.#update);
+    if (this.#update !== null) searchOf(this.#state).settle(this.#update);
     this.#update = null;
   }
 
@@ -153,7 +157,7 @@ export class DraftSearch implements SearchSpace {
   *#indexAll(): Job<boolean> {
     const state = this.#state;
     const draft = this.#draft;
-    const { search } = state;
+    const search = searchOf(state);
     const { indexes, dropping } = this.catalog;
     const update = new IndexUpdate(state, this.catalog);
     if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
@@ -185,7 +189,8 @@ export class DraftSearch implements SearchSpace {
   /** Returns the bytes of the pages that it has saved or created. Null: the request's work is used up. */
   *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
     const draft = this.#draft;
-    const { search, budget } = this.#state;
+    const { budget } = this.#state;
+    const search = searchOf(this.#state);
     const { spent } = budget;
     let pageBytes = 0;
     for (const definition of indexes) {
@@ -203,7 +208,7 @@ export class DraftSearch implements SearchSpace {
 
   /** Removes the cells of dropped indexes, and starts the build of new ones. */
   *#followCatalog(update: IndexUpdate): Job {
-    const { search } = this.#state;
+    const search = searchOf(this.#state);
     const before = byId(search.catalog);
     const after = byId(this.catalog);
     const begun = new Set(this.catalog.dropping);

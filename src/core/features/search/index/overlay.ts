@@ -5,6 +5,7 @@
  * expired fields, and for those that the build has not reached. The overlay hides their stored documents,
  * and indexes their live content under new numbers. Usually it is empty.
  */
+
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
@@ -30,6 +31,7 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
+import { searchOf } from './search-indexes.ts';
 import { coveredName } from './stored-keys.ts';
 import { REQUEST_WORK_MAX } from './update.ts';
 
@@ -72,7 +74,7 @@ export class Overlay implements Meter {
     this.definition = definition;
     this.head = headOf(definition);
     this.tree = new IndexTree(state);
-    this.#built = state.search.builtOf(definition);
+    this.#built = searchOf(state).builtOf(definition);
     this.length = this.tree.totalsOf(definition).length;
     const start = this.head + KIND.DOCUMENT;
     const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);

@@ -1,4 +1,5 @@
 /** What searches and aggregations count towards the limits of their request, and their own limit on memory. */
+
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { STORE_SCRIPTS as scripts } from '../../../../../sim/world/scripts.ts';
 import { floats, Session, shop, type Value } from '../../../apply/testing/fixture-queries.ts';
@@ -7,6 +8,7 @@ import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 import { RESULTS_MAX, SEARCH_BYTES_MAX } from '../query/limits.ts';
 import { SearchMeter } from '../query/meter.ts';
+import { searchOf } from './search-indexes.ts';
 
 const numbered = <Item>(count: number, itemOf: (n: number) => Item): Item[] =>
   Array.from({ length: count }, (_, n) => itemOf(n));
@@ -18,7 +20,7 @@ function statusOf({ replica }: Session, ...commands: string[][]): number {
 
 /** What the commands count towards the limit, as one request. */
 function workOf(session: Session, ...commands: (string | string[])[]): number {
-  while (session.replica.state.search.isBusy) session.replica.run([]);
+  while (searchOf(session.replica.state).isBusy) session.replica.run([]);
   expect(session.run(...commands)).toBeInstanceOf(Array);
   return session.replica.state.scratch.transaction.draft.workBytes;
 }
@@ -127,7 +129,7 @@ test('scores follow the lengths of changed documents, and cost the same whatever
     ['BM25STD', 'TFIDF'].map((name) => session.search('x', `NOCONTENT WITHSCORES SCORER ${name}`));
   const session = filled('x', 'x y', 'x y y');
   const { budget } = session.replica.state;
-  while (session.replica.state.search.isBusy) session.replica.run([]);
+  while (searchOf(session.replica.state).isBusy) session.replica.run([]);
   const [cold, warm] = [1, 2].map(() => {
     const before = budget.spent;
     return [workOf(session, 'FT.SEARCH i x'), budget.spent - before];

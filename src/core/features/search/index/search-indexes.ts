@@ -8,12 +8,20 @@
  *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
  * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
  */
+
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
+import type { ChangedKey } from '../../../engine/change-lane.ts';
 import { tableOf } from '../../../engine/databases.ts';
+import { featureState, renewHooks } from '../../../engine/hooks.ts';
+import type { Derived } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
+import type { Draft } from '../../../engine/transactions/draft.ts';
+import { PHASE } from '../../../engine/transactions/progress.ts';
 import { PAGES } from '../../../types.ts';
 import { COMPLETE } from '../../ranges/declared.ts';
 import {
@@ -24,6 +32,8 @@ import {
   type SearchCatalog,
 } from '../definitions/catalog.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
+import { nameIn } from './cells.ts';
+import { concernsIndexes, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
 import { Lengths } from './lengths.ts';
 import { analyzeStored } from './stored-keys.ts';
@@ -48,7 +58,7 @@ interface StaleKey {
   readonly hashHigh: number | null;
 }
 
-export class SearchIndexes implements Meter {
+export class SearchIndexes implements Derived, Meter {
   catalog: SearchCatalog = NO_INDEXES;
   isUsed = false;
   /** The indexes whose build has not ended, in the order of the catalog, and their `Totals.built`. */
@@ -65,6 +75,8 @@ export class SearchIndexes implements Meter {
   readonly vectors: VectorStore;
   /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
   readonly lengths = new Map<Definition, Lengths>();
+  /** Null: the running request has not used the indexes. */
+  request: DraftSearch | null = null;
   readonly #state: StoreState;
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
@@ -115,15 +127,49 @@ export class SearchIndexes implements Meter {
     this.meanWork += Math.ceil((Math.min(work, NOTED_WORK_MAX) - this.meanWork) / MEAN_KEYS);
   }
 
-  /** Rule 3. The key is being removed, or replaced by a string. */
-  noteRemoved(name: string): void {
-    this.#stale.push({ name, hashHigh: null });
-    this.isBehind = true;
+  /** The indexes as the running request sees them. */
+  ofRequest(): DraftSearch {
+    if (this.request !== null) return this.request;
+    this.request = new DraftSearch(this.#state, this.#state.scratch.transaction.draft);
+    if (!this.isUsed) renewHooks(this.#state);
+    return this.request;
   }
 
-  /** Rule 3. The hash has lost expired fields, and has others left. */
-  noteExpiredFields(name: string, hashHigh: number): void {
-    this.#stale.push({ name, hashHigh });
+  concerns(draft: Draft): boolean {
+    return concernsIndexes(this, draft);
+  }
+
+  update(): number {
+    return this.ofRequest().index();
+  }
+
+  flush(): void {
+    this.ofRequest().dropAll();
+  }
+
+  commit({ changed, changedCount }: Draft): void {
+    this.request?.settle();
+    if (this.#state.scratch.transaction.progress.phase === PHASE.COMMIT) return;
+    // Rule 3: a draft without a request removes the expired fields of a hash.
+    for (const key of changed.slice(0, changedCount)) {
+      this.#noteStale(key.database, key, key.exists ? key.hashHigh : null);
+    }
+  }
+
+  endDraft(draft: Draft): void {
+    if (this.request === null || draft !== this.#state.scratch.transaction.draft) return;
+    this.request = null;
+    if (!this.isUsed) renewHooks(this.#state);
+  }
+
+  /** Rule 3. The key is being removed, or replaced by a string. */
+  noteRemoved(database: number, key: ChangedKey): void {
+    this.#noteStale(database, key, null);
+  }
+
+  #noteStale(database: number, key: ChangedKey, hashHigh: number | null): void {
+    if (!this.isUsed || database !== 0) return;
+    this.#stale.push({ name: nameIn(key.key, key), hashHigh });
     this.isBehind = true;
   }
 
@@ -192,11 +238,18 @@ export class SearchIndexes implements Meter {
 
   #use(catalog: SearchCatalog): void {
     if (catalog !== this.catalog) this.lengths.clear();
+    const { isUsed, isBusy } = this;
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
     const tree = this.isUsed ? new IndexTree(this.#state) : null;
     const progress = catalog.indexes.map((index) => [index, tree!.totalsOf(index).built] as const);
     this.unbuilt = new Map(progress.filter(([, built]) => built < COMPLETE));
     this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0;
+    if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.#state);
   }
 }
+
+export const searchOf = featureState((state) => new SearchIndexes(state));
+
+/** The indexes as the running command sees them. */
+export const searchSpaceOf = (keys: KeySpace): DraftSearch => searchOf(storeOf(keys)).ofRequest();

@@ -1,4 +1,5 @@
 /** The indexes follow their keys. `checkWholeStore` compares them with a scan after each step. */
+
 import { expect, test } from 'vitest';
 import { SIMULATED_SCRIPTS } from '../../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../../sim/world/streams.ts';
@@ -15,11 +16,12 @@ import { call, readCall, reply, type Words } from '../../../apply/testing/fixtur
 import { complete } from '../../../budget/job.ts';
 import { RESULT_HEAD_BYTES } from '../../../commands/result-reader.ts';
 import { hasGarbage } from '../../../engine/collections/garbage.ts';
-import { contentDigest, logicalBytes } from '../../../engine/state.ts';
+import { contentDigest, logicalBytes } from '../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../types.ts';
 import { type Entries, type IndexReader, NO_DOCUMENT } from '../definitions/reader.ts';
 import { UNBUILT } from '../definitions/search-space.ts';
 import { DOCUMENT_MAX } from './analysis.ts';
+import { searchOf } from './search-indexes.ts';
 
 const CONFIG = { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, expiredPerEntryMax: 256 };
 const SETTINGS = { quotaBytes: 2 ** 30 };
@@ -66,8 +68,8 @@ function reading(
   const { draft } = state.scratch.transaction;
   draft.begin(state);
   draft.logTime = time || state.logTime;
-  const definition = state.search.catalog.indexes.find((it) => it.name === name)!;
-  use(complete(draft.searchSpace.open(definition)) as IndexReader);
+  const definition = searchOf(state).catalog.indexes.find((it) => it.name === name)!;
+  use(complete(searchOf(draft.store).ofRequest().open(definition)) as IndexReader);
   draft.end();
 }
 
@@ -125,7 +127,7 @@ test('indexes equal their keys after every kind of change, also with pauses and 
     expect(contentDigest(paused.state)).toEqual(contentDigest(replica.state));
     expect(paused.state.chainLow).toBe(replica.state.chainLow);
     checkWholeStore(replica.state);
-    mostBytes = Math.max(mostBytes, replica.state.search.bytes);
+    mostBytes = Math.max(mostBytes, searchOf(replica.state).bytes);
     if (step % 50 === 0) paused = paused.restored({ ...CONFIG, ...config });
   }
   expect(mostBytes).toBeGreaterThan(5000);
@@ -267,7 +269,7 @@ test('a search refuses while much is unbuilt, and a snapshot during the build le
   expect(copy.load(concatBytes([...parts, replica.restOfSnapshot()])).loaded?.index).toBe(
     appliedIndex,
   );
-  for (const each of [replica, copy]) while (each.state.search.isBusy) each.run([]);
+  for (const each of [replica, copy]) while (searchOf(each.state).isBusy) each.run([]);
   expect(copy.state.chainLow).toBe(replica.state.chainLow);
   expect(figureOf(copy, 'num_docs')).toBe(UNBUILT.DOCUMENTS_MAX + 1000);
 });
@@ -286,12 +288,12 @@ test('FT.DROPINDEX DD deletes the keys of a large index in later entries, except
   replica.run([], replica.state.logTime + 10);
   checkWholeStore(replica.state);
   let entries = 0;
-  for (; replica.state.search.isBusy || hasGarbage(replica.state); entries++) replica.run([]);
+  for (; searchOf(replica.state).isBusy || hasGarbage(replica.state); entries++) replica.run([]);
   expect([entries > 50, read(replica, 'DBSIZE', 'EXISTS k:99 k:98 k:97')]).toEqual([
     true,
     ':3\r\n:3\r\n',
   ]);
-  expect(replica.state.search.bytes).toBe(0);
+  expect(searchOf(replica.state).bytes).toBe(0);
   checkWholeStore(replica.state);
 });
 

@@ -4,6 +4,7 @@
  * Only pages change until `SearchIndexes.settle` takes the update. So a refused request undoes it with
  * its other pages.
  */
+
 import { assert } from '../../../../base/assert.ts';
 import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
@@ -27,6 +28,7 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import type { Lengths } from './lengths.ts';
+import { searchOf } from './search-indexes.ts';
 
 export interface DocumentChange {
   readonly definition: Definition;
@@ -74,7 +76,7 @@ export class IndexUpdate implements Meter {
     this.catalog = catalog;
     this.tree = new IndexTree(state);
     this.#budget = state.budget;
-    this.#lengths = state.search.lengths;
+    this.#lengths = searchOf(state).lengths;
     this.#treeBytesBefore = this.tree.quotaBytes;
   }
 

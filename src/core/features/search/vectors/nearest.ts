@@ -6,12 +6,15 @@
  * 2. Documents are ordered by distance, and then by key. A distance of NaN comes last, and is in no radius.
  * 3. Documents that are hidden, or that the user may not read, take no place among the nearest.
  */
+
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type IndexReader } from '../definitions/reader.ts';
+import { searchOf } from '../index/search-indexes.ts';
 import { LOOKUP_STEPS, type SearchMeter } from '../query/meter.ts';
 import { Distances, vectorWork } from './distances.ts';
 
@@ -38,16 +41,6 @@ export interface Measured {
   readonly count: number;
 }
 
-export interface StoredVectors {
-  /** Measures the stored candidates. Without candidates, the result may include hidden documents. */
-  measure(
-    keys: KeySpace,
-    index: IndexReader,
-    attribute: Attribute,
-    query: VectorQuery,
-  ): Job<Measured>;
-}
-
 /** A pass over the distances can pause after so many. */
 const BLOCK = 256;
 const COMPARE_WORK = 2;
@@ -69,7 +62,7 @@ export function* findNearest(
 ): Job<Neighbour[]> {
   if (query.count === 0) return [];
   const { keys } = meter;
-  const stored = yield* keys.vectors.measure(keys, index, attribute, query);
+  const stored = yield* searchOf(storeOf(keys)).vectors.measure(keys, index, attribute, query);
   const unstored = yield* measureUnstored(keys, index, attribute, query);
   const selection = new Selection(meter, index, [stored, unstored], query.count);
   // Few documents are usually left out, so the first round is usually the only one.

@@ -11,10 +11,10 @@
  *    client is then told to drop its cache.
  */
 
-import { hasLongKey } from '../../../apply/table.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { SINCE } from '../../../capabilities.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
+import { hasLongKey } from '../../../commands/long-keys.ts';
 import { CommandList } from '../../../commands/payload.ts';
 import {
   error,

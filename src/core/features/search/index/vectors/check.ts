@@ -1,16 +1,18 @@
 /** The packed vectors equal those of the stored documents, for `checkWholeStore`. */
+
 import { assert } from '../../../../../base/assert.ts';
 import { equalBytes } from '../../../../../base/bytes.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import type { Definition } from '../../definitions/definition.ts';
 import { NO_DOCUMENT } from '../../definitions/reader.ts';
+import { searchOf } from '../search-indexes.ts';
 import { type Column, NO_ROW } from './column.ts';
 import { StoredDocuments } from './stored-documents.ts';
 import { hasVectors } from './vector-store.ts';
 
 /** No request may be running. */
 export function checkVectors(state: StoreState): void {
-  const { vectors, catalog } = state.search;
+  const { vectors, catalog } = searchOf(state);
   for (const definition of vectors.definitions) {
     const isKnown = catalog.indexes.includes(definition);
     assert(isKnown, 'internal', 'packed vectors have outlived their index');
@@ -20,7 +22,7 @@ export function checkVectors(state: StoreState): void {
 
 function checkIndex(state: StoreState, definition: Definition): void {
   const stored = new StoredDocuments(state);
-  const copy = state.search.vectors.of(definition);
+  const copy = searchOf(state).vectors.of(definition);
   const attributes = definition.attributes.filter(({ vector }) => vector !== null);
   let rowsLeft = attributes.reduce((sum, attribute) => sum + copy.columnOf(attribute).count, 0);
   for (

@@ -10,9 +10,11 @@
  * Only the last run has a result, and it reads one state like any other read. All that is kept here may
  * be lost at any time: the read then begins again.
  */
+
 import type { Budget } from '../../../../budget/budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../../../../command.ts';
 import { latin1 } from '../../../../commands/arguments.ts';
+import type { Postponed } from '../../../../engine/roles.ts';
 import type { ResultLane } from '../../../../results.ts';
 import { STATUS } from '../../../../types.ts';
 import type { Scan } from './scan.ts';
@@ -40,7 +42,7 @@ export interface PostponedRead {
 /** A scan is long if it exceeds this work, and an attempt does about as much of it. */
 export const sliceOf = (budget: Budget): number => budget.limit / 2;
 
-export class PostponedReads {
+export class PostponedReads implements Postponed {
   /** The read whose command is running, if it may be postponed. */
   running: PostponedRead | null = null;
   /** The least recently attempted first. */

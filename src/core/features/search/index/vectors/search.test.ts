@@ -1,4 +1,5 @@
 /** Vector search in a store, beside a scan of the vectors that the test has written. */
+
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../../../../sim/world/scripts.ts';
 import { newPrng, nextBelow } from '../../../../../base/prng.ts';
@@ -10,9 +11,10 @@ import { COMMAND_FLAG, LABEL_BYTES } from '../../../../command.ts';
 import { latin1 } from '../../../../commands/arguments.ts';
 import { encodeCommandList } from '../../../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../../../commands/result-reader.ts';
-import { logicalBytes } from '../../../../engine/state.ts';
+import { logicalBytes } from '../../../../engine/totals.ts';
 import { OPERATION, STATUS } from '../../../../types.ts';
 import { ELEMENT_TYPES, type ElementType, packNumbers } from '../../vectors/elements.ts';
+import { searchOf } from '../search-indexes.ts';
 import { IDLE_SLICES_MAX, POSTPONED_READS_MAX } from './postponed-reads.ts';
 
 type Point = readonly [number, number];
@@ -29,7 +31,7 @@ function indexed(on = 'HASH', type: ElementType = 'FLOAT32', metric = 'L2'): Rep
   const options = `6 TYPE ${type} DIM 2 DISTANCE_METRIC ${metric}`;
   const create = `FT.CREATE i ON ${on} SCHEMA ${vector} VECTOR HNSW ${options} ${tag} TAG`;
   expect(reply(replica, create)).toBe('+OK\r\n');
-  while (replica.state.search.isBusy) replica.run([]);
+  while (searchOf(replica.state).isBusy) replica.run([]);
   return replica;
 }
 
@@ -152,13 +154,13 @@ test('a postponed search finds what is stored at its last attempt', () => {
       row = attempt(points.replica, words, round, true);
     }
     expect(foundIn(row.value)).toBe(expected());
-    expect(points.replica.state.search.vectors.postponed.count).toBe(0);
+    expect(searchOf(points.replica.state).vectors.postponed.count).toBe(0);
   }
 });
 
 test('a store keeps few postponed reads, and forgets those that nobody repeats', () => {
   const { replica } = new Points(300);
-  const { postponed } = replica.state.search.vectors;
+  const { postponed } = searchOf(replica.state).vectors;
   for (let label = 0; label < 40; label++) attempt(replica, nearest(1, [0, 0]), label, label > 30);
   expect(postponed.count).toBe(POSTPONED_READS_MAX);
   for (let n = 0; n <= IDLE_SLICES_MAX; n++) replica.step({ kind: 'background', budget: 1 });
@@ -181,7 +183,7 @@ test('a replica that has loaded a snapshot finds the same, however far it has fi
 
 test('background work fills the copy after a snapshot', () => {
   const loaded = new Points(100).replica.restored(CONFIG);
-  const { vectors, catalog } = loaded.state.search;
+  const { vectors, catalog } = searchOf(loaded.state);
   const copy = vectors.of(catalog.indexes[0]!);
   loaded.step({ kind: 'background', budget: 1 });
   expect(copy.isComplete).toBe(false);
@@ -243,7 +245,7 @@ test('an index that is created again has none of the old vectors, and gives thei
   const before = logicalBytes(replica.state);
   reply(replica, 'FT.DROPINDEX i');
   expect(before - logicalBytes(replica.state)).toBeGreaterThan(50 * 96);
-  expect(replica.state.search.vectors.heldBytes).toBe(0);
+  expect(searchOf(replica.state).vectors.heldBytes).toBe(0);
   reply(
     replica,
     'FT.CREATE i PREFIX 1 new SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP',

@@ -1,4 +1,5 @@
 /** Reads the vectors of stored documents from their keys. It counts its work, and may run inside a request. */
+
 import { assert } from '../../../../../base/assert.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import { Draft } from '../../../../engine/transactions/draft.ts';
@@ -8,6 +9,7 @@ import { analyze } from '../analysis.ts';
 import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
 import { IndexTree } from '../index-tree.ts';
 import { findKey, sourceOf } from '../key-source.ts';
+import { searchOf } from '../search-indexes.ts';
 
 export class StoredDocuments {
   readonly #state: StoreState;
@@ -40,7 +42,7 @@ export class StoredDocuments {
     draft.logTime = 0;
     const source = sourceOf(draft, findKey(draft, key), definition, 'stored');
     const attributes = definition.attributes.filter(({ vector }) => vector !== null);
-    const meter = { spend: (work: number) => state.search.spend(work), isDue: false };
+    const meter = { spend: (work: number) => searchOf(state).spend(work), isDue: false };
     const outcome = analyze({ ...definition, attributes }, source, meter).next().value;
     draft.endLookup();
     assert(

@@ -1,12 +1,15 @@
 /** The packed vectors of all indexes of a store, and the searches in them (ADR 0121). */
+
 import { equalBytes } from '../../../../../base/bytes.ts';
 import type { Budget } from '../../../../budget/budget.ts';
 import type { Job } from '../../../../budget/job.ts';
 import type { KeySpace } from '../../../../commands/key-space.ts';
 import type { StoreState } from '../../../../engine/state.ts';
+import { storeOf } from '../../../../engine/transactions/call.ts';
+import { RUN } from '../../../../engine/transactions/progress.ts';
 import type { Attribute, Definition } from '../../definitions/definition.ts';
 import { type IndexReader, NO_DOCUMENT } from '../../definitions/reader.ts';
-import type { Measured, StoredVectors, VectorQuery } from '../../vectors/nearest.ts';
+import type { Measured, VectorQuery } from '../../vectors/nearest.ts';
 import type { IndexUpdate } from '../update.ts';
 import type { Allocate } from './column.ts';
 import { IndexVectors, LOAD_WORK } from './index-vectors.ts';
@@ -17,7 +20,7 @@ import { StoredDocuments } from './stored-documents.ts';
 export const hasVectors = ({ attributes }: Definition): boolean =>
   attributes.some(({ vector }) => vector !== null);
 
-export class VectorStore implements StoredVectors {
+export class VectorStore {
   readonly postponed = new PostponedReads();
   readonly #indexes = new Map<Definition, IndexVectors>();
   readonly #stored: StoredDocuments;
@@ -78,6 +81,7 @@ export class VectorStore implements StoredVectors {
     });
   }
 
+  /** Measures the stored candidates. Without candidates, the result may include hidden documents. */
   *measure(
     keys: KeySpace,
     index: IndexReader,
@@ -104,7 +108,8 @@ export class VectorStore implements StoredVectors {
       scan.remember();
       read.scans.push(scan);
       read.unfinished = scan;
-      // The store does not resume the command (transactions/words.ts).
+      // The store does not resume the command.
+      storeOf(keys).scratch.transaction.progress.stop = RUN.POSTPONED;
       yield;
     }
     while (!scan.isDone) {

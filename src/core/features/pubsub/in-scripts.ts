@@ -1,20 +1,27 @@
 /** PUBSUB and the reply of PUBLISH in a script, from the counts that its request has brought. */
+
 import { Glob } from '../../../base/glob.ts';
 import { allowsName, PATTERN_BYTES_MAX } from '../../access/channels.ts';
 import { WORK } from '../../budget/budget.ts';
-import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { error, literal, type Reply } from '../../commands/replies.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { COUNTED, SubscriberCounts, UNCOUNTED } from '../pubsub/subscriber-counts.ts';
-import type { ScriptCall } from './callable.ts';
+import { COUNTED, decodeCounts, SubscriberCounts, UNCOUNTED } from './subscriber-counts.ts';
 
-type Translate = (call: ScriptCall) => Reply;
+type Translate = (call: { readonly args: Arguments; readonly state: StoreState }) => Reply;
 
 const NOBODY = new SubscriberCounts(true);
 const LONG_PATTERN = error(`ERR a pattern cannot be longer than ${PATTERN_BYTES_MAX} bytes`);
 
-const countsOf = ({ scratch }: StoreState): SubscriberCounts =>
-  scratch.transaction.progress.subscribers ?? NOBODY;
+/** By the bytes of a running request, so that its scripts decode them only once. */
+const DECODED = new WeakMap<Uint8Array, SubscriberCounts>();
+
+function countsOf({ scratch }: StoreState): SubscriberCounts {
+  const bytes = scratch.transaction.progress.subscribers;
+  if (bytes === null) return NOBODY;
+  if (!DECODED.has(bytes)) DECODED.set(bytes, decodeCounts(bytes));
+  return DECODED.get(bytes)!;
+}
 
 /** As in PUBSUB outside a script, a user learns nothing about the channels that it may not use. */
 const maySee = ({ scratch }: StoreState, name: string): boolean =>

@@ -1,11 +1,12 @@
-/** Reads and validates the payload of COMMANDS and READ_COMMANDS (payload.ts). */
-import { getU32BE, getU64BE } from '../../base/bytes.ts';
-import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
-import { ALL_RIGHTS } from '../access/rights.ts';
-import { hasLongKey, storeCommand, takesStoredLongKeys } from '../apply/table.ts';
-import { FEATURE_LEVEL_MAX, SINCE } from '../capabilities.ts';
-import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
-import { Arguments, COMMAND_WORDS_MAX } from './arguments.ts';
+/** Reads and validates the payload of COMMANDS and READ_COMMANDS (commands/payload.ts). */
+
+import { getU32BE, getU64BE } from '../../../base/bytes.ts';
+import { RIGHTS_BYTES_MAX, RightsDecoder } from '../../access/encoding.ts';
+import { ALL_RIGHTS } from '../../access/rights.ts';
+import { FEATURE_LEVEL_MAX, SINCE } from '../../capabilities.ts';
+import { Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
+import { hasLongKey, takesStoredLongKeys } from '../../commands/long-keys.ts';
+import type { FindCommand } from '../../commands/lookup.ts';
 import {
   ASKS,
   ASKS_AT,
@@ -13,8 +14,9 @@ import {
   CONDITION_BYTES,
   CONDITION_KIND,
   LIST_HEAD_BYTES,
-} from './payload.ts';
-import { COMMAND, type Command } from './row.ts';
+} from '../../commands/payload.ts';
+import { COMMAND, type Command } from '../../commands/row.ts';
+import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../types.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -56,6 +58,11 @@ export class ListReader {
   #validated: Command | null = null;
   #only: Command | null = null;
   readonly #decoder = new RightsDecoder();
+  readonly #find: FindCommand;
+
+  constructor(find: FindCommand) {
+    this.#find = find;
+  }
 
   /** The payload has at least LIST_HEAD_BYTES. */
   begin(bytes: Uint8Array, at: number, end: number): void {
@@ -156,7 +163,7 @@ export class ListReader {
       at += 4 + length;
     }
     args.count = words;
-    this.#only = at === end ? storeCommand(args) : null;
+    this.#only = at === end ? this.#find(args) : null;
     this.conditions = 0;
     this.commands = 1;
     this.rights = ALL_RIGHTS;
@@ -179,7 +186,7 @@ export class ListReader {
   next(): Command {
     if (this.#only !== null) return this.#only;
     this.nextCommand(ASKS.ANY);
-    return storeCommand(this.args)!;
+    return this.#find(this.args)!;
   }
 
   /**
@@ -217,7 +224,7 @@ export class ListReader {
     for (let left = this.commands; left > 0; left--) {
       if (!this.nextCommand(levelMax < SINCE.clientControl ? ASKS.READ_KEYS : ASKS.ANY))
         return 'MALFORMED';
-      const command = storeCommand(args);
+      const command = this.#find(args);
       if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
       const released = levelMax < SINCE.redis8 ? command.beforeRedis8 : null;
       if (hasLongKey(released !== null && 'keys' in released ? released : command, args)) {

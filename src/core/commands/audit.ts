@@ -2,7 +2,7 @@
  * What the audit trail records, and which words of a command it shows. See
  * docs/reference/security.md#the-audit-trail.
  */
-import { type Arguments, latin1 } from '../../commands/arguments.ts';
+import { type Arguments, latin1 } from './arguments.ts';
 
 export const KINDS = [
   ...['users', 'settings', 'members', 'functions', 'flush'],

@@ -1,0 +1,17 @@
+/** Puts a group's settings into force. */
+
+import { SINCE } from '../capabilities.ts';
+import type { Settings } from '../types.ts';
+import { bucketsMaxOf } from './removals.ts';
+import type { StoreState } from './state.ts';
+
+export function setSettings(state: StoreState, settings: Settings): void {
+  const before = state.settings;
+  state.settings = settings;
+  for (const table of state.tables) table.setLevel(settings.featureLevel);
+  const remembers = settings.featureLevel >= SINCE.watchedAbsence;
+  state.removals.bucketsMax = remembers ? bucketsMaxOf(settings.groupCount) : 0;
+  state.limitBytes = settings.quotaBytes;
+  state.targetBytes = settings.quotaBytes;
+  state.hooks.settingsSet?.(state, before);
+}

@@ -2,8 +2,8 @@
 
 import { Budget } from '../budget/budget.ts';
 import { type EngineConfig, newStoreState, type StoreState } from '../engine/state.ts';
-import { type TrailListener, trailOf } from '../features/audit/trail.ts';
-import { type ScriptServices, scriptingOf } from '../features/scripts/services.ts';
+import { type TrailListener, trailOf } from '../features/audit/public.ts';
+import { type ScriptServices, scriptingOf } from '../features/scripts/public.ts';
 import { FEATURES } from './features.ts';
 import { STORE_COMMANDS, storeCommand } from './table.ts';
 

@@ -11,7 +11,7 @@ import {
   LABELLED_TICKET_BYTES,
   TICKET_KEY_BYTES,
 } from '../command.ts';
-import { AUTHOR_BYTES_MAX } from '../features/audit/record.ts';
+import { AUTHOR_BYTES_MAX } from '../features/audit/public.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
 const { SESSION, NO_GROWTH, AUTHOR, AFTER_POP, TICKET, RECORDS_JOB } = COMMAND_FLAG;

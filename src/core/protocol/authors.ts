@@ -6,7 +6,7 @@
  */
 
 import { COMMAND_FLAG } from '../command.ts';
-import { encodeAuthor, NO_ID } from '../features/audit/record.ts';
+import { encodeAuthor, NO_ID } from '../features/audit/public.ts';
 import type { Login } from './logins.ts';
 
 const NONE = new Uint8Array(0);

@@ -27,7 +27,7 @@ import { SINCE } from '../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
 import { redacted } from '../commands/audit.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
-import { SETTING_WORD_BYTES_MAX } from '../features/settings/general.ts';
+import { SETTING_WORD_BYTES_MAX } from '../features/settings/public.ts';
 import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../features/users/public.ts';
 import { Authors, type Behalf } from './authors.ts';
 

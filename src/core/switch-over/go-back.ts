@@ -2,7 +2,7 @@
  * Makes the old site, the target, a standby of the cluster that has taken over from it. The old site takes
  * no write from before its own writes are saved until a later cut-over.
  */
-import { REJOINER } from '../features/follow/owners.ts';
+import { REJOINER } from '../features/follow/public.ts';
 import { ask, change, demand, newAttempt, read } from './rounds.ts';
 import { claim, underSeals } from './seals.ts';
 import type { Procedure, SwitchState } from './state.ts';

@@ -5,7 +5,7 @@ import {
   isOfOtherApi,
   type MovedApi,
   readFollowRecord,
-} from '../features/follow/phases.ts';
+} from '../features/follow/public.ts';
 import { type Mark, type Marks, marksIn, spanOf } from './marks.ts';
 
 export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'count'> {

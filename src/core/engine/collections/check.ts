@@ -6,7 +6,7 @@ import type { StoreState } from '../state.ts';
 import { TableIterator } from '../table/iterator.ts';
 import { newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
-import { addOwned, namesRoot, ROOTS_AT, searchRoot, stackIn } from './garbage.ts';
+import { addOwned, derivedRoot, namesRoot, ROOTS_AT, stackIn } from './garbage.ts';
 import {
   CHILD,
   cellHeadOf,
@@ -34,7 +34,7 @@ export function checkTrees({ pages, tables, hooks }: StoreState): void {
     checkRoots(pages, first, roots);
     if (first !== 0) left.push(first);
   }
-  for (const names of [namesRoot(pages), searchRoot(pages), hooks.sideSpace?.root ?? 0]) {
+  for (const names of [namesRoot(pages), derivedRoot(pages), hooks.sideSpace?.root ?? 0]) {
     if (names === 0) continue;
     checkRoots(pages, names, new Set([names]));
     left.push(names);

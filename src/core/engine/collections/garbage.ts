@@ -7,7 +7,7 @@
  *    root pushes the next.
  *
  *   meta page   2 u16 ids on the stack · 4 u32 next id · 8 u32 root of the indexed names
- *               12 u32 root of the search indexes · 16 u32 first root of each database · 80 ids
+ *               12 u32 root of the derived data · 16 u32 first root of each database · 80 ids
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
@@ -32,7 +32,7 @@ export const FREED_PER_ENTRY = 1024;
 const MOVES_PER_PAGE = 2;
 
 const NAMES_ROOT_AT = 8;
-const SEARCH_ROOT_AT = 12;
+const DERIVED_ROOT_AT = 12;
 export const ROOTS_AT = PAGE.BODY;
 const STACK_AT = ROOTS_AT + 4 * DATABASES;
 const STACK_IDS_MAX = Math.floor((PAGE_BYTES - STACK_AT) / 4);
@@ -55,12 +55,12 @@ export function setNamesRoot(pages: Pages, root: number): void {
   writeField(pages, pages.meta(), NAMES_ROOT_AT, root);
 }
 
-/** The same for search/index-tree.ts. */
-export const searchRoot = (pages: Pages): number =>
-  pages.isUnused ? 0 : readField(pages, pages.meta(), SEARCH_ROOT_AT);
+/** The same for the tree of derived data (../roles.ts). */
+export const derivedRoot = (pages: Pages): number =>
+  pages.isUnused ? 0 : readField(pages, pages.meta(), DERIVED_ROOT_AT);
 
-export function setSearchRoot(pages: Pages, root: number): void {
-  writeField(pages, pages.meta(), SEARCH_ROOT_AT, root);
+export function setDerivedRoot(pages: Pages, root: number): void {
+  writeField(pages, pages.meta(), DERIVED_ROOT_AT, root);
 }
 
 export function linkRoot(pages: Pages, root: number, database: number): void {

@@ -41,7 +41,7 @@ export class DraftKey {
   /** An earlier request has left it in the draft, and this one has not asked for it yet. */
   isCarried = false;
   isChanged = false;
-  /** With `isChanged`: the value is as it was, so no search index needs to read it. */
+  /** With `isChanged`: the value is as it was, so derived data need not follow it. */
   hasOnlyNewDeadline = false;
   /** Its record has expired, but is still in the table. */
   wasExpired = false;

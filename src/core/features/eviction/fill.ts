@@ -5,7 +5,7 @@
 
 import { isClosed, type StoreState } from '../../engine/state.ts';
 import { logicalBytes } from '../../engine/totals.ts';
-import { etcdOf, etcdShareOf } from '../etcd/share.ts';
+import { etcdOf, etcdShareOf } from '../etcd/public.ts';
 import { evictionOf } from './eviction.ts';
 
 export interface Fill {

@@ -10,8 +10,7 @@
 
 import type { StoreState } from '../../engine/state.ts';
 import { isLease, type RecordView } from '../../engine/table/record.ts';
-import { storedLeaseCells } from '../leases/ended-leases.ts';
-import { revisionIn } from '../leases/leases.ts';
+import { revisionIn, storedLeaseCells } from '../leases/public.ts';
 import { Walk } from './walk.ts';
 
 /** The revisions are spread over this many sets, because a Set holds at most 2^24 items. */

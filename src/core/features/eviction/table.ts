@@ -17,7 +17,7 @@ import {
 } from '../../named-settings.ts';
 import { plainText } from '../../setting-kinds.ts';
 import { checkMaxMemory } from '../../settings.ts';
-import { settingWord } from '../settings/general.ts';
+import { settingWord } from '../settings/public.ts';
 import { evictionOf } from './eviction.ts';
 import { idOf } from './use-counts.ts';
 

@@ -20,10 +20,9 @@ import type { RespWriter } from '../../commands/writer.ts';
 import { storeOf } from '../../engine/transactions/call.ts';
 import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../../etcd/checks.ts';
 import { namedAt } from '../../named-settings.ts';
-import type { RestoredKey } from '../etcd/copied.ts';
-import { addRestored, addRestoredLease, beginRestore } from '../etcd/restore.ts';
-import { etcdSpace } from '../etcd/share.ts';
-import { scriptsOf } from '../scripts/services.ts';
+import type { RestoredKey } from '../etcd/public.ts';
+import { addRestored, addRestoredLease, beginRestore, etcdSpace } from '../etcd/public.ts';
+import { scriptsOf } from '../scripts/public.ts';
 import { mergeUsers } from '../users/public.ts';
 import { countKeys, etcdRefusal, isEmptyIn } from './contents.ts';
 

@@ -9,7 +9,7 @@ import { SINCE } from '../../capabilities.ts';
 import { audited, auditUsers } from '../../commands/audit.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from '../../commands/row.ts';
 import { inGroup } from '../../commands/whole-group.ts';
-import { changingSettings } from '../settings/general.ts';
+import { changingSettings } from '../settings/public.ts';
 import { removingUsers } from '../users/public.ts';
 import { attemptIn } from './backup.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';

@@ -10,7 +10,7 @@ import { RESTORE_RECORD } from '../../commands/whole-group.ts';
 import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { clientKeys } from '../../engine/totals.ts';
-import { etcdOf } from '../etcd/share.ts';
+import { etcdOf } from '../etcd/public.ts';
 import { AOF_IMPORTER, EMPTIED, REJOINER } from './owners.ts';
 import {
   FOLLOW_RECORD,

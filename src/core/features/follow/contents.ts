@@ -7,7 +7,7 @@ import { SHARDS } from '../../engine/table/shard.ts';
 import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import { countUnexpired } from '../../engine/transactions/key-walk.ts';
 import { CATALOG_GROUP, DATABASES } from '../../types.ts';
-import { etcdShareOf } from '../etcd/share.ts';
+import { etcdShareOf } from '../etcd/public.ts';
 import type { MovedApi } from './phases.ts';
 
 const databasesWithKeys = ({ tables }: StoreState): number[] =>

@@ -27,13 +27,16 @@ import {
   type AnyChange,
   type ChangeOf,
   COPY_LISTS,
+  copyChanges,
+  etcdOf,
+  etcdSpace,
   KINDS_OF_APPLY,
   KINDS_OF_COPY,
+  mirrorChanges,
+  pageOf,
   type StampPage,
-} from '../etcd/copied.ts';
-import { copyChanges, pageOf } from '../etcd/copy.ts';
-import { mirrorChanges, stampsOf } from '../etcd/mirror.ts';
-import { etcdOf, etcdSpace } from '../etcd/share.ts';
+  stampsOf,
+} from '../etcd/public.ts';
 import { attemptIn, isValidKey, REVISION_FLOOR_MAX, restoredKeyIn } from './backup.ts';
 import { etcdRefusal } from './contents.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';

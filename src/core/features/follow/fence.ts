@@ -12,7 +12,7 @@ import { readCatalog } from '../../engine/catalog.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { STATUS } from '../../types.ts';
-import { etcdShareOf } from '../etcd/share.ts';
+import { etcdShareOf } from '../etcd/public.ts';
 import { attemptIn } from './backup.ts';
 import { INCOMPLETE, type Incompleteness, incompletenessOf } from './completeness.ts';
 import { FOLLOW_RECORD, type FollowRecord, PHASES, readFollowRecord } from './phases.ts';

@@ -23,7 +23,7 @@ import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../.
 import { inGroup } from '../../commands/whole-group.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { storeOf } from '../../engine/transactions/call.ts';
-import { heldPopsOf } from '../redelivery/draft-pops.ts';
+import { heldPopsOf } from '../redelivery/public.ts';
 import { mergeUsers } from '../users/public.ts';
 import { attemptIn, REVISION_FLOOR_MAX } from './backup.ts';
 import { isEmptyIn } from './contents.ts';

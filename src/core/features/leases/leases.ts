@@ -36,7 +36,7 @@ import {
 } from '../../commands/row.ts';
 import { HASH, LEASE } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { startsWith } from '../ranges/declared.ts';
+import { startsWith } from '../ranges/public.ts';
 
 export const LEASE_KEYS_MAX = 1024;
 export const LEASE_NAME_BYTES_MAX = 256 * 1024;

@@ -12,9 +12,8 @@ import { slotOf } from '../../commands/slot.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { logicalBytes } from '../../engine/totals.ts';
 import { DATABASES } from '../../types.ts';
-import { channels, numpat, numsub } from '../pubsub/in-scripts.ts';
-import { COUNTED } from '../pubsub/subscriber-counts.ts';
-import { redisVersionAt } from '../settings/redis-version.ts';
+import { COUNTED, channels, numpat, numsub } from '../pubsub/public.ts';
+import { redisVersionAt } from '../settings/public.ts';
 import type { ScriptCall } from './callable.ts';
 
 type Translate = (call: ScriptCall) => Reply;

@@ -15,7 +15,7 @@ import type { RespWriter } from '../../commands/writer.ts';
 import type { StoreState } from '../../engine/state.ts';
 import { RUN } from '../../engine/transactions/progress.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { cacheOf } from '../eviction/eviction.ts';
+import { cacheOf } from '../eviction/public.ts';
 import { EffectsReader, EffectsWriter } from './effects.ts';
 import { scriptingOf, scriptsOf } from './services.ts';
 

@@ -19,7 +19,7 @@ import { newRecordView, readRecord } from '../../engine/table/record.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { SCRIPTS } from '../../types.ts';
-import { evictionOf } from '../eviction/eviction.ts';
+import { evictionOf } from '../eviction/public.ts';
 import { SHA_BYTES } from './forms.ts';
 
 export const SCRIPTS_BYTES_MAX = 64 * 1024 * 1024;

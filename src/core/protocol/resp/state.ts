@@ -11,7 +11,7 @@ import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
 import { ListReader } from '../../engine/transactions/payload-reader.ts';
-import { HeldKeys } from '../../features/redelivery/held-keys.ts';
+import { HeldKeys } from '../../features/redelivery/public.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';

@@ -20,7 +20,7 @@ import type { StoreState } from '../../../engine/state.ts';
 import { isClosed } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import { hasPassed, readRecord } from '../../../engine/table/record.ts';
-import { COMPLETE } from '../../ranges/declared.ts';
+import { COMPLETE } from '../../ranges/public.ts';
 import { SEARCH_RECORD, writeSearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';

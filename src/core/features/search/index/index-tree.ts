@@ -7,13 +7,13 @@
 import { getU16 } from '../../../../base/bytes.ts';
 import { CELL_OVERHEAD_BYTES, type Span } from '../../../commands/collection.ts';
 import { newPart, type Part } from '../../../engine/collections/cursor.ts';
-import { searchRoot, setSearchRoot } from '../../../engine/collections/garbage.ts';
+import { derivedRoot, setDerivedRoot } from '../../../engine/collections/garbage.ts';
 import { CHILD, getU48, PAGE, quotaOfCell } from '../../../engine/collections/page.ts';
 import { cutRange, insertIntoLeaf } from '../../../engine/collections/reshape.ts';
 import { storedSpace } from '../../../engine/collections/stored-space.ts';
 import { StoredTree } from '../../../engine/collections/stored-tree.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Ranks } from '../../ranges/name-tree.ts';
+import type { Ranks } from '../../ranges/public.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { headOf, KIND, type Totals, totalsIn } from './cells.ts';
 
@@ -46,7 +46,7 @@ function spells({ source, at, bytes }: Span, text: string): boolean {
 
 export class IndexTree extends StoredTree {
   constructor(state: StoreState) {
-    super(storedSpace(state), searchRoot(state.pages));
+    super(storedSpace(state), derivedRoot(state.pages));
   }
 
   /** What the cells count towards the quota. The first cell belongs to no index. */
@@ -90,7 +90,7 @@ export class IndexTree extends StoredTree {
     const { pages, budget } = this.space;
     if (this.root === 0) {
       this.create();
-      setSearchRoot(pages, this.root);
+      setDerivedRoot(pages, this.root);
     }
     const sought = KEY.spanOf(key);
     budget.spent += value.length;

@@ -14,7 +14,7 @@ import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
-import { COMPLETE } from '../../ranges/declared.ts';
+import { COMPLETE } from '../../ranges/public.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import { UNBUILT } from '../definitions/search-space.ts';

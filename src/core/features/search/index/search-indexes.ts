@@ -23,7 +23,7 @@ import { storeOf } from '../../../engine/transactions/call.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import { PHASE } from '../../../engine/transactions/progress.ts';
 import { PAGES } from '../../../types.ts';
-import { COMPLETE } from '../../ranges/declared.ts';
+import { COMPLETE } from '../../ranges/public.ts';
 import {
   isEmptyCatalog,
   NO_INDEXES,

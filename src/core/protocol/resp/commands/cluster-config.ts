@@ -11,13 +11,13 @@ import { SINCE } from '../../../capabilities.ts';
 import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
 import { readClasses } from '../../../event-classes.ts';
-import { EVICTION_SETTINGS } from '../../../features/eviction/table.ts';
+import { EVICTION_SETTINGS } from '../../../features/eviction/public.ts';
 import {
   checkRequest,
   settingWord,
   wordsToGet,
   wordsToSet,
-} from '../../../features/settings/general.ts';
+} from '../../../features/settings/public.ts';
 import { plainText } from '../../../setting-kinds.ts';
 import { changeOf, isInGroups, valuesIn } from '../../../setting-stores.ts';
 import { type Assignment, parseSetting, type Setting, valuesFrom } from '../../../setting-table.ts';

@@ -13,7 +13,7 @@ import {
   wrongArity,
 } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { redisVersionAt } from '../../../features/settings/redis-version.ts';
+import { redisVersionAt } from '../../../features/settings/public.ts';
 import {
   type Answer,
   BEFORE_LOGIN,

@@ -5,7 +5,7 @@ import { error, REPLIES, type Reply, SYNTAX_ERROR } from '../../../commands/repl
 import { Rows } from '../../../commands/result-reader.ts';
 import { CONNECTION, type CursorOptions, NO_KEY, translated } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { readResult, writeEnd, writeStart } from '../../../features/search/aggregate/frame.ts';
+import { readResult, writeEnd, writeStart } from '../../../features/search/public.ts';
 import type { Cursor } from '../cursors.ts';
 import { type Answer, inOrder } from '../local.ts';
 import type { Call, RespState } from '../state.ts';

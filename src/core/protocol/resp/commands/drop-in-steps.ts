@@ -4,7 +4,7 @@
  */
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { REPLIES, type Reply } from '../../../commands/replies.ts';
-import { DROP_STEP } from '../../../features/search/definitions/rows.ts';
+import { DROP_STEP } from '../../../features/search/public.ts';
 import type { AnyCommand } from '../local.ts';
 import type { Call, Dropping, RespState } from '../state.ts';
 

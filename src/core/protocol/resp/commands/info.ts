@@ -5,7 +5,7 @@ import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
-import { redisVersionAt } from '../../../features/settings/redis-version.ts';
+import { redisVersionAt } from '../../../features/settings/public.ts';
 import type { ProcessFacts } from '../../../process-facts.ts';
 import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';

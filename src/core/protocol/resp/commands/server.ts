@@ -3,7 +3,7 @@
 import { SINCE } from '../../../capabilities.ts';
 import { error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
-import { flushFault } from '../../../features/scripts/functions/changes.ts';
+import { flushFault } from '../../../features/scripts/public.ts';
 import { type Answer, localCommands, timeoutFault } from '../local.ts';
 import { NO_CLUSTER } from './cluster.ts';
 import { info } from './info.ts';

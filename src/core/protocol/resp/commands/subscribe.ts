@@ -9,7 +9,7 @@ import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import { CHANNEL_BYTES_MAX } from '../../../engine/messages.ts';
-import { LONG_CHANNEL } from '../../../features/pubsub/publish.ts';
+import { LONG_CHANNEL } from '../../../features/pubsub/public.ts';
 import {
   type Answer,
   type AnyCommand,

@@ -1,0 +1,3 @@
+/** What the rest of the core may use of the audit trail. */
+export { AUTHOR_BYTES_MAX, encodeAuthor, NO_ID } from './record.ts';
+export { type TrailListener, trailOf } from './trail.ts';

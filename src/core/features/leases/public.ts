@@ -1,0 +1,3 @@
+/** What the rest of the core may use of leases. */
+export { storedLeaseCells } from './ended-leases.ts';
+export { revisionIn } from './leases.ts';

@@ -42,6 +42,8 @@ const VOCABULARY = coreFolders(...VOCABULARY_ORDER);
 /** The store and what it stands on, from the lowest floor up. Each imports only those before it, even types. */
 export const STORE_ORDER = [...VOCABULARY_ORDER, 'engine', 'features', 'apply'];
 const STORE = coreFolders(...STORE_ORDER);
+/** The table of commands, the list of features, and the reader of a request's commands. */
+const STORE_FRONT = '^src/core/(apply/(table|features)|engine/transactions/payload-reader)\\.ts$';
 /** The two machines that read commands, and so need more than the shared files. */
 const COMMAND_READERS = coreFolders('protocol', 'switch-over');
 
@@ -162,7 +164,7 @@ export default {
     ),
     mustNotImport(
       'command-readers-see-the-table',
-      'Of the store, these machines import only the table of commands and the public files of features.',
+      'Of the store, these machines import only the vocabulary, STORE_FRONT and the public files of features.',
       { path: COMMAND_READERS, pathNot: [TEST, '/testing/'] },
       {
         pathNot: [
@@ -171,7 +173,7 @@ export default {
           '^src/core/$1/',
           VOCABULARY,
           coreFolders('features'),
-          '^src/core/apply/table\\.ts$',
+          STORE_FRONT,
         ],
       },
     ),
@@ -180,6 +182,14 @@ export default {
       CORE_SHARED,
       STORE,
     ]),
+    ...STORE_ORDER.slice(0, -1).map((folder, place) =>
+      mustNotImport(
+        'store-floors-in-order',
+        'A floor of the store imports only the floors before it in STORE_ORDER. So the engine imports no feature: it offers hooks.',
+        { path: coreFolders(folder), pathNot: [TEST, '/testing/'] },
+        { path: coreFolders(...STORE_ORDER.slice(place + 1)) },
+      ),
+    ),
     mayImportOnly(
       'ports-are-vocabulary',
       'Ports use the types of base and core, but not those of a machine.',
@@ -267,7 +277,7 @@ export default {
       'Only two files decode a request. The rest of the node asks requests/summary.ts.',
       { path: NODE, pathNot: ['^src/node/(requests/summary|clients/native-commands)\\.ts$', TEST] },
       {
-        path: '^src/core/(transaction|commands/payload)-reader\\.ts$',
+        path: '^src/core/(transaction|engine/transactions/payload)-reader\\.ts$',
         dependencyTypesNot: ['type-only'],
       },
     ),

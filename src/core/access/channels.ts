@@ -3,7 +3,8 @@ import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
 import { type Rights, splitPattern } from './rights.ts';
 
-/** With this limit, matching one channel against one pattern is a short slice. */
+/** With these limits, matching one channel against one pattern is a short slice. */
+export const CHANNEL_BYTES_MAX = 8192;
 export const PATTERN_BYTES_MAX = 1024;
 
 /** A pattern needs the right to every channel that it can match. */

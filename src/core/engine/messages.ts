@@ -1,8 +1,5 @@
 /** The messages that leave the store with a commit: those of commands, and keyspace notifications. */
 
-/** With this limit and that on patterns, matching one channel against one pattern is a short slice. */
-export const CHANNEL_BYTES_MAX = 8192;
-
 /** A message whose transaction has committed. */
 export interface Published {
   readonly isShard: boolean;

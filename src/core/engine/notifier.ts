@@ -8,6 +8,7 @@
 
 import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
+import { CHANNEL_BYTES_MAX } from '../access/channels.ts';
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
 import { classOfLetter } from '../event-classes.ts';
@@ -15,12 +16,7 @@ import { EXPIRY, TX } from '../transaction.ts';
 import { DATABASES } from '../types.ts';
 import type { ChangedKey } from './change-lane.ts';
 import { DEL, EXPIRE, MOVE, NEW, RENAME, STEP_EVENTS } from './key-events.ts';
-import {
-  CHANNEL_BYTES_MAX,
-  MESSAGE_BYTES,
-  type MessageTarget,
-  type Published,
-} from './messages.ts';
+import { MESSAGE_BYTES, type MessageTarget, type Published } from './messages.ts';
 
 const KEYSPACE = classOfLetter('K');
 const KEYEVENT = classOfLetter('E');

@@ -1,9 +1,8 @@
 /** The messages of the PUBSUB channel between nodes. See docs/internals/protocol/peers.md#subscribers. */
 
 import { getU16, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
-import { PATTERN_BYTES_MAX } from '../../core/access/channels.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../core/access/channels.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/engine/messages.ts';
 import { TOPIC, TOPIC_KINDS, type TopicKind } from '../../core/protocol/resp/pubsub.ts';
 
 export const PUBSUB_TYPE = { COUNTS: 1, RECEIPT: 2, RESTART: 3 } as const;

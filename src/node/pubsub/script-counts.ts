@@ -9,13 +9,13 @@
  * One that might compute the name PUBSUB gets all counts if they are few, and otherwise none, which is an error too.
  */
 
+import { CHANNEL_BYTES_MAX } from '../../core/access/channels.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { type Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CONDITION_BYTES, CONDITION_KIND, withCondition } from '../../core/commands/payload.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/engine/messages.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import {
   COUNTED,
@@ -26,8 +26,7 @@ import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
 import { CATALOG_GROUP, KEY_BYTES_MAX } from '../../core/types.ts';
-import type { CommonView } from '../common.ts';
-import { findGroup } from '../common.ts';
+import { type CommonView, findGroup } from '../common.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { Route } from '../route.ts';
 import type { ChannelPart, Interest } from './script-sources.ts';

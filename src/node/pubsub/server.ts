@@ -1,8 +1,8 @@
 /** What the pub/sub commands ask of the node. */
 
+import { CHANNEL_BYTES_MAX } from '../../core/access/channels.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { CHANNEL_BYTES_MAX } from '../../core/engine/messages.ts';
 import { type PubSub, type Reach, type Tally, TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topics } from './topics.ts';
 import type { CountingView, PubsubView } from './view.ts';

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
-import { CHANNEL_BYTES_MAX } from '../../../src/core/engine/messages.ts';
+import { CHANNEL_BYTES_MAX } from '../../../src/core/access/channels.ts';
 import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { shared, systemTest } from '../harness/fixture.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Stream } from '../../../sim/world/streams.ts';
-import { PATTERN_BYTES_MAX } from '../../../src/core/access/channels.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../src/core/access/channels.ts';
 import { COMMAND_WORDS_MAX } from '../../../src/core/commands/arguments.ts';
 import { CELL_PART_BYTES_MAX } from '../../../src/core/commands/collection.ts';
 import {
@@ -12,7 +12,6 @@ import {
   PAGED_PARTS_BYTES_MAX,
 } from '../../../src/core/engine/collections/page.ts';
 import { HISTORY_VALUE_BYTES_MAX } from '../../../src/core/engine/history.ts';
-import { CHANNEL_BYTES_MAX } from '../../../src/core/engine/messages.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/core/etcd/checks.ts';
 import { TXN_PARTS_MAX } from '../../../src/core/etcd/requests.ts';
 import { LEASE_KEYS_MAX, LEASE_NAME_BYTES_MAX } from '../../../src/core/features/leases/leases.ts';

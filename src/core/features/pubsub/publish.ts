@@ -1,7 +1,7 @@
 /** PUBLISH changes no key. It goes through the log so that every node gets the message. */
 
+import { CHANNEL_BYTES_MAX } from '../../access/channels.ts';
 import { CHANGES, COMMAND, commands, NO_KEY, type Run } from '../../commands/row.ts';
-import { CHANNEL_BYTES_MAX } from '../../engine/messages.ts';
 import { storeOf } from '../../engine/transactions/call.ts';
 import { receiversOf } from './in-scripts.ts';
 import { UNCOUNTED } from './subscriber-counts.ts';

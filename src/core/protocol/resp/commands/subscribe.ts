@@ -1,14 +1,13 @@
 /** SUBSCRIBE, its relatives and PUBSUB. The node keeps the subscriptions (node/pubsub). */
 
 import { Glob } from '../../../../base/glob.ts';
-import { allowsName, PATTERN_BYTES_MAX } from '../../../access/channels.ts';
+import { allowsName, CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../access/channels.ts';
 import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget/budget.ts';
 import { SINCE } from '../../../capabilities.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { error, type Reply } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
-import { CHANNEL_BYTES_MAX } from '../../../engine/messages.ts';
 import { LONG_CHANNEL } from '../../../features/pubsub/public.ts';
 import {
   type Answer,

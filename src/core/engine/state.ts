@@ -18,6 +18,7 @@ import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
+import type { Fence } from './fence.ts';
 import type { History } from './history.ts';
 import { type Hooks, joinHooks, type Operation, renewHooks, type StoreFeature } from './hooks.ts';
 import { LeaseClock } from './lease-clock.ts';
@@ -196,19 +197,6 @@ export interface StoreState {
 export interface Paused {
   resume(state: StoreState, out: StoreOut): void;
 }
-
-/** What the store refuses or holds back. A feature derives it from the catalog. Asking it costs no call. */
-export interface Fence {
-  /** The group is being filled, so it refuses the reads and the writes of clients. */
-  isRestoring: boolean;
-  refusesWrites: boolean;
-  /** No key expires: deadlines are judged at time 0. */
-  holdsExpiry: boolean;
-}
-
-/** Whether only a tool may change the keys, so that the store must remove none by itself. */
-export const isClosed = ({ fence }: StoreState): boolean =>
-  fence.refusesWrites || fence.isRestoring;
 
 /** A table being freed. Shards before `shard`, and slots from `slot` on, are already free. */
 export interface RetiredTable {

@@ -15,8 +15,8 @@
  */
 
 import { takeFirst } from '../../base/lists.ts';
+import { isClosed } from '../../core/engine/fence.ts';
 import { countedBytes } from '../../core/engine/quota/margins.ts';
-import { isClosed } from '../../core/engine/state.ts';
 import { logicalBytesOf } from '../../core/engine/table/table.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';

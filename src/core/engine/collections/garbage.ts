@@ -47,7 +47,7 @@ function writeField(pages: Pages, address: number, offset: number, id: number): 
   putU32(pages.slab.bytesAt(address), at, id);
 }
 
-/** The root of indexes/name-tree.ts, which is in no list. 0: there is none yet. */
+/** The root of the tree of ordered names, which is in no list. 0: there is none yet. */
 export const namesRoot = (pages: Pages): number =>
   pages.isUnused ? 0 : readField(pages, pages.meta(), NAMES_ROOT_AT);
 

@@ -1,9 +1,9 @@
 /** The margins by which a request that drains a queue, or that copies a cluster, may exceed the quota. */
 
+import { isClosed } from '../fence.ts';
 import { MARGIN_BYTES_MAX, MARGIN_SHARE } from '../quota/margin-size.ts';
 import { countedBytes, standbyRoomBytes } from '../quota/margins.ts';
 import type { StoreState } from '../state.ts';
-import { isClosed } from '../state.ts';
 import type { Draft } from './draft.ts';
 
 /** What the draft may still add. Negative: it has too much. */

@@ -17,7 +17,6 @@ import { listCells, ttlOf } from './leases.ts';
 import { LIST } from './names.ts';
 import type { Records } from './records.ts';
 import { Reply } from './reply.ts';
-import { etcdShareOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 import { isDue, walkKeys } from './walk.ts';
@@ -56,7 +55,7 @@ export class FrozenKeys {
   *list(): Job<Listing | EtcdError> {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const { snapshotRefusal } = etcdShareOf(space.state);
+      const { snapshotRefusal } = space.share;
       if (snapshotRefusal !== null) return snapshotRefusal;
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);

@@ -19,7 +19,6 @@ import { makeRoom } from './compaction.ts';
 import type { EtcdLease } from './copied.ts';
 import { LIST } from './names.ts';
 import { LEASE_ID_BYTES } from './records.ts';
-import { etcdShareOf } from './share.ts';
 import type { EtcdSpace } from './space.ts';
 import { isDue, type Run } from './walk.ts';
 
@@ -116,7 +115,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Job<EtcdError | null> {
  * `expiredPerEntryMax` leases and keys, but splits no lease.
  */
 export function* expireSome(space: EtcdSpace): Job {
-  let left = etcdShareOf(space.state).holdsLeases ? 0 : space.state.config.expiredPerEntryMax;
+  let left = space.share.holdsLeases ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
     space.names.seekWithin(space.cell.of(LIST.DEADLINES), 1);
     yield* revoke(space, space.names.lastLease());

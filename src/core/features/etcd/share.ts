@@ -100,7 +100,7 @@ export const etcdOf = (state: StoreState): EtcdSpace | null => etcdShareOf(state
 export function etcdSpace(state: StoreState): EtcdSpace {
   const share = etcdShareOf(state);
   if (share.space !== null) return share.space;
-  share.space = new EtcdSpace(state);
+  share.space = new EtcdSpace(state, share);
   renewHooks(state);
   return share.space;
 }

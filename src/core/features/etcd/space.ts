@@ -19,7 +19,7 @@ import { ProtoWriter } from '../../etcd/protobuf.ts';
 import type { FrozenKeys } from './frozen.ts';
 import { Cell, LIST, Names } from './names.ts';
 import { Records } from './records.ts';
-import { etcdShareOf } from './share.ts';
+import type { EtcdShare } from './share.ts';
 import { Version } from './version.ts';
 
 const COUNTERS_BYTES = 64;
@@ -55,6 +55,7 @@ export class EtcdSpace {
   readonly frozen: FrozenKeys[] = [];
 
   readonly state: StoreState;
+  readonly share: EtcdShare;
   readonly budget: Budget;
   records!: Records;
   names!: Names;
@@ -70,7 +71,8 @@ export class EtcdSpace {
   readonly replyWriter = new ProtoWriter();
   readonly smallReplies = new Arena();
 
-  constructor(state: StoreState) {
+  constructor(state: StoreState, share: EtcdShare) {
+    this.share = share;
     this.state = state;
     this.budget = state.budget;
     this.version = new Version(this);
@@ -105,7 +107,7 @@ export class EtcdSpace {
 
   /** What a limit on the whole group leaves, or the unused reserve if that is more (share.ts). */
   roomUnder(limitBytes: number): number {
-    const { reserveBytes } = etcdShareOf(this.state);
+    const { reserveBytes } = this.share;
     const leftBytes = limitBytes - logicalBytes(this.state);
     return reserveBytes === 0 ? leftBytes : Math.max(leftBytes, reserveBytes - this.bytes);
   }

@@ -11,7 +11,7 @@
 import type { StoreState } from '../../engine/state.ts';
 import { logicalBytesOf, type Table } from '../../engine/table/table.ts';
 import { DATABASES } from '../../types.ts';
-import { evictionOf } from './eviction.ts';
+import type { Cache, Eviction } from './eviction.ts';
 import { Walk } from './walk.ts';
 
 const REST_MS_MIN = 1000;
@@ -27,8 +27,7 @@ class Tally {
   readonly revision: number;
   readonly walk: Walk;
 
-  constructor(state: StoreState) {
-    const { scope, leased } = evictionOf(state)!;
+  constructor(state: StoreState, { scope, leased }: Eviction) {
     const { featureLevel } = state.settings!;
     this.revision = state.revision;
     this.walk = new Walk((record, database, table) => {
@@ -45,13 +44,15 @@ class Tally {
 
 export class Census {
   readonly #state: StoreState;
+  readonly #cache: Cache;
   /** The result of the last complete walk, or null if no walk has ended yet. */
   #last: Tally | null = null;
   #running: Tally | null = null;
   #restsUntil = 0;
   #isOutdated = true;
 
-  constructor(state: StoreState) {
+  constructor(state: StoreState, cache: Cache) {
+    this.#cache = cache;
     this.#state = state;
   }
 
@@ -93,8 +94,8 @@ export class Census {
   advance(now: number, most: number): number {
     const state = this.#state;
     if (this.#running === null && !this.#isDue(now)) return 0;
-    if (!evictionOf(state)!.leased.isKnown) return 0;
-    this.#running ??= new Tally(state);
+    if (!this.#cache.eviction!.leased.isKnown) return 0;
+    this.#running ??= new Tally(state, this.#cache.eviction!);
     const tally = this.#running;
     const mixed = this.#tables().filter((table) => this.#isMixed(table));
     const visited = tally.walk.advance(mixed, most);
@@ -114,12 +115,12 @@ export class Census {
 
   #tables(): Table[] {
     const { tables } = this.#state;
-    const eviction = evictionOf(this.#state);
+    const eviction = this.#cache.eviction;
     return tables.filter(({ database, keys }) => keys > 0 && eviction!.scope.hasDatabase(database));
   }
 
   #isMixed({ leaseKeys }: Table): boolean {
-    const { scope } = evictionOf(this.#state)!;
+    const { scope } = this.#cache.eviction!;
     return scope.hasPrefixes || scope.hasAllNames || scope.isVolatile || leaseKeys > 0;
   }
 }

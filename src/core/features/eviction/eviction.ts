@@ -50,7 +50,7 @@ export interface Eviction {
 }
 
 /** A store's state as a cache. */
-interface Cache {
+export interface Cache {
   /** Null: the policy evicts nothing. */
   eviction: Eviction | null;
   /** Null: nobody needs to know which keys are used. */
@@ -102,6 +102,6 @@ function renewed(state: StoreState, named: NamedSettings, shareBytes: number): E
     counts,
     unsharedReads: before?.unsharedReads ?? [],
     leased: before?.leased ?? new LeasedKeys(state),
-    census: before?.census ?? new Census(state),
+    census: before?.census ?? new Census(state, cacheOf(state)),
   };
 }

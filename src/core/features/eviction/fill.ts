@@ -3,7 +3,8 @@
  * `kv status`, `kv doctor` and the dashboard all take it from here. Apply never reads it.
  */
 
-import { isClosed, type StoreState } from '../../engine/state.ts';
+import { isClosed } from '../../engine/fence.ts';
+import type { StoreState } from '../../engine/state.ts';
 import { logicalBytes } from '../../engine/totals.ts';
 import { etcdOf, etcdShareOf } from '../etcd/public.ts';
 import { evictionOf } from './eviction.ts';

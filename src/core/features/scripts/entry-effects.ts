@@ -17,7 +17,7 @@ import { RUN } from '../../engine/transactions/progress.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { cacheOf } from '../eviction/public.ts';
 import { EffectsReader, EffectsWriter } from './effects.ts';
-import { scriptingOf, scriptsOf } from './services.ts';
+import { scriptingOf } from './services.ts';
 
 export const WAY = {
   /** Lua runs the script. */
@@ -92,9 +92,9 @@ export class EntryEffects {
   }
 
   /** Call it after the first slice of a script that is recorded or compared. Its reply begins at `mark`. */
-  endScript({ scratch }: StoreState, fuel: number, out: RespWriter, mark: number): void {
-    const { call, draft, list, progress } = scratch.transaction;
-    const hasEnded = !scriptsOf(call).isPaused && progress.stop === RUN.DONE;
+  endScript(state: StoreState, fuel: number, out: RespWriter, mark: number): void {
+    const { draft, list, progress } = state.scratch.transaction;
+    const hasEnded = !scriptingOf(state).runner!.isPaused && progress.stop === RUN.DONE;
     if (hasEnded && draft.workBytes <= WORK_BYTES_MAX) {
       this.writer.end(list.args.at[0]!, fuel, out, mark);
     }

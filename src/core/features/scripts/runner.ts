@@ -17,6 +17,7 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
+import type { KeySpace } from '../../commands/key-space.ts';
 import {
   ABORT_SCRIPT,
   type LibraryFunction,
@@ -31,8 +32,10 @@ import {
 import { SCRIPT_FLAG, scriptFlags } from '../../commands/shebang.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { tableOf } from '../../engine/databases.ts';
+import { renewHooks } from '../../engine/hooks.ts';
 import { countedBytes } from '../../engine/quota/margins.ts';
 import type { StoreState } from '../../engine/state.ts';
+import { storeOf } from '../../engine/transactions/call.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { spareBytes } from '../../engine/transactions/margin.ts';
@@ -51,6 +54,7 @@ import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
 import { Names } from './names.ts';
 import type { ScriptServices } from './services.ts';
+import { scriptingOf } from './services.ts';
 
 /** So much fuel of loading libraries counts as one byte of a request's work. That allows a few seconds. */
 const LOAD_FUEL_PER_BYTE = 8;
@@ -437,3 +441,13 @@ const isUpper = (byte: number): boolean => byte >= 0x41 && byte <= 0x5a;
 
 const lowerCopy = (bytes: Uint8Array): Uint8Array =>
   Uint8Array.from(bytes, (byte) => (isUpper(byte) ? byte | 0x20 : byte));
+
+/** The group's scripts, as the running command sees them. Changes belong to the request's draft. */
+export function scriptsOf(keys: KeySpace): ScriptRunner {
+  const state = storeOf(keys);
+  const scripting = scriptingOf(state);
+  if (scripting.runner !== null) return scripting.runner;
+  scripting.runner = new ScriptRunner(state, scripting.services!);
+  renewHooks(state);
+  return scripting.runner;
+}

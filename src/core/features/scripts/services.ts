@@ -1,13 +1,11 @@
 /** What a store's scripts get from the program that runs the store. */
 
 import type { Arguments } from '../../commands/arguments.ts';
-import type { KeySpace } from '../../commands/key-space.ts';
 import type { Command } from '../../commands/row.ts';
 import type { ScriptEngine } from '../../commands/script-engine.ts';
-import { featureState, renewHooks } from '../../engine/hooks.ts';
-import { storeOf } from '../../engine/transactions/call.ts';
+import { featureState } from '../../engine/hooks.ts';
 import type { EntryEffects } from './entry-effects.ts';
-import { ScriptRunner } from './runner.ts';
+import type { ScriptRunner } from './runner.ts';
 
 /** Only the engine affects a result. */
 export interface ScriptServices {
@@ -36,13 +34,3 @@ interface Scripting {
 }
 
 export const scriptingOf = featureState((): Scripting => ({ services: null, runner: null }));
-
-/** The group's scripts, as the running command sees them. Changes belong to the request's draft. */
-export function scriptsOf(keys: KeySpace): ScriptRunner {
-  const state = storeOf(keys);
-  const scripting = scriptingOf(state);
-  if (scripting.runner !== null) return scripting.runner;
-  scripting.runner = new ScriptRunner(state, scripting.services!);
-  renewHooks(state);
-  return scripting.runner;
-}

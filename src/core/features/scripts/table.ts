@@ -14,7 +14,7 @@ import {
   type Run,
 } from '../../commands/row.ts';
 import { NO_SCRIPT, type ScriptForm, SHA_BYTES } from './forms.ts';
-import { scriptsOf } from './services.ts';
+import { scriptsOf } from './runner.ts';
 
 /** For a number of keys that is out of range. */
 export const keyCountFault = (keys: number): string =>

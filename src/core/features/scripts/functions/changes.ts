@@ -13,7 +13,7 @@ import { TOO_LONG } from '../../../rdb/input.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../../rdb/payload.ts';
 import { CATALOG_GROUP } from '../../../types.ts';
 import { SHA_WORK, SOURCE_BYTES_MAX } from '../forms.ts';
-import { scriptsOf } from '../services.ts';
+import { scriptsOf } from '../runner.ts';
 import { LIBRARIES_BYTES_MAX, LIBRARIES_MAX, Libraries, NO_ROOM, PARSE_WORK } from './libraries.ts';
 import { ADOPTED_RECORD, readLibrary, type StoredLibrary, storedOf } from './records.ts';
 

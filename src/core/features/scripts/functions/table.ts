@@ -15,7 +15,7 @@ import {
   SLOW,
 } from '../../../commands/row.ts';
 import { NAME_BYTES_MAX } from '../../../commands/shebang.ts';
-import { scriptsOf } from '../services.ts';
+import { scriptsOf } from '../runner.ts';
 import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../table.ts';
 import { adopt, flush, load, remove, restore } from './changes.ts';
 import { functionKey, libraryKey, readFunction, scriptIn } from './records.ts';

@@ -15,9 +15,8 @@ import { latin1Bytes } from '../../../commands/arguments.ts';
 import { writeCatalog } from '../../../engine/catalog-writes.ts';
 import { CHANGE } from '../../../engine/change-lane.ts';
 import { dropStoredTrees, nextRevision, removeRecord } from '../../../engine/changes.ts';
-import { countedBytes } from '../../../engine/quota/margins.ts';
+import { isClosed } from '../../../engine/fence.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import { isClosed } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import { hasPassed, readRecord } from '../../../engine/table/record.ts';
 import { COMPLETE } from '../../ranges/public.ts';
@@ -26,6 +25,7 @@ import type { Definition } from '../definitions/definition.ts';
 import { HEAD_BYTES, headOf, KIND, textIn } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { searchOf } from './search-indexes.ts';
+import { isQuotaFull } from './status.ts';
 import { analyzeStored, coveredName } from './stored-keys.ts';
 import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
 
@@ -37,10 +37,6 @@ const POINTS = { STEP: 16, COVERED: 16, TERM: 2, BYTES: 128 } as const;
 
 /** An entry deletes so many keys of a dropped index for each key that it may expire. */
 const DELETED_SHARE = 4;
-
-/** Whether the build must wait for room. */
-export const isQuotaFull = (state: StoreState): boolean =>
-  countedBytes(state, state.limitBytes) >= state.limitBytes;
 
 const mayBuild = (state: StoreState): boolean =>
   searchOf(state).unbuilt.size > 0 && !isQuotaFull(state);
@@ -62,7 +58,7 @@ function* buildSome(state: StoreState, definition: Definition): Job {
   const { budget, config } = state;
   const search = searchOf(state);
   const table = state.tables[0]!;
-  const update = new IndexUpdate(state, search.catalog);
+  const update = new IndexUpdate(search, search.catalog);
   const walk = new TableIterator(table);
   let pointsLeft = POINTS.STEP * config.expiredPerEntryMax;
   let hash = -1;
@@ -122,7 +118,7 @@ function deleteKey(state: StoreState, name: Uint8Array): void {
 function endDropping(state: StoreState, definition: Definition, revision: number): void {
   const search = searchOf(state);
   const dropping = search.catalog.dropping.filter((index) => index !== definition);
-  const update = new IndexUpdate(state, { ...search.catalog, dropping });
+  const update = new IndexUpdate(search, { ...search.catalog, dropping });
   update.drop(definition);
   search.settle(update);
   writeCatalog(state, SEARCH_RECORD, writeSearchCatalog(update.catalog), revision);

@@ -33,7 +33,7 @@ import { findKey, sourceOf } from './key-source.ts';
 import type { Lengths } from './lengths.ts';
 import { CellList, DocumentsByKey, TermList } from './lists.ts';
 import type { Overlay } from './overlay.ts';
-import { searchOf } from './search-indexes.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
 const DRAFT_WORK = 32 * WORK.KEY;
@@ -45,6 +45,7 @@ export class DraftIndex implements IndexReader {
   readonly hidden: ReadonlySet<number>;
   readonly unstoredVectors: readonly Vectors[];
   readonly areSizesExact: boolean;
+  readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
   readonly #overlay: Overlay;
@@ -56,8 +57,9 @@ export class DraftIndex implements IndexReader {
   /** It has only the key that was peeked at last. */
   #peeking: Draft | null = null;
 
-  constructor(state: StoreState, draft: Draft, overlay: Overlay) {
-    this.#state = state;
+  constructor(search: SearchIndexes, draft: Draft, overlay: Overlay) {
+    this.#search = search;
+    this.#state = search.state;
     this.#draft = draft;
     this.#overlay = overlay;
     this.definition = overlay.definition;
@@ -128,7 +130,7 @@ export class DraftIndex implements IndexReader {
 
   lengthOf(document: number, kind: Length): number {
     if (document >= FIRST_UNSTORED) return this.document(document)[kind];
-    this.#lengths ??= searchOf(this.#state).lengthsOf(this.definition);
+    this.#lengths ??= this.#search.lengthsOf(this.definition);
     this.#lengthsTree ??= new IndexTree(this.#state);
     return this.#lengths.of(document, kind, this.#lengthsTree);
   }

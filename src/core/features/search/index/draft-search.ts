@@ -32,9 +32,9 @@ import { nameIn } from './cells.ts';
 import { DraftIndex } from './draft-index.ts';
 import { sourceOf } from './key-source.ts';
 import { Overlay } from './overlay.ts';
-import { covering, type SearchIndexes, searchOf } from './search-indexes.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 import { statusOf } from './status.ts';
-import { IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
+import { covering, IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
 /** The work of writing one byte of the catalog's record. */
 const RECORD_BYTE_WORK = 2 * WORK.STEP;
@@ -72,21 +72,23 @@ export function concernsIndexes(search: SearchIndexes, draft: Draft): boolean {
 
 export class DraftSearch {
   catalog: SearchCatalog;
+  readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
   #job: Job<boolean> | null = null;
   /** The update that waits for the commit. */
   #update: IndexUpdate | null = null;
 
-  constructor(state: StoreState, draft: Draft) {
-    this.#state = state;
+  constructor(search: SearchIndexes, draft: Draft) {
+    this.#search = search;
+    this.#state = search.state;
     this.#draft = draft;
-    this.catalog = searchOf(state).catalog;
+    this.catalog = search.catalog;
   }
 
   /** An id that no index has, or has had when the request began: a dropped one's cells are still in the tree. */
   get freeId(): number {
-    const used = [byId(this.catalog), byId(searchOf(this.#state).catalog)];
+    const used = [byId(this.catalog), byId(this.#search.catalog)];
     let id = 0;
     while (used.some((ids) => ids.has(id))) id++;
     return id;
@@ -119,14 +121,14 @@ export class DraftSearch {
 
   /** A number is the `builtShare` of an index whose build is too far from its end. */
   *open(definition: Definition): Job<IndexReader | number> {
-    const overlay = new Overlay(this.#state, this.#draft, definition);
+    const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
     yield* overlay.addChanges();
-    return new DraftIndex(this.#state, this.#draft, overlay);
+    return new DraftIndex(this.#search, this.#draft, overlay);
   }
 
   *status(definition: Definition): Job<IndexStatus> {
-    const overlay = new Overlay(this.#state, this.#draft, definition);
+    const overlay = new Overlay(this.#search, this.#draft, definition);
     yield* overlay.addChanges();
     return statusOf(this.#state, overlay);
   }
@@ -146,7 +148,7 @@ export class DraftSearch {
 
   /** Call it when the commit begins. */
   settle(): void {
-    if (this.#update !== null) searchOf(this.#state).settle(this.#update);
+    if (this.#update !== null) this.#search.settle(this.#update);
     this.#update = null;
   }
 
@@ -157,9 +159,9 @@ export class DraftSearch {
   *#indexAll(): Job<boolean> {
     const state = this.#state;
     const draft = this.#draft;
-    const search = searchOf(state);
+    const search = this.#search;
     const { indexes, dropping } = this.catalog;
-    const update = new IndexUpdate(state, this.catalog);
+    const update = new IndexUpdate(search, this.catalog);
     if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
     let pageBytes = 0;
     for (let row = 0; row < draft.changedCount; row++) {
@@ -190,7 +192,7 @@ export class DraftSearch {
   *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
     const draft = this.#draft;
     const { budget } = this.#state;
-    const search = searchOf(this.#state);
+    const search = this.#search;
     const { spent } = budget;
     let pageBytes = 0;
     for (const definition of indexes) {
@@ -208,7 +210,7 @@ export class DraftSearch {
 
   /** Removes the cells of dropped indexes, and starts the build of new ones. */
   *#followCatalog(update: IndexUpdate): Job {
-    const search = searchOf(this.#state);
+    const search = this.#search;
     const before = byId(search.catalog);
     const after = byId(this.catalog);
     const begun = new Set(this.catalog.dropping);

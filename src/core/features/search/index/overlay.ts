@@ -31,7 +31,7 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
-import { searchOf } from './search-indexes.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 import { coveredName } from './stored-keys.ts';
 import { REQUEST_WORK_MAX } from './update.ts';
 
@@ -68,13 +68,14 @@ export class Overlay implements Meter {
   #bytes = 0;
   #work = 0;
 
-  constructor(state: StoreState, draft: Draft, definition: Definition) {
+  constructor(search: SearchIndexes, draft: Draft, definition: Definition) {
+    const { state } = search;
     this.#state = state;
     this.#draft = draft;
     this.definition = definition;
     this.head = headOf(definition);
     this.tree = new IndexTree(state);
-    this.#built = searchOf(state).builtOf(definition);
+    this.#built = search.builtOf(definition);
     this.length = this.tree.totalsOf(definition).length;
     const start = this.head + KIND.DOCUMENT;
     const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);

@@ -31,26 +31,18 @@ import {
   SEARCH_RECORD,
   type SearchCatalog,
 } from '../definitions/catalog.ts';
-import { coversKey, type Definition } from '../definitions/definition.ts';
+import type { Definition } from '../definitions/definition.ts';
 import { nameIn } from './cells.ts';
 import { concernsIndexes, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
 import { Lengths } from './lengths.ts';
 import { analyzeStored } from './stored-keys.ts';
-import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
+import { covering, IndexUpdate, STEP_WORK_MAX } from './update.ts';
 import { VectorStore } from './vectors/vector-store.ts';
 
 /** `meanWork` follows about so many of the last keys. */
 const MEAN_KEYS = 8;
 const NOTED_WORK_MAX = 2 ** 28;
-
-/** Those of the definitions whose prefixes cover the key. */
-export function covering(definitions: readonly Definition[], key: string, meter: Meter) {
-  return definitions.filter((definition) => {
-    meter.spend(WORK.STEP * definition.prefixes.length);
-    return coversKey(definition, key);
-  });
-}
 
 interface StaleKey {
   readonly name: string;
@@ -77,28 +69,28 @@ export class SearchIndexes implements Derived, Meter {
   readonly lengths = new Map<Definition, Lengths>();
   /** Null: the running request has not used the indexes. */
   request: DraftSearch | null = null;
-  readonly #state: StoreState;
+  readonly state: StoreState;
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
   #stepWork = 0;
 
   constructor(state: StoreState) {
-    this.#state = state;
+    this.state = state;
     this.vectors = new VectorStore(state);
   }
 
   /** As a meter, it counts only for the turn's budget. */
   spend(work: number): void {
-    this.#state.budget.spent += work;
+    this.state.budget.spent += work;
   }
 
   get isDue(): boolean {
-    return this.#state.budget.isSpent;
+    return this.state.budget.isSpent;
   }
 
   /** Call it after the tables were replaced. */
   load(): void {
-    const state = this.#state;
+    const state = this.state;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
     this.lengths.clear();
     this.vectors.reset(this.catalog.indexes);
@@ -117,7 +109,7 @@ export class SearchIndexes implements Derived, Meter {
   }
 
   lengthsOf(definition: Definition): Lengths {
-    const lengths = this.lengths.get(definition) ?? new Lengths(this.#state, definition);
+    const lengths = this.lengths.get(definition) ?? new Lengths(this.state, definition);
     // A definition that only the running request has may yet be undone.
     if (this.catalog.indexes.includes(definition)) this.lengths.set(definition, lengths);
     return lengths;
@@ -130,8 +122,8 @@ export class SearchIndexes implements Derived, Meter {
   /** The indexes as the running request sees them. */
   ofRequest(): DraftSearch {
     if (this.request !== null) return this.request;
-    this.request = new DraftSearch(this.#state, this.#state.scratch.transaction.draft);
-    if (!this.isUsed) renewHooks(this.#state);
+    this.request = new DraftSearch(this, this.state.scratch.transaction.draft);
+    if (!this.isUsed) renewHooks(this.state);
     return this.request;
   }
 
@@ -149,7 +141,7 @@ export class SearchIndexes implements Derived, Meter {
 
   commit({ changed, changedCount }: Draft): void {
     this.request?.settle();
-    if (this.#state.scratch.transaction.progress.phase === PHASE.COMMIT) return;
+    if (this.state.scratch.transaction.progress.phase === PHASE.COMMIT) return;
     // Rule 3: a draft without a request removes the expired fields of a hash.
     for (const key of changed.slice(0, changedCount)) {
       this.#noteStale(key.database, key, key.exists ? key.hashHigh : null);
@@ -157,9 +149,9 @@ export class SearchIndexes implements Derived, Meter {
   }
 
   endDraft(draft: Draft): void {
-    if (this.request === null || draft !== this.#state.scratch.transaction.draft) return;
+    if (this.request === null || draft !== this.state.scratch.transaction.draft) return;
     this.request = null;
-    if (!this.isUsed) renewHooks(this.#state);
+    if (!this.isUsed) renewHooks(this.state);
   }
 
   /** Rule 3. The key is being removed, or replaced by a string. */
@@ -203,11 +195,11 @@ export class SearchIndexes implements Derived, Meter {
 
   /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */
   *#follow({ name, hashHigh }: StaleKey): Job<number> {
-    const state = this.#state;
+    const state = this.state;
     const indexes = covering(this.catalog.indexes, name, this);
     const dropping = hashHigh === null ? covering(this.catalog.dropping, name, this) : [];
     if (indexes.length + dropping.length === 0) return 0;
-    const update = new IndexUpdate(state, this.catalog);
+    const update = new IndexUpdate(this, this.catalog);
     for (const definition of dropping) update.deleteName(definition, name);
     for (const definition of indexes) {
       if (hashHigh !== null && hashHigh >= this.builtOf(definition)) continue;
@@ -224,7 +216,7 @@ export class SearchIndexes implements Derived, Meter {
 
   /** Makes a finished update final. */
   settle(update: IndexUpdate): void {
-    this.#state.pages.commit();
+    this.state.pages.commit();
     this.#addBytes(update.addedBytes);
     this.vectors.follow(update);
     if (update.hasProgress || update.catalog !== this.catalog) this.#use(update.catalog);
@@ -233,7 +225,7 @@ export class SearchIndexes implements Derived, Meter {
   #addBytes(bytes: number): void {
     if (bytes === 0) return;
     this.bytes += bytes;
-    tableOf(this.#state, PAGES).addCellBytes(bytes);
+    tableOf(this.state, PAGES).addCellBytes(bytes);
   }
 
   #use(catalog: SearchCatalog): void {
@@ -241,11 +233,11 @@ export class SearchIndexes implements Derived, Meter {
     const { isUsed, isBusy } = this;
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
-    const tree = this.isUsed ? new IndexTree(this.#state) : null;
+    const tree = this.isUsed ? new IndexTree(this.state) : null;
     const progress = catalog.indexes.map((index) => [index, tree!.totalsOf(index).built] as const);
     this.unbuilt = new Map(progress.filter(([, built]) => built < COMPLETE));
     this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0;
-    if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.#state);
+    if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.state);
   }
 }
 

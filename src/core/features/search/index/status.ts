@@ -1,8 +1,8 @@
 /** The figures of FT.INFO. Each is a difference of two ranks of the tree, so none visits the documents. */
 
+import { countedBytes } from '../../../engine/quota/margins.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import type { IndexStatus } from '../definitions/search-space.ts';
-import { isQuotaFull } from './background.ts';
 import { documentIn, HEAD_BYTES, KIND, textIn } from './cells.ts';
 import type { Overlay } from './overlay.ts';
 
@@ -34,3 +34,7 @@ export function statusOf(state: StoreState, overlay: Overlay): IndexStatus {
     failure,
   };
 }
+
+/** Whether the build must wait for room. */
+export const isQuotaFull = (state: StoreState): boolean =>
+  countedBytes(state, state.limitBytes) >= state.limitBytes;

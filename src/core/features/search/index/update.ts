@@ -9,9 +9,9 @@ import { assert } from '../../../../base/assert.ts';
 import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
-import type { StoreState } from '../../../engine/state.ts';
 import type { SearchCatalog } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
+import { coversKey } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import type { Analysis, Outcome } from './analysis.ts';
 import {
@@ -28,7 +28,7 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import type { Lengths } from './lengths.ts';
-import { searchOf } from './search-indexes.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 
 export interface DocumentChange {
   readonly definition: Definition;
@@ -72,11 +72,11 @@ export class IndexUpdate implements Meter {
   readonly #totals = new Map<Definition, Totals>();
   #addedVectorBytes = 0;
 
-  constructor(state: StoreState, catalog: SearchCatalog) {
+  constructor({ state, lengths }: SearchIndexes, catalog: SearchCatalog) {
     this.catalog = catalog;
     this.tree = new IndexTree(state);
     this.#budget = state.budget;
-    this.#lengths = searchOf(state).lengths;
+    this.#lengths = lengths;
     this.#treeBytesBefore = this.tree.quotaBytes;
   }
 
@@ -208,4 +208,12 @@ export class IndexUpdate implements Meter {
     }
     return high;
   }
+}
+
+/** Those of the definitions whose prefixes cover the key. */
+export function covering(definitions: readonly Definition[], key: string, meter: Meter) {
+  return definitions.filter((definition) => {
+    meter.spend(WORK.STEP * definition.prefixes.length);
+    return coversKey(definition, key);
+  });
 }

@@ -9,7 +9,6 @@ import { analyze } from '../analysis.ts';
 import { AFTER_DOCUMENTS, DocumentCell, documentIn, headOf, KIND, u32 } from '../cells.ts';
 import { IndexTree } from '../index-tree.ts';
 import { findKey, sourceOf } from '../key-source.ts';
-import { searchOf } from '../search-indexes.ts';
 
 export class StoredDocuments {
   readonly #state: StoreState;
@@ -42,7 +41,10 @@ export class StoredDocuments {
     draft.logTime = 0;
     const source = sourceOf(draft, findKey(draft, key), definition, 'stored');
     const attributes = definition.attributes.filter(({ vector }) => vector !== null);
-    const meter = { spend: (work: number) => searchOf(state).spend(work), isDue: false };
+    const spend = (work: number): void => {
+      state.budget.spent += work;
+    };
+    const meter = { spend, isDue: false };
     const outcome = analyze({ ...definition, attributes }, source, meter).next().value;
     draft.endLookup();
     assert(

@@ -10,7 +10,7 @@ export const BOUND_NAMES = ['from', 'after', 'to', 'before'] as const;
 export interface RangeRequest {
   readonly db: number;
   readonly prefix: Bytes;
-  /** All of them hold. */
+  /** A key is in the range only if it passes every bound. */
   readonly bounds: readonly (readonly [(typeof BOUND_NAMES)[number], Bytes])[];
   readonly limit: number;
   readonly isReverse: boolean;
@@ -36,7 +36,7 @@ export interface IndexRow {
   readonly prefix: Buffer;
   readonly database: number;
   readonly percent: number;
-  /** Null until it is complete. */
+  /** The number of keys in the index. Null until the index is complete. */
   readonly keys: number | null;
 }
 

@@ -26,7 +26,7 @@ export interface TrailEntry {
 export interface Trail {
   /** Newest first. */
   readonly entries: readonly TrailEntry[];
-  /** The count has left some out. */
+  /** The trail has older actions than the query's `count` has let through. */
   readonly hasMore: boolean;
   /** The groups that gave no answer. Their records are missing. */
   readonly silentGroups: readonly number[];

@@ -18,7 +18,7 @@ export const ARCHIVE = 'ARCHIVE';
 
 export interface TrailQuery {
   readonly count: number;
-  /** Null: all. */
+  /** The only kind of action to read. Null: all kinds. */
   readonly kind: Kind | null;
   /** What `kv restore` needs to reach the cluster. */
   readonly flags: readonly string[];

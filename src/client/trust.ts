@@ -12,7 +12,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 
-/** Rules 1 and 2. A caller that makes its own secure context gives them to that too. */
+/** The options that keep the check on (rules 1 and 2). A caller's own secure context needs them too. */
 export const STRICT_TLS = {
   minVersion: 'TLSv1.2',
   rejectUnauthorized: true,
@@ -31,7 +31,7 @@ export function expecting(
   };
 }
 
-/** Rule 3. */
+/** Whether the certificate is valid for this host name or IP address (rule 3). */
 export function namesHost(certificate: X509Certificate, host: string): boolean {
   const match =
     isIP(host) > 0

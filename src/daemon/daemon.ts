@@ -106,7 +106,7 @@ export interface DaemonOptions extends RosterSources {
   readonly clock: Clock;
   /** Warnings for the operator that do not affect readiness. */
   readonly warnings: readonly string[];
-  /** One more, for a node that other machines reach. It holds until users and TLS close the cluster. */
+  /** The warning for a node that other machines reach. It holds until users and TLS close the cluster. */
   readonly exposure?: string | null;
   /** Replicated settings given by flags. Those that differ from the cluster's are reported. */
   readonly asked: Asked;

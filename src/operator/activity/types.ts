@@ -1,14 +1,14 @@
 /** The JSON of /api/v1/activity, shared with the dashboard. Text from clients is percent-encoded. */
 import type { ErrorBody } from '../status/types.ts';
 
-/** Of each node. */
+/** The most rows of each list that one node reports. */
 export const ACTIVITY_MAX = { HOT_KEYS: 30, SLOW: 32, CLIENTS: 100 } as const;
 
 export interface HotKeyRates {
   readonly db: number;
   readonly key: string;
   readonly isCut: boolean;
-  /** Each second. A node counts the reads that it ran, and the writes of its replicas. */
+  /** Requests a second. A node counts the reads that it ran, and the writes of its replicas. */
   readonly reads: number;
   readonly writes: number;
 }
@@ -17,9 +17,9 @@ export interface HotKeyRates {
 export interface CommandTotals {
   readonly name: string;
   readonly calls: number;
-  /** From arrival to reply. */
+  /** The sum of the calls' times from arrival to reply. */
   readonly micros: number;
-  /** Rejected or failed. */
+  /** The calls that were rejected or have failed. */
   readonly errors: number;
 }
 
@@ -46,7 +46,7 @@ export interface ClientRow {
   readonly db: number;
   readonly ageMs: number;
   readonly idleMs: number;
-  /** Its last one. Empty: it has sent none. */
+  /** The client's last command. Empty: it has sent none. */
   readonly command: string;
   readonly requests: number;
   readonly unsentBytes: number;
@@ -63,7 +63,7 @@ export interface NodeActivity {
   /** Newest first. */
   readonly slow: readonly SlowCommand[];
   readonly connections: number;
-  /** Those that were active most recently. */
+  /** The clients that were active most recently. */
   readonly clients: readonly ClientRow[];
 }
 

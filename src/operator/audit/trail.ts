@@ -16,7 +16,7 @@ import { localClient } from '../http/connectors.ts';
 
 type Facts = NodeFacts<'config' | 'groups'>;
 
-/** Enough for an election. */
+/** How long a route waits for its record. It is enough for an election. */
 const TIMEOUT_MS = 8000;
 
 export class TrailWriter {

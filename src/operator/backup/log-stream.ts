@@ -25,7 +25,7 @@ const IDLE_CHUNK_EVERY_MS = 1000;
 export interface LogReader {
   readonly ask: (request: AdminRequest) => void;
   readonly mayGoOn: () => boolean;
-  /** It has been sent all that is applied. */
+  /** Called when the reader has been sent every applied entry. */
   readonly onCurrent: () => void;
 }
 

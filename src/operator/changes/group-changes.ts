@@ -25,7 +25,7 @@ export class GroupWatch {
   readonly #replicas = new Map<Group, Seen>();
   #move: string | null = null;
   #healing: GroupsView['healing'] = 'idle';
-  /** For how many looks each has lasted. */
+  /** By the text of each warning, the number of looks for which it has lasted. */
   #warnings = new Map<string, number>();
 
   constructor(node: HostsView, log: DaemonLog) {

@@ -108,7 +108,7 @@ export class Watch {
     return this.#progress.notes;
   }
 
-  /** After every turn. */
+  /** Counts what group 0 has committed and applied. Call it after every turn. */
   countProgress(now: number): void {
     const group = catalogOf(this.#node);
     if (group === null) return;

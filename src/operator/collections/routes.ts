@@ -18,7 +18,7 @@ import {
 
 const MIB = 1024 * 1024;
 const NAMES_LIMIT: BodyLimit = { bytesMax: MIB, code: 'MALFORMED', detail: 'send at most 1 MiB' };
-/** 8 MiB in base64, and a name. */
+/** It has room for an element of 8 MiB in base64, and for its name. */
 const CHANGE_LIMIT: BodyLimit = {
   bytesMax: 12 * MIB,
   code: 'VALUE_TOO_LARGE',

@@ -15,7 +15,7 @@ const PAUSE_MS = 1000;
 
 export class Events {
   readonly #view: () => Promise<ClusterView>;
-  /** Each with the test of whether its login still holds. */
+  /** The open streams, each with the test of whether its login still holds. */
   readonly #streams = new Map<ServerResponse, () => boolean>();
   /** The latest event, for a new stream. Null while none is being gathered. */
   #latest: string | null = null;

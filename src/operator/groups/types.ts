@@ -19,13 +19,13 @@ export type GroupMove = MoveStatus;
 /** How far the cluster is from the wanted placement. */
 export interface Moves {
   readonly move: GroupMove | null;
-  /** The running move included. */
+  /** The planned moves, including the one that runs. */
   readonly movesLeft: number;
 }
 
 export interface GroupsView extends Moves {
   readonly self: number;
-  /** Of each group. */
+  /** The quota of each group, in bytes. */
   readonly quota: number;
   readonly replicas: number;
   /** A cluster of one group has no healing. */

@@ -14,7 +14,7 @@ import { stretched } from '../../node/replicas/timeouts.ts';
 import type { OpenLocal } from '../host.ts';
 import { type Caller, hostOf } from './callers.ts';
 
-/** More than can have requests in progress. */
+/** The clients that are kept. It exceeds the number of requests that can be in progress. */
 const CLIENTS_MAX = 64;
 const STORE_TIMEOUT_MS = 8000;
 

@@ -40,7 +40,7 @@ import type { BodyLimit } from '../http/transfer.ts';
 import { SCANNED_TYPES, scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
-/** Each may hold a value of 8 MiB. */
+/** The requests for keys in progress. Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;
 const VISITS_DEFAULT = 1000;
 export const VALUE_LIMIT: BodyLimit = {

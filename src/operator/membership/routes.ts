@@ -210,7 +210,7 @@ export class MemberRoutes {
     return hasMoved ? json(200, { leader: id }) : unavailable(`node ${id} has not taken over`);
   }
 
-  /** Of group 0. */
+  /** The voters of group 0. */
   get #voters(): number[] {
     return currentConfiguration(catalogOf(this.#sources.node)!.raft).voters.map(({ id }) => id);
   }

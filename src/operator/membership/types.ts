@@ -24,13 +24,13 @@ export interface MemberView {
   readonly id: number;
   /** `HOST:PORT`, and `/PEERPORT` if peers have their own. */
   readonly address: string;
-  /** What it is meant to be. */
+  /** The role that the record of members wants for it. */
   readonly role: MemberRole;
   readonly state: MemberState;
   readonly isLeader: boolean;
   /** Null: no leader has answered. */
   readonly isReachable: boolean | null;
-  /** In entries. */
+  /** The committed entries that the member lacks. */
   readonly lag: number | null;
   readonly progress: MemberProgress | null;
 }
@@ -39,7 +39,7 @@ export interface MembersView {
   readonly self: number;
   /** It rises with each change of the wanted members. 0: there has been none. */
   readonly revision: number;
-  /** Of group 0. Null: none has answered. */
+  /** The leader of group 0. Null: none has answered. */
   readonly leader: number | null;
   readonly isChanging: boolean;
   /** How many more voters of any group may fail. -1: some group has no leader that has answered. */

@@ -23,11 +23,11 @@ import type { MemberProgress, MemberState, MembersView, MemberView } from './typ
 export interface NodeReport {
   readonly node: number;
   readonly cluster: string | null;
-  /** Of its record of members. */
+  /** The revision of the node's record of members. */
   readonly revision: number;
   /** The members that have not answered it at their new addresses. */
   readonly moving: readonly number[];
-  /** Of the groups that it leads. */
+  /** The reports of the groups that the node leads. */
   readonly groups: readonly GroupReport[];
   /** From the catalog's leader: what to do before members can change. */
   readonly levelAdvice: string | null;

@@ -45,7 +45,7 @@ interface Sources {
 const calledMethods = ({ etcd }: EtcdFacts): Method[] =>
   etcd === null ? [] : API_METHODS.filter(({ number }) => etcd.replies.calls[number]! > 0);
 
-/** Rule 1. */
+/** Whether the series of this file should appear (rule 1). */
 export const isEtcdInUse = (node: EtcdFacts): boolean =>
   etcdSpaceOf(node)?.isUsed === true || calledMethods(node).length > 0;
 

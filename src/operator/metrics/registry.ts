@@ -503,7 +503,7 @@ function registerHelpers({ counter, gauge }: Series, { surroundings }: MetricSou
   );
 }
 
-/** They name no user. */
+/** The metrics of logins and refusals. They name no user. */
 function registerAccess({ counter, gauge }: Series, { node }: MetricSources): void {
   const { counts, users } = node.connections.logins.accessControl;
   counter(

@@ -37,10 +37,10 @@ export interface LatencyChange extends Omit<Latency, 'stages'> {
 export interface SettingsStatus {
   /** It is left out if it is empty. */
   readonly redeliverPrefixes?: readonly string[];
-  /** Of each group. */
+  /** The quota of each group, in bytes. */
   readonly quota: number;
   readonly durability: Durability;
-  /** Those with keys. */
+  /** The number of groups with keys. */
   readonly groups: number;
   /** Missing: there are none. */
   readonly tagPatterns?: string;
@@ -53,7 +53,7 @@ export interface SettingsStatus {
 }
 
 export interface EvictionStatus {
-  /** Of the whole cluster. 0: the quota is the limit. */
+  /** The memory limit of the whole cluster. 0: the quota is the limit. */
   readonly maxmemory: number;
   readonly policy: string;
   readonly prefixes: readonly string[];
@@ -69,7 +69,7 @@ export interface GroupStatus {
   readonly appliedIndex: number;
   readonly voters: readonly number[];
   readonly learners: readonly number[];
-  /** By this replica, since its node started. */
+  /** The keys that this replica has evicted since its node started. */
   readonly evictedKeys?: number;
   /** The popped elements that it holds, and that it has put back since its node started. */
   readonly heldElements?: number;
@@ -93,7 +93,7 @@ export interface NodeFigures {
   /** Milliseconds since 1970. It changes with each restart. */
   readonly startedAt: number;
   readonly uptimeMs: number;
-  /** Of the groups that it holds. */
+  /** The keys and bytes of the groups that the node holds. */
   readonly keys: number;
   readonly bytes: number;
   /** The highest fill of those groups. Older nodes leave it out. */

@@ -30,10 +30,10 @@ import {
 } from './types.ts';
 
 const DEPTH_MAX = 4;
-/** Rule 1. */
+/** How many prefixes get a counter at once: below one prefix, and in all (rule 1). */
 const FIRST_CHILDREN = 64;
 const FIRST_COUNTERS = 512;
-/** Rule 2: one part in so many. */
+/** A key gets counters when the uncounted bytes reach one part in so many (rule 2). */
 const HOLD_SHARE = 128;
 export const COUNTERS_MAX = 4096;
 /** With the longest names, an answer stays below what a node reads from a peer. */
@@ -112,7 +112,7 @@ export class Tally {
     return { prefixes: rows.map((counter) => this.#rowOf(counter)), largest: this.#largest };
   }
 
-  /** That of the key's longest prefix which has one. */
+  /** Returns the counter of the key's longest prefix that has one. */
   #counterOf(record: RecordView, bytes: number): Counter {
     const { bytes: source, keyAt } = record;
     const end = keyAt + Math.min(record.keyBytes, NAME_BYTES_MAX);

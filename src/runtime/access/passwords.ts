@@ -34,9 +34,9 @@ export class Passwords {
   readonly #options: PasswordOptions;
   readonly #key = randomBytes(32);
   readonly #queue = new FairQueue<string>();
-  /** Rule 1, by hash. */
+  /** By hash, the HMAC of the password that has matched it (rule 1). */
   readonly #tags = new Map<string, Buffer>();
-  /** Rule 2: until when, by host and user. */
+  /** By host and user, the time until which their logins are answered late (rule 2). */
   readonly #suspects = new Map<string, number>();
 
   constructor(options: PasswordOptions) {

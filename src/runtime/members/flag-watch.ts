@@ -104,7 +104,7 @@ export class FlagWatch {
     return this.#inquire(address);
   }
 
-  /** Rule 1. A removed node's machine may serve another cluster by now. */
+  /** The flags' addresses that belong to no member (rule 1). A removed node's machine may serve another cluster by now. */
   #chooseStrangers(): Address[] {
     const { ids, removedIds } = this.#node.roster;
     const { seeds = [], peers } = this.#sources;
@@ -155,7 +155,7 @@ export class FlagWatch {
     );
   }
 
-  /** Rule 2. */
+  /** Finds out whether this node answers at its address in the record (rule 2). */
   async #testOwnAddress(): Promise<void> {
     const address = this.#conflictingAddress;
     if (address === null || (this.#tested?.address === address && this.#tested.isReached)) return;

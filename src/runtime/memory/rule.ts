@@ -31,7 +31,7 @@ export const fittingQuotaMib = (limitBytes: number): number =>
 export const capacityBytes = (limitBytes: number): number =>
   Math.max(1, fittingQuotaMib(limitBytes) * MIB);
 
-/** Both figures, for messages. */
+/** Names the needed memory and the safe memory, for messages. */
 export const neededMemoryText = (quotaBytes: number, textOf: (bytes: number) => string): string =>
   `${textOf(neededMemoryBytes(quotaBytes))}, or ${textOf(safeMemoryBytes(quotaBytes))} ` +
   'with room for the largest request';

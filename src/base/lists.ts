@@ -1,4 +1,4 @@
-/** Lists that are filled and emptied in every turn. */
+/** Small functions on lists and maps. The first three are for lists that every turn fills and empties. */
 
 /**
  * Empties `list`. Avoids `length = 0`, which takes V8's slow path even for an empty list. Most
@@ -18,4 +18,22 @@ export function dropFirst(list: unknown[], count: number): void {
   const kept = list.length - count;
   for (let at = 0; at < kept; at++) list[at] = list[at + count];
   while (list.length > kept) list.pop();
+}
+
+export const sum = (values: readonly number[]): number => sumOf(values, (value) => value);
+
+export const sumOf = <Item>(items: readonly Item[], amountOf: (item: Item) => number): number =>
+  items.reduce((total, item) => total + amountOf(item), 0);
+
+/** Sets an entry in a map that keeps only its newest ones. Returns the value that had to leave, if any. */
+export function remember<Key, Value>(
+  map: Map<Key, Value>,
+  [key, value]: readonly [Key, Value],
+  sizeMax: number,
+): Value | null {
+  map.delete(key);
+  if (map.set(key, value).size <= sizeMax) return null;
+  const [oldest, dropped] = map.entries().next().value!;
+  map.delete(oldest);
+  return dropped;
 }

@@ -7,7 +7,7 @@
  *    serves the read. For a minute it then waits for no further record.
  */
 
-import { remember } from '../../base/recent.ts';
+import { remember } from '../../base/lists.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import type { Host } from '../host.ts';

@@ -7,7 +7,7 @@
  *    Any other cursor gets a new one, so no request can avoid it.
  */
 
-import { remember } from '../../base/recent.ts';
+import { remember } from '../../base/lists.ts';
 import { denialOf } from '../../core/access/check.ts';
 import { storeCommand } from '../../core/apply/table.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';

@@ -7,7 +7,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
-import { remember } from '../../base/recent.ts';
+import { remember } from '../../base/lists.ts';
 import { splitCommands } from '../../client/command-text.ts';
 import type { Connector } from '../../client/connector.ts';
 import { type Answer, json, LOGIN_ENDED, malformed, refusal } from '../http/answer.ts';

@@ -6,7 +6,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import { remember } from '../../base/recent.ts';
+import { remember } from '../../base/lists.ts';
 import type { Connector } from '../../client/connector.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
 import type { NodeConfig } from '../../node/config.ts';

@@ -1,6 +1,6 @@
 /** Merges the wanted members with the leaders' reports. */
 
-import { sum } from '../../base/sums.ts';
+import { sum } from '../../base/lists.ts';
 import type { NodeId } from '../../base/units.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';

@@ -11,7 +11,7 @@
 
 import { Histogram, type Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
-import { sumOf } from '../../base/sums.ts';
+import { sumOf } from '../../base/lists.ts';
 import { NOBODY } from '../../base/units.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { cacheOf, evictionOf } from '../../core/features/eviction/eviction.ts';

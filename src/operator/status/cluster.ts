@@ -1,6 +1,6 @@
 /** /api/v1/cluster: the statuses of all nodes, merged into one view. */
 import { DURATION_EDGES } from '../../base/histograms/durations.ts';
-import { sum } from '../../base/sums.ts';
+import { sum } from '../../base/lists.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { newestView } from '../standby/view.ts';
 import { clusterProblems } from './problems.ts';

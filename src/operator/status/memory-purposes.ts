@@ -6,7 +6,7 @@
  */
 
 import { getHeapStatistics } from 'node:v8';
-import { sumOf } from '../../base/sums.ts';
+import { sumOf } from '../../base/lists.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { storeFootprint } from '../../core/engine/table/footprint.ts';
 import { searchOf } from '../../core/features/search/index/search-indexes.ts';

@@ -1,7 +1,7 @@
 /** /api/v1/status: one node's state, read from its counters when someone asks. */
 
 import type { Distribution } from '../../base/histograms/distribution.ts';
-import { sum } from '../../base/sums.ts';
+import { sum } from '../../base/lists.ts';
 import { clientKeys, logicalBytes } from '../../core/engine/totals.ts';
 import { cacheOf } from '../../core/features/eviction/eviction.ts';
 import { heldElements, heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';

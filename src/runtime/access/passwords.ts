@@ -7,7 +7,7 @@
  *    while, or a guesser would not wait for the answer. None is refused, so nobody is locked out.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
-import { remember } from '../../base/recent.ts';
+import { remember } from '../../base/lists.ts';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import type { Clock } from '../clock.ts';

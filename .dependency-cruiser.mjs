@@ -9,6 +9,9 @@ const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 /** The types and codecs beside the core's folders, which every machine may import. */
 const CORE_SHARED = '^src/core/[^/]+\\.ts$';
+const FEATURE = '^src/core/features/([^/]+)/';
+/** The two files of a feature that the rest of the core may import. */
+const FEATURE_FRONT = '^src/core/features/[^/]+/(feature|public)\\.ts$';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
 /** What runs a node in a real process. */
@@ -40,7 +43,7 @@ const coreFolders = (...names) => `^src/core/(${names.join('|')})/`;
 const VOCABULARY_ORDER = ['budget', 'commands', 'access', 'etcd', 'roster', 'placement', 'rdb'];
 const VOCABULARY = coreFolders(...VOCABULARY_ORDER);
 /** The store and what it stands on, from the lowest floor up. Each imports only those before it, even types. */
-export const STORE_ORDER = [...VOCABULARY_ORDER, 'engine', 'features', 'apply'];
+const STORE_ORDER = [...VOCABULARY_ORDER, 'engine', 'features', 'apply'];
 const STORE = coreFolders(...STORE_ORDER);
 /** The table of commands, the list of features, and the reader of a request's commands. */
 const STORE_FRONT = '^src/core/(apply/(table|features)|engine/transactions/payload-reader)\\.ts$';
@@ -167,14 +170,7 @@ export default {
       'Of the store, these machines import only the vocabulary, STORE_FRONT and the public files of features.',
       { path: COMMAND_READERS, pathNot: [TEST, '/testing/'] },
       {
-        pathNot: [
-          BASE,
-          CORE_SHARED,
-          '^src/core/$1/',
-          VOCABULARY,
-          coreFolders('features'),
-          STORE_FRONT,
-        ],
+        pathNot: [BASE, CORE_SHARED, '^src/core/$1/', VOCABULARY, FEATURE_FRONT, STORE_FRONT],
       },
     ),
     mayImportOnly('store-stands-alone', 'The store imports no other machine.', STORE, [
@@ -190,11 +186,23 @@ export default {
         { path: coreFolders(...STORE_ORDER.slice(place + 1)) },
       ),
     ),
+    mustNotImport(
+      'features-hide-their-insides',
+      'A feature imports only the public.ts or the feature.ts of another.',
+      { path: FEATURE, pathNot: [TEST, '/testing/'] },
+      { path: FEATURE, pathNot: ['^src/core/features/$1/', FEATURE_FRONT] },
+    ),
+    mustNotImport(
+      'apply-sees-no-insides',
+      'Apply, and the types that all features share, import only the public.ts or the feature.ts of a feature.',
+      { path: '^src/core/(apply/|features/[^/]+$)', pathNot: [TEST, '/testing/'] },
+      { path: FEATURE, pathNot: FEATURE_FRONT },
+    ),
     mayImportOnly(
       'ports-are-vocabulary',
       'Ports use the types of base and core, but not those of a machine.',
       PORTS,
-      [BASE, CORE_SHARED, VOCABULARY, coreFolders('features'), PORTS],
+      [BASE, CORE_SHARED, VOCABULARY, FEATURE_FRONT, PORTS],
     ),
     mustNotImport(
       'ports-are-types',

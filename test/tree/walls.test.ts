@@ -107,6 +107,17 @@ const violations: readonly (readonly [string, string, string])[] = [
     "import type { it } from '../features/zsets/public.ts';",
   ],
   ['store-floors-in-order', 'src/core/features/geo/table.ts', "import '../../apply/table.ts';"],
+  [
+    'features-hide-their-insides',
+    'src/core/features/geo/inside.ts',
+    "import type { it } from '../zsets/scores.ts';",
+  ],
+  [
+    'command-readers-see-the-table',
+    'src/core/protocol/inside.ts',
+    "import '../features/zsets/scores.ts';",
+  ],
+  ['apply-sees-no-insides', 'src/core/apply/inside.ts', "import '../features/zsets/scores.ts';"],
   ['store-stands-alone', 'src/core/engine/npm.ts', "import 'xstate';"],
   ['command-readers-see-the-table', 'src/core/protocol/store.ts', "import '../engine/state.ts';"],
   ['command-readers-see-the-table', 'src/core/protocol/raft.ts', "import '../raft/vote.ts';"],

@@ -59,7 +59,7 @@ const isCheck = (line: string): boolean => FORMS.some((form) => form.test(line))
 
 /** Other files have names of settings, files or users. */
 const SEES_COMMANDS =
-  /(commands\/(row|arguments|payload[a-z-]*)|apply\/table)\.ts'|\/(local|summary)\.ts'/;
+  /(commands\/(row|arguments|payload[a-z-]*)|payload-reader|apply\/table)\.ts'|\/(local|summary)\.ts'/;
 
 test('each check of a command name has a reason', () => {
   const found = productFiles('src')

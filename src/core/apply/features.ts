@@ -1,4 +1,7 @@
-/** The store's features. To add one, name it here. */
+/**
+ * The store's features. To add one, name it here. Their hooks run in this order, which is replicated
+ * behaviour, so a new feature goes at the end.
+ */
 
 import { addCollectionType } from '../commands/value-types.ts';
 import { AUDIT_FEATURE } from '../features/audit/feature.ts';

@@ -1,5 +1,5 @@
 /**
- * The places at which the engine and apply call features, without knowing them (ADR 0126).
+ * The places at which the engine and apply call features, without knowing them (ADR 0122).
  *
  * 1. A feature offers only the hooks that it needs now, and calls `renewHooks` when that changes. A
  *    hook that nobody offers is null, so a feature that is off costs no call.

@@ -1,6 +1,5 @@
-/** What a replica holds: its keys, its scripts and its catalog. All bytes are views of the store. */
+/** What a replica holds: its keys, its settings and its users. All bytes are views of the store. */
 
-import { getU64BE } from '../base/bytes.ts';
 import { linesInForce } from '../core/access/in-force.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
 import { REVOKED_RECORD, type Revocation, readRevocations } from '../core/access/revoked-keys.ts';
@@ -17,31 +16,18 @@ import {
   TYPED,
 } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
-import { TableIterator } from '../core/engine/table/iterator.ts';
-import {
-  hasPassed,
-  isLease,
-  NO_DEADLINE,
-  newRecordView,
-  type RecordView,
-  readRecord,
-} from '../core/engine/table/record.ts';
-import { logicalBytesOf, type Table } from '../core/engine/table/table.ts';
+import { recordsOf } from '../core/engine/stored-records.ts';
+import { hasPassed, isLease, NO_DEADLINE, type RecordView } from '../core/engine/table/record.ts';
+import { logicalBytesOf } from '../core/engine/table/table.ts';
 import { Draft } from '../core/engine/transactions/draft.ts';
-import { storedBytesMax } from '../core/features/etcd/changes.ts';
-import type { RestoredKey } from '../core/features/etcd/copied.ts';
-import { etcdOf } from '../core/features/etcd/share.ts';
 import { AWAITING_USERS_RECORD } from '../core/features/follow/phases.ts';
 import { revisionIn } from '../core/features/leases/leases.ts';
-import { SHA_BYTES } from '../core/features/scripts/forms.ts';
-import { sourceIn } from '../core/features/scripts/functions/records.ts';
-import { storedLibraries } from '../core/features/scripts/stored-libraries.ts';
 import { NOTIFICATIONS_RECORD } from '../core/features/settings/notifications.ts';
 import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';
 import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
-import { DATABASES, SCRIPTS } from '../core/types.ts';
+import { DATABASES } from '../core/types.ts';
 
 export interface Item {
   readonly database: number;
@@ -54,23 +40,6 @@ export interface Item {
   readonly bytes: number;
   /** It is a lease, or attached to one. Its holder is gone or has lost it, so it is not restored. */
   readonly isLeased: boolean;
-}
-
-export function* recordsOf(table: Table): Generator<RecordView> {
-  const [record, walk, { slab }] = [newRecordView(), new TableIterator(table), table];
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
-    yield record;
-  }
-}
-
-/** Also one that has expired. */
-export function recordAt({ tables }: StoreState, database: number, key: Uint8Array) {
-  const table = tables.find((it) => it.database === database);
-  if (table === undefined || !table.locate(key, 0, key.length)) return null;
-  const record = newRecordView();
-  readRecord(table.slab.bytesAt(table.address), table.slab.offsetAt(table.address), record);
-  return record;
 }
 
 export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
@@ -163,51 +132,6 @@ export function* itemsAmong(
     };
   }
 }
-
-export interface EtcdItem extends RestoredKey {
-  /** The most that it counts towards the quota. */
-  readonly bytes: number;
-  readonly lease: bigint;
-  readonly isLeased: boolean;
-}
-
-/** etcd's present keys, in order. Only group 0 has any. */
-export function* etcdItemsOf(store: StoreState): Generator<EtcdItem> {
-  const etcd = etcdOf(store);
-  if (etcd === null) return;
-  const { names, version } = etcd;
-  for (let rank = 1; rank <= etcd.keys; rank++) {
-    names.seek(rank);
-    version.loadNewest(names.keyAfter(1));
-    const { create, mod, count } = version;
-    const [key, value] = [version.key(), version.value()];
-    const bytes = storedBytesMax(key, value.length);
-    const lease = version.lease();
-    yield { key, value, create, mod, count, bytes, lease, isLeased: lease !== 0n };
-  }
-}
-
-export interface LoadedScript {
-  readonly source: Uint8Array;
-  /** In the queue of scripts that may be evicted. 0: it is pinned. */
-  readonly place: number;
-}
-
-/** In the order of their places (features/scripts/library.ts). */
-export function scriptsOf({ tables }: StoreState): LoadedScript[] {
-  const table = tables.find(({ database }) => database === SCRIPTS);
-  const scripts: LoadedScript[] = [];
-  for (const { bytes, keyBytes, valueAt, valueBytes } of table ? recordsOf(table) : []) {
-    if (keyBytes !== SHA_BYTES) continue;
-    const source = bytes.subarray(valueAt + 8, valueAt + valueBytes);
-    scripts.push({ source, place: getU64BE(bytes, valueAt) });
-  }
-  return scripts.sort((left, right) => left.place - right.place);
-}
-
-/** The sources of the libraries of functions. */
-export const librariesOf = (state: StoreState): Uint8Array[] =>
-  storedLibraries(state).map(sourceIn);
 
 /** The settings in group 0 that its feature level has. */
 export function settingsOf(state: StoreState): Assignment[] {

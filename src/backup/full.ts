@@ -33,11 +33,7 @@ const IN_SNAPSHOT: StoredPart = {};
 const PARTS: Carriers<StoredPart> = {
   settings: IN_SNAPSHOT,
   users: IN_SNAPSHOT,
-  indexes: IN_SNAPSHOT,
-  search: IN_SNAPSHOT,
-  functions: IN_SNAPSHOT,
-  scripts: IN_SNAPSHOT,
-  etcd: { keysIn: (head) => head.etcdKeys },
+  holding: (holding) => holding,
   keys: { keysIn: (head) => head.databaseKeys.slice(0, DATABASES).reduce((a, b) => a + b, 0) },
   leases: 'with-keys',
 };

@@ -8,7 +8,6 @@
 import type { FileHandle } from 'node:fs/promises';
 import { assert } from '../base/assert.ts';
 import { getU32 } from '../base/bytes.ts';
-import { latin1 } from '../core/commands/arguments.ts';
 import type { Pages } from '../core/engine/collections/page-table.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -21,19 +20,10 @@ import type { StoreState } from '../core/engine/state.ts';
 import { hashOfTable } from '../core/engine/table/key-hash.ts';
 import { newRecordView, type RecordView } from '../core/engine/table/record.ts';
 import { Table } from '../core/engine/table/table.ts';
-import type { HeldPop } from '../core/features/redelivery/held-pop.ts';
-import { libraryKey, sourceIn } from '../core/features/scripts/functions/records.ts';
-import {
-  NO_INDEXES,
-  readSearchCatalog,
-  SEARCH_RECORD,
-  type SearchCatalog,
-} from '../core/features/search/definitions/catalog.ts';
 import { CATALOG, DATABASES, PAGES } from '../core/types.ts';
 import { TOO_NEW } from '../node/replication/feature-level.ts';
 import { type Item, itemsAmong, type KeyFilter } from './contents.ts';
 import { BackupError } from './failure.ts';
-import { heldPopsAmong } from './held-pops.ts';
 import type { Chunks } from './places/place.ts';
 import { headIn, Replica } from './replica.ts';
 import { readAt, SpooledPages } from './spooled-pages.ts';
@@ -93,25 +83,8 @@ export class SpooledSnapshot {
     }
   }
 
-  heldPops(): HeldPop[] {
-    return heldPopsAmong(this.#records(CATALOG));
-  }
-
-  /** The sources of the libraries of functions. */
-  *libraries(): Generator<Uint8Array> {
-    const prefix = latin1(libraryKey(''));
-    for (const { bytes, keyAt, valueAt, valueBytes } of this.#records(CATALOG)) {
-      if (!latin1(bytes.subarray(keyAt, valueAt)).startsWith(prefix)) continue;
-      yield sourceIn(bytes.subarray(valueAt, valueAt + valueBytes));
-    }
-  }
-
-  searchCatalog(): SearchCatalog {
-    for (const { bytes, keyAt, keyBytes, valueAt, valueBytes } of this.#records(CATALOG)) {
-      if (latin1(bytes.subarray(keyAt, keyAt + keyBytes)) !== latin1(SEARCH_RECORD)) continue;
-      return readSearchCatalog(bytes.subarray(valueAt, valueAt + valueBytes));
-    }
-    return NO_INDEXES;
+  catalog(): Iterable<RecordView> {
+    return this.#records(CATALOG);
   }
 
   #index(position: number, length: number): void {

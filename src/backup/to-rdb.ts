@@ -5,42 +5,33 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
+import { parseDouble } from '../base/double.ts';
 import { dataTypeNamed } from '../core/apply/data-types.ts';
-import { DATA_TYPES } from '../core/apply/features.ts';
+import { DATA_TYPES, HOLDINGS } from '../core/apply/features.ts';
 import type { Job } from '../core/budget/job.ts';
-import { latin1 } from '../core/commands/arguments.ts';
-import type { Collection } from '../core/commands/collection.ts';
+import { type Collection, spanOf } from '../core/commands/collection.ts';
 import type { DataType } from '../core/features/data-type.ts';
 import { hasRedis8State, storedValueOf } from '../core/features/dump/public.ts';
 import { type Incompleteness, incompletenessIn } from '../core/features/follow/completeness.ts';
-import { commandsOfCatalog } from '../core/features/search/definitions/catalog.ts';
+import type { Addition, RdbTarget } from '../core/features/holding.ts';
 import { FileWriter } from '../core/rdb/file.ts';
 import { VERSION } from '../core/rdb/format.ts';
 import { RdbOutput } from '../core/rdb/output.ts';
-import type { Value } from '../core/rdb/writer.ts';
+import type { Counted, Value } from '../core/rdb/writer.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
-import { countText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';
+import { Additions } from '../transfer/additions.ts';
 import type { Write } from '../transfer/files/output-file.ts';
-import { HeldElements, type ReturnedKey } from '../transfer/held-elements.ts';
 import { type Carriers, carriersIn, leftOutText } from '../transfer/holdings.ts';
-import { nameOf } from '../transfer/rdb/from-rdb.ts';
 import { Pauses } from '../transfer/rdb/pauses.ts';
-import { kindOf, shownName } from '../transfer/search-indexes.ts';
+import { voiceOf } from '../transfer/talk.ts';
 import { CatalogScan } from './catalog-scan.ts';
 import type { Item, KeyFilter } from './contents.ts';
 import { patiently, type Taking } from './full.ts';
-import { valueWith } from './held-pops.ts';
 import { demandComplete, standbyTextOf } from './incomplete.ts';
 import { SpooledSnapshot } from './spooled-snapshot.ts';
 
-const NO_INDEXES = 'left out; an export as JSON lines has it';
 const NEEDS_REDIS_8 = 'what XNACK and idempotent XADD have stored needs --redis-8';
-const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
-
-/** Redis lacks the global `server`, and refuses a whole file with a library that it cannot load. */
-const isOnlyForValkey = (source: string): boolean =>
-  /(?<![\w.])server\.\w+\s*[({]/.test(source) && !/\blocal\s+server\b/.test(source);
 
 export class RdbExport {
   exported = 0;
@@ -56,14 +47,15 @@ export class RdbExport {
   #chunks: Uint8Array[] = [];
   readonly #file: FileWriter;
   readonly #isForRedis8: boolean;
-  readonly #carriers: Carriers<(snapshot: SpooledSnapshot, time: number) => Job> = {
+  readonly #target: RdbTarget;
+  readonly #carriers: Carriers<(snapshot: SpooledSnapshot, time: number) => Iterable<void>> = {
     settings: 'left-out',
     users: 'left-out',
-    indexes: 'left-out',
-    search: 'left-out',
-    functions: (snapshot) => this.#writeLibraries(snapshot),
-    scripts: 'left-out',
-    etcd: 'left-out',
+    holding: ({ rdb }) => {
+      const write = rdb?.write;
+      if (write === undefined) return rdb?.additions ? 'with-keys' : 'left-out';
+      return (snapshot) => (this.#wants === null ? write(snapshot, this.#target) : []);
+    },
     keys: (snapshot, time) => this.#writeKeys(snapshot, time),
     leases: 'left-out',
   };
@@ -77,6 +69,11 @@ export class RdbExport {
       this.#chunks.push(new Uint8Array(source.subarray(at, at + count)));
     });
     this.#file = new FileWriter(output, isForRedis8 ? VERSION.REDIS : VERSION.COMMON);
+    this.#target = {
+      ...voiceOf(taking.progress),
+      list: (...cells) => this.#list(0, ...cells),
+      library: (source) => this.#file.library(source),
+    };
   }
 
   async run(write: Write, scratch: FileHandle): Promise<void> {
@@ -104,40 +101,36 @@ export class RdbExport {
   }
 
   *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
-    const etcdKeys = this.#wants === null ? snapshot.head.etcdKeys : 0;
-    if (etcdKeys > 0) this.#list(0, '*', 'etcd', `${countText(etcdKeys, 'key')} left out`);
-    const declarations = this.#wants === null ? commandsOfCatalog(snapshot.searchCatalog()) : [];
-    for (const it of declarations) this.#list(0, shownName(it), kindOf(it), NO_INDEXES);
+    // Missing keys are the graver loss, so they are listed before missing declarations.
+    for (const { rdb } of this.#wants === null ? HOLDINGS.toReversed() : [])
+      rdb?.listMissing?.(snapshot, this.#target);
     for (const carry of carriersIn(this.#carriers)) yield* carry(snapshot, time);
   }
 
   *#writeKeys(snapshot: SpooledSnapshot, time: number): Job {
     const wants = this.#wants ?? (() => true);
-    const held = new HeldElements(snapshot.heldPops());
+    const additions = new Additions(
+      HOLDINGS.flatMap(({ rdb }) => rdb?.additions?.(snapshot) ?? []),
+    );
     for (const item of snapshot.items(time, wants)) {
       const { database, key, value } = item;
-      const returned = held.take(database, key, value instanceof Uint8Array ? '' : value.type.name);
+      const added = additions.take(
+        database,
+        key,
+        value instanceof Uint8Array ? '' : value.type.name,
+      );
       if (item.isLeased) this.leased++;
-      else yield* this.#writeKey(item, returned);
+      else yield* this.#writeKey(item, added);
     }
-    for (const returned of held.restAt(time - snapshot.head.clockOffset)) {
-      const { database, key: name, expiresAt: expiresAtMs } = returned;
+    for (const added of additions.restAt(time - snapshot.head.clockOffset)) {
+      const { database, key: name, expiresAt: expiresAtMs } = added;
       if (!wants(database, name, 0, name.length)) continue;
-      yield* this.#file.key({ database, name, expiresAtMs }, valueWith(returned, null));
+      yield* this.#file.key({ database, name, expiresAtMs }, valueWith(added, null));
       this.exported++;
     }
   }
 
-  *#writeLibraries(snapshot: SpooledSnapshot): Job {
-    // The other groups only have copies of the libraries.
-    if (this.#wants !== null || snapshot.head.meta.group !== CATALOG_GROUP) return;
-    for (const source of snapshot.libraries()) {
-      if (isOnlyForValkey(latin1(source))) this.#list(0, nameOf(source), 'library', ONLY_VALKEY);
-      yield* this.#file.library(source);
-    }
-  }
-
-  *#writeKey(item: Item, returned: ReturnedKey | null): Job {
+  *#writeKey(item: Item, added: Addition | null): Job {
     const { database, key: name, expiresAt: expiresAtMs, value: stored } = item;
     const hasState =
       !(stored instanceof Uint8Array) && (yield* hasRedis8State(stored, this.#pauses));
@@ -149,7 +142,7 @@ export class RdbExport {
         : storedValueOf(stored, state, DATA_TYPES);
     const type = dataTypeNamed(value.type);
     if (type !== null && !this.#takes(type, item)) return;
-    if (returned !== null) value = valueWith(returned, { value, collection: stored as Collection });
+    if (added !== null) value = valueWith(added, { value, collection: stored as Collection });
     if (value.type === 'hash' && value.hasTimes && !this.#isForRedis8) {
       this.#list(database, printable(name), 'hash', 'its fields no longer expire');
       value = { ...value, hasTimes: false };
@@ -188,4 +181,26 @@ export class RdbExport {
     this.#chunks = [];
     return write(bytes);
   }
+}
+
+function joined<Item>(before: readonly Item[], own: Counted<Item>, after: readonly Item[]) {
+  function* items() {
+    for (const some of [before, own.items, after]) yield* some;
+  }
+  return { count: before.length + own.count + after.length, items: items() };
+}
+
+/** A key's value with its added elements. `stored` is null if the key does not exist. */
+function valueWith(
+  { type, before, after, members }: Addition,
+  stored: { readonly value: Value; readonly collection: Collection } | null,
+): Value {
+  const none = { count: 0, items: [] };
+  const value = stored?.value;
+  if (type === 'list')
+    return { type, ...joined(before, value?.type === type ? value : none, after) };
+  const missing = members
+    .filter(([member]) => stored?.collection.cells.find(spanOf(member)) !== true)
+    .map(([member, score]) => ({ member, score: parseDouble(score, 0, score.length, 'round') }));
+  return { type, ...joined(missing, value?.type === type ? value : none, []) };
 }

@@ -7,15 +7,12 @@
 
 import type { StoreState } from '../core/engine/state.ts';
 import { clientKeys } from '../core/engine/totals.ts';
-import { etcdOf } from '../core/features/etcd/share.ts';
 import { incompletenessOf } from '../core/features/follow/completeness.ts';
-import { indexesOf } from '../core/features/ranges/key-indexes.ts';
-import { searchOf } from '../core/features/search/index/search-indexes.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { type Carriers, namedCarriersIn } from '../transfer/holdings.ts';
 import { type Archive, type Full, inOrder, isCold, type LogFile, lacksKey } from './archive.ts';
-import { librariesOf, scriptsOf, unusualSettingsOf } from './contents.ts';
+import { unusualSettingsOf } from './contents.ts';
 import { readOutline } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { findArchives } from './finding.ts';
@@ -34,15 +31,11 @@ const inCatalog =
   (state, before) =>
     state.config.group === CATALOG_GROUP ? list(state).length : before;
 
-/** A backup copies whole stores, so it has every part. Groups have copies of indexes and scripts. */
+/** A backup copies whole stores, so it has every part. */
 const COUNTERS: Carriers<Counter> = {
   settings: inCatalog(unusualSettingsOf),
   users: inCatalog(restoredUsersOf),
-  indexes: (state, before) => Math.max(before, indexesOf(state).declared.length),
-  search: (state, before) => before + searchOf(state).catalog.indexes.length,
-  functions: inCatalog(librariesOf),
-  scripts: (state, before) => Math.max(before, scriptsOf(state).length),
-  etcd: (state, before) => before + (etcdOf(state)?.keys ?? 0),
+  holding: ({ count }) => count,
   keys: (state, before) => before + clientKeys(state),
   leases: 'with-keys',
 };

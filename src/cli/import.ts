@@ -11,6 +11,7 @@ import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
+import type { Declaration } from '../core/features/search/declarations.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
@@ -39,7 +40,6 @@ import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { CopyGuard } from '../transfer/safety/open-copy.ts';
 import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
 import {
-  type Declaration,
   declareAll,
   noteUndeclared,
   ONLY_DATABASE_0,

@@ -1,10 +1,10 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Holding } from './holdings.ts';
+import { HOLDINGS } from '../core/apply/features.ts';
 
 /** Null: the record describes the cluster itself, so no tool takes it to another one. */
-const RECORDS: Record<string, Holding | null> = {
+const RECORDS: Record<string, string | null> = {
   adopted: 'functions',
   exhausted: null,
   follow: null,
@@ -18,7 +18,7 @@ const RECORDS: Record<string, Holding | null> = {
   placement: 'settings',
   restore: null,
   revoked: 'users',
-  search: 'search',
+  search: 'search indexes',
   users: 'users',
 };
 
@@ -27,4 +27,6 @@ test("each of the catalog's records belongs to a part, or to the cluster itself"
     (file) => readFileSync(file, 'utf8').match(/(?<=_RECORD = \w+Bytes\(')[^']+/g) ?? [],
   );
   expect(names.sort()).toEqual(Object.keys(RECORDS).sort());
+  const parts = [null, 'settings', 'users', ...HOLDINGS.map(({ name }) => name)];
+  expect(parts).toEqual(expect.arrayContaining(Object.values(RECORDS)));
 });

@@ -1,44 +1,42 @@
 /**
- * The parts of what a cluster holds for its users (ADR 0073).
+ * The parts of what a cluster holds for its users (ADR 0073): its settings, its users, the holdings
+ * of the features, and the keys with their leases. They are written in this order.
  *
- * Each tool that copies or compares a cluster has a table of `Carriers`, and walks it. So a new part
- * does not compile until every tool carries it, or says that it does not.
+ * Each tool that copies or compares a cluster has a table of `Carriers`, and walks it.
  */
+import { HOLDINGS } from '../core/apply/features.ts';
+import type { Holding } from '../core/features/holding.ts';
 
-/** The parts' names, in the order in which they are written: what keys depend on comes before them. */
-const NAMES = {
-  settings: 'settings',
-  users: 'users',
-  indexes: 'indexes',
-  search: 'search indexes',
-  functions: 'functions',
-  scripts: 'loaded scripts',
-  etcd: "etcd's keys",
-  keys: 'keys',
-  leases: 'leases',
-} as const;
+export interface Carriers<Carrier extends object> {
+  readonly settings: Carrier | 'left-out';
+  readonly users: Carrier | 'left-out';
+  holding(holding: Holding): Carrier | 'left-out' | 'with-keys';
+  readonly keys: Carrier;
+  /** Leases are stored among the keys, so the carrier of the keys may take them too. */
+  readonly leases: 'left-out' | 'with-keys';
+}
 
-export type Holding = keyof typeof NAMES;
-
-const HOLDINGS = Object.keys(NAMES) as Holding[];
-
-/** Leases are stored among the keys, so the carrier of the keys may take them too. */
-export type Carriers<Carrier extends object> = {
-  readonly [Name in Holding]: Carrier | 'left-out' | (Name extends 'leases' ? 'with-keys' : never);
-};
+/** A holding that goes into keys has no name, because messages count it with them. */
+const partsIn = <Carrier extends object>(table: Carriers<Carrier>) =>
+  [
+    ['settings', table.settings],
+    ['users', table.users],
+    ...HOLDINGS.map((it) => [it.stage === 'in-keys' ? null : it.name, table.holding(it)] as const),
+    ['keys', table.keys],
+    ['leases', table.leases],
+  ] as const;
 
 export const carriersIn = <Carrier extends object>(table: Carriers<Carrier>): Carrier[] =>
-  HOLDINGS.map((name) => table[name]).filter((it): it is Carrier => typeof it !== 'string');
+  partsIn(table).flatMap(([, carrier]) => (typeof carrier === 'string' ? [] : [carrier]));
 
 /** Returns the carriers of a table, each with the name that its part has in messages. */
 export const namedCarriersIn = <Carrier extends object>(table: Carriers<Carrier>) =>
-  HOLDINGS.flatMap((name) => {
-    const carrier: Carrier | string = table[name];
-    return typeof carrier === 'string' ? [] : [[NAMES[name], carrier] as const];
-  });
+  partsIn(table).flatMap(([name, carrier]) =>
+    name === null || typeof carrier === 'string' ? [] : [[name, carrier] as const],
+  );
 
 /** The note on what a tool leaves out. `subject` is such as `the file`. */
 export function leftOutText(subject: string, table: Carriers<object>): string {
-  const names = HOLDINGS.filter((name) => table[name] === 'left-out').map((name) => NAMES[name]);
+  const names = partsIn(table).flatMap(([name, it]) => (it === 'left-out' && name) || []);
   return `note: ${subject} leaves out ${names.join(', ').replace(/, (?!.*,)/, ' and ')}`;
 }

@@ -1,6 +1,6 @@
 /** The data that a cluster holds only from a recent feature level on. A tool looks for it before it writes. */
 import { EXIT } from '../base/exit.ts';
-import { DATA_TYPES } from '../core/apply/features.ts';
+import { DATA_TYPES, HOLDINGS } from '../core/apply/features.ts';
 import { SINCE } from '../core/capabilities.ts';
 import { TransferFailure } from './failure.ts';
 import { adviceAt, type Named } from './switch-over/advice.ts';
@@ -20,7 +20,7 @@ export const LATER_TYPES: ReadonlyMap<string, LaterData> = new Map(
 
 /** A cluster at this level can hold all of the data above. */
 export const LEVEL_FOR_ALL_DATA = Math.max(
-  ...[SEARCH_INDEXES, ...LATER_TYPES.values()].map(({ level }) => level),
+  ...[...HOLDINGS, ...DATA_TYPES].map(({ level = 0 }) => level),
 );
 
 export const raiseText = (level: number): string =>

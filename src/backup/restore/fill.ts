@@ -1,16 +1,11 @@
-/** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
-
+/** Writes a replica's keys and holdings to a closed cluster, by the ring of that cluster. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
-import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
-import type { Declared } from '../../core/features/ranges/declared.ts';
+import type { Lane, LaneKey } from '../../core/features/holding.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher } from '../../transfer/batcher.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
-import { bytesOfWords, type Declaration, groupOfIndex } from '../../transfer/search-indexes.ts';
-import type { EtcdItem, Item, LoadedScript } from '../contents.ts';
+import type { Item } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { fitsRequest } from '../large-pairs.ts';
 import { partsOf } from './parts.ts';
@@ -35,9 +30,7 @@ export class Filler {
   /** By group. */
   readonly #batchers: Batcher[];
   readonly #expected: Expected[];
-  readonly #etcd: Batcher;
-  /** Commands on etcd's leases cannot follow a write of another key in a request. */
-  readonly #etcdLeases: Batcher;
+  readonly #lanes = new Map<Lane, Batcher>();
 
   /** `onIncomplete` hears of each key of which an element is left out. */
   constructor(
@@ -50,16 +43,10 @@ export class Filler {
     this.ring = ringIn(status);
     this.#target = target;
     this.#attempt = attempt;
-    const send = (payload: Uint8Array) => target.send(payload);
-    const sender = { send, batchesAtOnce: BATCHES_AT_ONCE };
-    this.#batchers = Array.from(
-      { length: status.groups },
-      (_, group) => new Batcher({ ...sender, head: () => [this.#guard(group)] }),
+    this.#batchers = Array.from({ length: status.groups }, (_, group) =>
+      this.#newBatcher({ group, head: null }),
     );
     this.#expected = this.#batchers.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
-    const head = () => [['BACKUP', 'ETCDFILL', CATALOG_GROUP, attempt]];
-    this.#etcd = new Batcher({ ...sender, head, joinsWords: true });
-    this.#etcdLeases = new Batcher({ ...sender, head: () => [this.#guard(CATALOG_GROUP)] });
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
@@ -91,79 +78,51 @@ export class Filler {
     else this.#expected[group]!.expiresAt.push(endsAt);
   }
 
-  /** Every group gets every script, as with SCRIPT LOAD. */
-  async addScripts(scripts: readonly LoadedScript[]): Promise<void> {
-    for (const group of this.#batchers.keys()) {
-      const commands = scripts.map(({ source, place }) =>
-        place === 0 ? ['SCRIPT', 'LOAD', source] : ['BACKUP', 'SCRIPT', group, source],
-      );
-      await this.#addAll(group, 0, commands);
-    }
+  /** Writes one command and waits for it. Without a `group`, it must name the attempt itself. */
+  async write(group: number | null, words: Words): Promise<void> {
+    await this.#target.write(0, group === null ? [words] : [this.#guard(group), words]);
   }
 
-  /** They replace the libraries of every group. */
-  async addLibraries(sources: readonly Uint8Array[]): Promise<void> {
-    const loads = sources.map((source) => ['FUNCTION', 'LOAD', 'REPLACE', source]);
-    for (const group of this.#batchers.keys()) {
-      for (const words of [['FUNCTION', 'FLUSH'], ...loads]) {
-        await this.#target.write(0, [this.#guard(group), words]);
-      }
-    }
-  }
-
-  /** Every group gets it. Returns why one has refused it, or null. */
-  async addIndex({ database, prefix }: Declared): Promise<string | null> {
-    for (const group of this.#batchers.keys()) {
-      const add = ['INDEX', 'ADD', prefix];
-      const [, reply] = (await this.#target.ask(database, [this.#guard(group), add]))!;
-      if (reply instanceof ApexError) return reply.detail;
-    }
-    return null;
-  }
-
-  /** Returns why the cluster has refused it, or null. It must fit the ring. */
-  async declare(declaration: Declaration): Promise<string | null> {
-    const guard = this.#guard(groupOfIndex(this.ring, declaration[1]!)!);
-    const [, reply] = (await this.#target.ask(0, [guard, bytesOfWords(declaration)]))!;
+  /** Returns why the cluster has refused the command, or null. */
+  async offer(group: number, database: number, words: Words): Promise<string | null> {
+    const [, reply] = (await this.#target.ask(database, [this.#guard(group), words]))!;
     return reply instanceof ApexError ? reply.detail : null;
   }
 
-  /** Comes before `addEtcd`. It also removes what an earlier attempt has written. */
-  async beginEtcd(floor: number): Promise<void> {
-    await this.#target.write(0, [['BACKUP', 'ETCDBEGIN', CATALOG_GROUP, this.#attempt, floor]]);
+  async writeAll(to: number | Lane, commands: Iterable<Words>): Promise<void> {
+    if (typeof to === 'number') return await this.#addAll(to, 0, commands);
+    for (const words of commands) await this.#addToLane(to, words);
   }
 
-  /** Null if the item only joined a batch. */
-  addEtcd({ key, value, create, mod, count, lease }: EtcdItem): Promise<void> | null {
-    this.#expected[CATALOG_GROUP]!.lasting++;
-    const words = [key, value, create, mod, count];
-    // However long the restore takes, the lease must last until `startEtcdLeases`.
-    if (lease !== 0n) return this.#addEtcdLease([`${lease}`, TTL_SECONDS_MAX, ...words]);
-    this.#etcd.write(words, 0, false);
-    return this.#etcd.isFull ? this.#etcd.room() : null;
+  /** Like `add`, for a key of a holding. */
+  addInLane({ lane, words }: LaneKey): Promise<void> | null {
+    this.#expected[lane.group]!.lasting++;
+    return this.#addToLane(lane, words);
   }
 
-  /** Gives each lease its whole TTL from now on, as etcd does when it starts. */
-  async startEtcdLeases(leases: readonly EtcdLease[]): Promise<void> {
-    for (const { id, ttlSeconds } of leases) await this.#addEtcdLease([`${id}`, ttlSeconds]);
-    await this.flush();
-  }
-
-  #addEtcdLease(words: readonly (Uint8Array | string | number)[]): Promise<void> | null {
-    const batcher = this.#etcdLeases;
-    batcher.write(['BACKUP', 'ETCDLEASE', CATALOG_GROUP, this.#attempt, ...words], 0, false);
+  #addToLane(lane: Lane, words: Words): Promise<void> | null {
+    if (!this.#lanes.has(lane)) this.#lanes.set(lane, this.#newBatcher(lane));
+    const batcher = this.#lanes.get(lane)!;
+    batcher.write(words, 0, false);
     return batcher.isFull ? batcher.room() : null;
   }
 
+  #newBatcher({ group, head }: Lane): Batcher {
+    return new Batcher({
+      send: (payload) => this.#target.send(payload),
+      batchesAtOnce: BATCHES_AT_ONCE,
+      head: () => [head ?? this.#guard(group)],
+      ...(head === null ? {} : { joinsWords: true }),
+    });
+  }
+
   async flush(): Promise<void> {
-    await Promise.all(
-      [...this.#batchers, this.#etcd, this.#etcdLeases].map((batcher) => batcher.drain()),
-    );
+    await Promise.all([...this.#batchers, ...this.#lanes.values()].map((it) => it.drain()));
   }
 
   /** The final check: a group has exactly the written keys that have not expired since. */
   check(group: number, { keys, time }: GroupStatus): void {
-    const isIdle = this.#batchers[group]!.isIdle && this.#etcd.isIdle && this.#etcdLeases.isIdle;
+    const isIdle = [this.#batchers[group]!, ...this.#lanes.values()].every((it) => it.isIdle);
     assert(isIdle, 'internal', 'a restore counts keys that are still on their way');
     const { lasting, unsure, expiresAt } = this.#expected[group]!;
     let [least, most] = [lasting, lasting + unsure];

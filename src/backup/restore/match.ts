@@ -1,12 +1,15 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes none of Redis' keys. */
 
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { escapePattern } from '../../core/access/rights.ts';
 import { dataTypeNamed } from '../../core/apply/data-types.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import type { Question } from '../../core/features/talk.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -14,10 +17,10 @@ import { unsureText } from '../../transfer/failure.ts';
 import { differenceOf, digestsOf } from '../../transfer/follow/digests.ts';
 import { LATER_TYPES } from '../../transfer/later-data.ts';
 import type { WrittenKeys } from '../../transfer/safety/written-keys.ts';
+import { converse, requesting, voiceOf } from '../../transfer/talk.ts';
 import { replicaBefore, replicaBeforeEtcd } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
-import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { refuseLaterData } from '../later-data.ts';
@@ -28,7 +31,7 @@ import { countEtcdMatches, type EtcdChoices, EtcdRestore, literalStartOf } from 
 import { commandsOf } from './fill.ts';
 import { digestOfItem, partsOf } from './parts.ts';
 import { ChangedQueues, isQueueType, mayHoldJobs } from './queues.ts';
-import { noteMissingIndexes } from './search-indexes.ts';
+import { settled } from './settling.ts';
 import { type Job, type Target, Window } from './target.ts';
 
 /** Each key counts at least KEY_WEIGHT of these, so that a running cluster is not flooded. */
@@ -105,7 +108,7 @@ async function matchesIn(job: MatchJob, group: GroupPlan): Promise<Matches> {
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const isByTime = group.before === undefined;
   const load = isByTime ? replicaAt : replicaBefore;
-  const state = withPopsReturned(await load(plan.archive, group, progress));
+  const state = settled(await load(plan.archive, group, progress));
   admitState(state, job, 'redis');
   return { state, items: () => itemsOf(state, isByTime ? group.time : state.logTime, wants) };
 }
@@ -186,8 +189,26 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
       });
     }
     await window.drain();
-    if (job.move === null) await noteMissingIndexes(job, matches.state, matches.items);
+    if (job.move === null) await tellHoldings(job, matches);
     if (group.group === CATALOG_GROUP) await restoreEtcd(job, matches.state, report);
+  }
+}
+
+/** Lets each holding say what the restored keys lack in the cluster. */
+async function tellHoldings({ target, progress }: MatchJob, { state, items }: Matches) {
+  async function refuses(words: Question): Promise<boolean> {
+    const replies = await target.ask(0, [words]).catch((error) => {
+      if (error instanceof BackupError) return null;
+      throw error;
+    });
+    return replies === null || replies[0] instanceof ApexError;
+  }
+  const serving = {
+    ...voiceOf(progress),
+    refuses: (words: Question) => requesting(() => refuses(words)),
+  };
+  for (const { restore } of HOLDINGS) {
+    if (restore.afterSomeKeys) await converse(restore.afterSomeKeys(state, items, serving));
   }
 }
 

@@ -3,18 +3,17 @@
  * total. So another number of groups shares the backup's total, unless the keys would not fit then.
  */
 
+import { HOLDINGS } from '../../core/apply/features.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { GRANT_BYTES } from '../../core/features/etcd/leases.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
+import type { RestoreChoices } from '../../core/features/holding.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
+import { CATALOG, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { etcdItemsOf, itemsOf } from '../contents.ts';
-import { withPopsReturned } from '../held-pops.ts';
+import { itemsOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
-import { addSearchBytes } from './search-indexes.ts';
+import { settled } from './settling.ts';
 import { type GroupStatus, type Job, ringIn } from './target.ts';
 
 const MIB = 1024 * 1024;
@@ -23,7 +22,7 @@ const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
 
-type QuotaJob = Job & { readonly keepsEtcdLeases: boolean };
+type QuotaJob = Job & RestoreChoices;
 
 /** `first`: the backup's group 0. It says what becomes of the total. */
 export async function chooseQuota(job: QuotaJob, first: StoreState, status: GroupStatus) {
@@ -44,7 +43,8 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
   const isSpreadAgain =
     groups > 1 && (groups !== before || ringIn(status).spreadPrefixes !== source.spreadPrefixes);
   // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
-  const mayNotFit = isSpreadAgain || (groups === 1 && (etcdOf(first)?.keys ?? 0) > 0);
+  const hasOtherKeys = HOLDINGS.some((it) => it.stage === 'beside-keys' && it.count(first, 0) > 0);
+  const mayNotFit = isSpreadAgain || (groups === 1 && hasOtherKeys);
   const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
   if (needed <= share) return groups === before ? share : named(share, null);
   return named(quotaFor(needed), `the fullest group needs ${sizeText(needed)}`);
@@ -100,23 +100,18 @@ export const bytesBesideKeys = ({ tables }: StoreState): number =>
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
 async function fullestBytes(job: QuotaJob, loaded: StoreState, status: GroupStatus) {
-  const { plan, progress, keepsEtcdLeases } = job;
+  const { plan, progress } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
   let besideKeys = 0;
   for (const group of plan.groups) {
     const isLoaded = group.group === loaded.config.group;
-    const state = isLoaded
-      ? loaded
-      : withPopsReturned(await replicaAt(plan.archive, group, progress));
+    const state = isLoaded ? loaded : settled(await replicaAt(plan.archive, group, progress));
     for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }
-    for (const item of etcdItemsOf(state))
-      if (keepsEtcdLeases || !item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
-    if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (etcdOf(state)?.leases ?? 0);
-    addSearchBytes(bytes, state, ring);
+    for (const { restore } of HOLDINGS) restore.reserve?.(bytes, state, ring, job);
     besideKeys = Math.max(besideKeys, bytesBesideKeys(state));
   }
   return Math.max(...bytes) + besideKeys;

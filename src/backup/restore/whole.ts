@@ -1,7 +1,7 @@
 /**
  * Restores a whole backup into an empty cluster (ADR 0035).
  *
- *   replay → demand a login → close the groups → settings, indexes, libraries → scripts, keys → count → users, and open the groups
+ *   replay → demand a login → close the groups → settings → holdings, keys → count → users, and open the groups
  *
  * Besides group 0, only one group of the backup is in memory at a time. Nothing is written before the
  * first is. If the cluster might not hold the data of a later group, all groups are replayed twice.
@@ -10,45 +10,31 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
 import type { Revocation } from '../../core/access/revoked-keys.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import type { EtcdLease } from '../../core/features/etcd/copied.ts';
-import { GRANT_BYTES, leasesOf } from '../../core/features/etcd/leases.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
-import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import type {
+  Holding,
+  RestoreChoices,
+  RestoreCounts,
+  Restorer,
+  RestoreTarget,
+} from '../../core/features/holding.ts';
 import { wordsToSet } from '../../core/features/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
-import { CLOCK_ERROR_MS, etcdRevisionAt, revisionAt } from '../../core/revisions.ts';
+import { CLOCK_ERROR_MS, revisionAt } from '../../core/revisions.ts';
 import { dataGroupCount, ringOf } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { printable } from '../../terminal/quoting.ts';
 import { timeText } from '../../terminal/time.ts';
 import { type Carriers, carriersIn } from '../../transfer/holdings.ts';
 import { LEVEL_FOR_ALL_DATA } from '../../transfer/later-data.ts';
 import { evictionOf } from '../../transfer/safety/eviction.ts';
-import {
-  type Declaration,
-  declarationText,
-  isAlias,
-  prefixesOf,
-  SPANS_GROUPS,
-} from '../../transfer/search-indexes.ts';
+import { converse, requesting, voiceOf } from '../../transfer/talk.ts';
 import { endOf } from '../archive.ts';
-import {
-  awaitingUsersOf,
-  type EtcdItem,
-  etcdItemsOf,
-  type Item,
-  itemsOf,
-  librariesOf,
-  scriptsOf,
-  usersOf,
-} from '../contents.ts';
+import { awaitingUsersOf, type Item, itemsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
-import { withPopsReturned } from '../held-pops.ts';
 import { admitState } from '../incomplete.ts';
 import { largePairText } from '../large-pairs.ts';
 import { laterDataIn, refuseLaterData } from '../later-data.ts';
@@ -59,47 +45,30 @@ import { replicaAt } from '../replica.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { bytesBesideKeys, chooseQuota, enlargeQuota, isQuotaFree } from './quota.ts';
-import {
-  addSearchBytes,
-  fittingDeclarations,
-  keepsTogether,
-  spanningDeclarations,
-} from './search-indexes.ts';
 import { earlySettings, lateSettings } from './settings.ts';
+import { settled } from './settling.ts';
 import type { GroupStatus, Job } from './target.ts';
 import { accessToRestore, addRevocations, chooseUsers, haveEtcdRules } from './users.ts';
 
 export type SettingsChange = SettingValues;
 
-export interface WholeJob extends Job {
+export interface WholeJob extends Job, RestoreChoices {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
   /** Whether the users are those of the restored moment, and not the latest. */
   readonly takesOldUsers?: boolean;
   /** Makes the cluster ask for a login if these users do. It is called before anything else is written. */
   readonly secure?: (users: readonly string[]) => Promise<void>;
-  readonly keepsEtcdLeases: boolean;
-  /** Whether to go on without the search indexes that the cluster cannot hold. */
-  readonly skipsRefusedIndexes?: boolean;
   readonly changeSettings: (change: SettingsChange) => Promise<void>;
 }
 
-export interface WholeReport {
-  keys: number;
+export interface WholeReport extends RestoreCounts {
   /** They existed at the restored time, and have expired since. */
   expired: number;
-  /** Leases and their keys, which are left out. */
-  leased: number;
   /** Keys that are left out because their names are above the limit. */
   tooLong: number;
   /** Keys of which an element is left out, because it fits no request. A dry run does not count them. */
   incomplete: number;
-  indexes: number;
-  searchIndexes: number;
-  /** Search indexes and aliases that are left out, because the cluster cannot hold them. */
-  undeclared: number;
-  scripts: number;
-  libraries: number;
   users: number;
   settings: SettingsChange;
   /** The settings that it sets after the keys. */
@@ -200,18 +169,17 @@ class WholeRestore {
   #bytesBesideKeys = 0;
   #isQuotaFree = false;
   #hasFilledQuota = false;
-  #etcdLeases: readonly EtcdLease[] = [];
+  readonly #restorers = new Map<Holding, Restorer>();
   #users: string[] = [];
   /** The users of the backup's cluster, of which `#users` are set. */
   #sourceUsers: readonly string[] = [];
   readonly #carriers: Carriers<Carrier> = {
     settings: inCatalog(({ state }) => this.#takeSettings(state)),
     users: inCatalog(({ state }) => this.#takeUsers(state)),
-    indexes: async ({ state }) => this.#takeIndexes(state),
-    search: async ({ state }) => this.#takeSearchIndexes(state),
-    functions: inCatalog(({ state }) => this.#takeLibraries(state)),
-    scripts: async ({ state }) => this.#takeScripts(state),
-    etcd: async ({ state }) => this.#takeEtcd(state),
+    holding:
+      (holding) =>
+      ({ state }) =>
+        this.#takeHolding(holding, state),
     keys: async (group) => this.#takeKeys(group),
     leases: 'left-out',
   };
@@ -225,6 +193,32 @@ class WholeRestore {
       job.progress.say(`note: ${largePairText(key, database, 'that element')}`);
     });
     this.#bytes = Array.from({ length: status.groups }, () => 0);
+    const target = this.#forHoldings();
+    for (const holding of HOLDINGS) {
+      if (holding.restore.whole) this.#restorers.set(holding, holding.restore.whole(target));
+    }
+  }
+
+  #forHoldings(): RestoreTarget {
+    const [{ target, progress }, filler] = [this.#job, this.#filler];
+    return {
+      ...voiceOf(progress),
+      ring: filler.ring,
+      attempt: this.#attempt,
+      level: this.#status.level ?? null,
+      choices: this.#job,
+      counts: this.report,
+      fail(code, detail) {
+        throw new BackupError(code, detail);
+      },
+      hasCommand: (name) => requesting(() => target.hasCommand(name)),
+      keysIn: (group) => requesting(async () => (await target.status(group)).keys),
+      write: (...request) => requesting(() => filler.write(...request)),
+      offer: (...request) => requesting(() => filler.offer(...request)),
+      writeAll: (...request) => requesting(() => filler.writeAll(...request)),
+      writeKeys: (keys, total) =>
+        requesting(() => this.#write(keys, total, (key) => filler.addInLane(key))),
+    };
   }
 
   async fill(): Promise<void> {
@@ -240,7 +234,8 @@ class WholeRestore {
     for (const assignment of assignmentsIn(this.report.lateSettings)) {
       await target.write(0, [wordsToSet(assignment)]);
     }
-    await this.#filler.startEtcdLeases(this.#etcdLeases);
+    for (const { finish } of this.#restorers.values()) if (finish) await converse(finish());
+    await this.#filler.flush();
   }
 
   /** The backup keeps every key, so this is no reason to leave the cluster closed. */
@@ -269,7 +264,7 @@ class WholeRestore {
 
   async #fillFrom(group: GroupPlan): Promise<void> {
     const { plan, progress, isDryRun } = this.#job;
-    const state = withPopsReturned(await replicaAt(plan.archive, group, progress));
+    const state = settled(await replicaAt(plan.archive, group, progress));
     admitState(state, this.#job);
     const { time: now } = await this.#job.target.status(0);
     this.#demandFit({ state, time: group.time, now });
@@ -290,14 +285,15 @@ class WholeRestore {
     const items = itemsOf(state, time, () => true);
     const kept = filtered(items, (item) => fateOf(item, now) === 'keys');
     refuseLaterData(laterDataIn(state, kept, this.#status.level ?? 0));
-    this.#demandNone(spanningDeclarations(state, this.#filler.ring), SPANS_GROUPS);
+    for (const restorer of this.#restorers.values()) restorer.demandFit?.(state);
   }
 
   /** `first` is the backup's first group, whose settings tell what the others may have. */
   async #checkLaterGroups(first: StoreState, now: number): Promise<void> {
-    const { plan, progress, skipsRefusedIndexes } = this.#job;
+    const { plan, progress } = this.#job;
     if (first.settings!.featureLevel < SINCE.search) return;
-    const fits = skipsRefusedIndexes || keepsTogether(this.#filler.ring, ringOf(first.settings!));
+    const ring = ringOf(first.settings!);
+    const fits = [...this.#restorers.values()].every((it) => it.alwaysFits?.(ring) ?? true);
     if (fits && (this.#status.level ?? 0) >= LEVEL_FOR_ALL_DATA) return;
     for (const group of plan.groups.slice(1)) {
       const { state } = await replicaAt(plan.archive, group, progress);
@@ -327,103 +323,12 @@ class WholeRestore {
     return rest;
   }
 
-  #takeScripts(state: StoreState) {
-    const scripts = scriptsOf(state);
-    this.report.scripts = Math.max(this.report.scripts, scripts.length);
-    return () => this.#filler.addScripts(scripts);
-  }
-
-  async #takeLibraries(state: StoreState) {
-    const libraries = librariesOf(state);
-    this.report.libraries = libraries.length;
-    if (libraries.length === 0) return null;
-    if (await this.#job.target.hasCommand('FCALL'))
-      return () => this.#filler.addLibraries(libraries);
-    throw new BackupError('FEATURE_LEVEL_TOO_LOW', 'the backup has functions, which need level 5');
-  }
-
-  /** With several groups, group 0 has none. */
-  #takeIndexes(state: StoreState) {
-    if (state.config.group !== state.settings!.groupCount - 1) return null;
-    this.report.indexes = indexesOf(state).declared.length;
-    return () => this.#addIndexes(state);
-  }
-
-  /** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */
-  async #addIndexes(store: StoreState): Promise<void> {
-    const indexes = indexesOf(store);
-    for (const index of indexes.declared) {
-      const refusal = await this.#filler.addIndex(index);
-      if (refusal === null) continue;
-      this.report.indexes--;
-      const name = `${printable(index.prefix)} in database ${index.database}`;
-      this.#job.progress.say(`note: the index of ${name} is left out: ${refusal}`);
-    }
-  }
-
-  /** They come before the keys, so that they are complete when the cluster opens. */
-  #takeSearchIndexes(state: StoreState) {
-    const { catalog } = searchOf(state);
-    for (const { words } of catalog.dropping) {
-      const index = declarationText(['FT.CREATE', ...words]);
-      this.#job.progress.say(`note: the keys of ${index} were being deleted; the rest is restored`);
-    }
-    if (catalog.indexes.length === 0) return null;
-    const fitting = fittingDeclarations(state, this.#filler.ring);
-    for (const it of spanningDeclarations(state, this.#filler.ring))
-      this.#leaveOut(it, SPANS_GROUPS);
-    const { spreadPrefixes, isSplit } = this.#filler.ring;
-    for (const it of isSplit ? fitting.filter((each) => prefixesOf(each).includes('')) : []) {
-      this.#job.progress.say(
-        `note: ${declarationText(it)} has no prefix, and leaves out the keys that start with ${spreadPrefixes}`,
-      );
-    }
-    this.report.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
-    addSearchBytes(this.#bytes, state, this.#filler.ring);
-    return async () => {
-      for (const declaration of fitting) {
-        const refusal = await this.#filler.declare(declaration);
-        if (refusal === null) continue;
-        this.#demandNone([declaration], refusal);
-        if (!isAlias(declaration)) this.report.searchIndexes--;
-        this.#leaveOut(declaration, refusal);
-      }
-    };
-  }
-
-  #demandNone(refused: readonly Declaration[], reason: string): void {
-    if (refused.length === 0 || this.#job.skipsRefusedIndexes) return;
-    const names = refused.map(declarationText).join(', ');
-    throw new BackupError('RESTORE_INDEX_REFUSED', `the cluster cannot hold ${names}: ${reason}`);
-  }
-
-  #leaveOut(declaration: Declaration, reason: string): void {
-    this.report.undeclared++;
-    this.#job.progress.say(`note: ${declarationText(declaration)} is left out: ${reason}`);
-  }
-
-  #takeEtcd(state: StoreState) {
-    const { keepsEtcdLeases } = this.#job;
-    const etcd = etcdOf(state);
-    if (keepsEtcdLeases && etcd !== null) this.#takeEtcdLeases(leasesOf(etcd));
-    const isKept = ({ isLeased }: EtcdItem): boolean => keepsEtcdLeases || !isLeased;
-    let total = 0;
-    for (const item of etcdItemsOf(state)) {
-      this.report[isKept(item) ? 'keys' : 'leased']++;
-      if (isKept(item)) total += item.bytes;
-    }
-    this.#bytes[CATALOG_GROUP]! += total;
-    const kept = filtered(etcdItemsOf(state), isKept);
-    return () => this.#write(kept, total, (item) => this.#filler.addEtcd(item));
-  }
-
-  #takeEtcdLeases(leases: readonly EtcdLease[]): void {
-    if (leases.length > 0 && this.#status.level === undefined) {
-      throw new BackupError('FEATURE_LEVEL_TOO_LOW', '--keep-etcd-leases needs level 6');
-    }
-    // The shortest start last, so that they lose the least time before the cluster opens.
-    this.#etcdLeases = leases.toSorted((left, right) => right.ttlSeconds - left.ttlSeconds);
-    this.#bytes[CATALOG_GROUP]! += GRANT_BYTES * leases.length;
+  async #takeHolding(holding: Holding, state: StoreState) {
+    const restorer = this.#restorers.get(holding);
+    if (restorer?.check) await converse(restorer.check(state));
+    holding.restore.reserve?.(this.#bytes, state, this.#filler.ring, this.#job);
+    const writing = restorer?.take(state) ?? null;
+    return writing && (() => converse(writing));
   }
 
   #takeKeys({ state, time, now }: Loaded) {
@@ -441,7 +346,7 @@ class WholeRestore {
     return () => this.#write(kept, total, (item) => this.#filler.add(item));
   }
 
-  async #write<Key extends Item | EtcdItem>(
+  async #write<Key extends { readonly bytes: number }>(
     keys: Iterable<Key>,
     total: number,
     add: (key: Key) => Promise<void> | null,
@@ -496,13 +401,8 @@ class WholeRestore {
       await target.write(0, [['BACKUP', 'BEGIN', group, this.#attempt, floor]]);
       this.isClosed = true;
     }
-    // Any key that is left is one of etcd's, from an earlier attempt.
-    const hasEtcd = etcdOf(state) !== null || (await target.status(CATALOG_GROUP)).keys > 0;
-    const last = {
-      etcdRevision: etcdOf(state)?.revision ?? 0,
-      time: state.logTime - state.clockOffset,
-    };
-    if (hasEtcd) await this.#filler.beginEtcd(etcdRevisionAt(latest, [last]));
+    for (const { begin } of this.#restorers.values())
+      if (begin) await converse(begin(state, latest));
   }
 
   /** The users are written when the last group opens, and the revocations before the keys. */

@@ -1,6 +1,8 @@
 /** A standby stays whole when the source no longer has the entries that it has missed. */
 import { expect, test } from 'vitest';
+import { applyToEtcd } from '../../core/features/etcd/standby.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
+import { converse } from '../../transfer/talk.ts';
 import {
   allOfEtcd,
   beforeChange,
@@ -10,7 +12,7 @@ import {
   start,
   TIMEOUT_MS,
 } from '../testing/standby-stage.ts';
-import { applyToEtcd } from './etcd.ts';
+import { writerOf } from './holdings.ts';
 import { cutOverFrom, promote } from './switch-over.ts';
 
 const pairs = (prefix: string, count: number) => numbers(count).flatMap((n) => [prefix + n, n]);
@@ -105,7 +107,7 @@ test("a comparison finds etcd's keys that differ, and a new importer's first rou
     ['PUT', 'b', 'other', '3', '3', '1', '0'],
     ['PUT', 'd', '', '3', '3', '1', '0'],
   ];
-  await applyToEtcd({ fence: sides.fence, attempt }, 9, changes);
+  await converse(applyToEtcd(writerOf({ fence: sides.fence, attempt }), 9, changes));
   expect(await differences()).toEqual([
     'a\tmissing in the cluster\tetcd',
     'b\tanother value\tetcd',

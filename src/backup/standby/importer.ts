@@ -7,12 +7,10 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { SINCE } from '../../core/capabilities.ts';
-import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
-import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
@@ -34,7 +32,6 @@ import {
   type Occasion,
   type Setback,
 } from '../../transfer/follow/loop.ts';
-import { groupFor } from '../../transfer/follow/search-commands.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { levelFailure } from '../../transfer/later-data.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
@@ -48,8 +45,8 @@ import { laterDataIn } from '../later-data.ts';
 import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
-import { emptyEtcd } from './etcd.ts';
 import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
+import { clearHoldings, demandHoldingsFit } from './holdings.ts';
 import { KeyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
@@ -260,7 +257,7 @@ export class ClusterImporter {
         level,
       );
       if (later !== null) throw levelFailure(this.#origin.name, later, fence);
-      for (const words of commandsOfCatalog(searchOf(state).catalog)) groupFor(fence.ring, words);
+      demandHoldingsFit(state, fence, this.#progress);
     }
   }
 
@@ -269,11 +266,7 @@ export class ClusterImporter {
     const { state } = this.#tails[0]!.replica;
     const notes: string[] = [];
     if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
-    if (etcdOf(state)?.isUsed === true) {
-      notes.push(
-        "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over",
-      );
-    }
+    notes.push(...HOLDINGS.flatMap(({ standby }) => standby.note?.(state) ?? []));
     for (const { text } of lostRules(state.settings!, this.#fence.ring))
       notes.push(`the cluster ${text}`);
     if (state.settings!.featureLevel < SINCE.following)
@@ -315,14 +308,14 @@ export class ClusterImporter {
       name: source,
       source: { cluster },
     } = this.#origin;
-    const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countEtcdKeys(), 0);
+    const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countOtherKeys(), 0);
     const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories: [cluster] } as const;
     // The reset forgets which users the source had earlier.
     const earlier = (await awaitingIn(sink.fence)) ?? [];
     await sink.reset(this.#isForced ? { kind: 'forced' } : snapshot);
     // A mirror compares etcd's keys only if the source has used that API. And keys that were given up
     // must be gone before the next attempt meets the guard.
-    if (this.#isForced || etcdKeys === 0) await emptyEtcd(sink, this.#connection);
+    if (this.#isForced || etcdKeys === 0) await clearHoldings(sink, this.#connection);
     this.#isForced = false;
     await followUsers(
       sink,

@@ -1,8 +1,8 @@
 /** Counts the keys of the importer's replicas, because its user may lack the right to ask the source. */
 import type { StoreState } from '../../core/engine/state.ts';
+import { recordsOf } from '../../core/engine/stored-records.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
-import { recordsOf } from '../contents.ts';
 
 export class KeyCounter {
   readonly #states: () => readonly StoreState[];

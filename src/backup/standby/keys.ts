@@ -7,19 +7,18 @@
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { viewOf } from '../../core/commands/collection.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { recordAt } from '../../core/engine/stored-records.ts';
 import { isLease, type RecordView } from '../../core/engine/table/record.ts';
 import { POSITION_BYTES_MAX } from '../../core/features/follow/phases.ts';
+import type { Write } from '../../core/features/holding.ts';
 import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/features/leases/leases.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import type { Ring } from '../../core/router/ring.ts';
-import { expiryOf, opener, recordAt } from '../contents.ts';
+import { expiryOf, opener } from '../contents.ts';
 import { fitsRequest, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
 import { editsOf, type Image, imageOf } from './edits.ts';
-
-/** A command for one group of the target. */
-export type Write = readonly [group: number, database: number, words: Words];
 
 /** The longest time to live that LEASE GRANT accepts. */
 const LEASE_MS_MAX = 2 ** 40;

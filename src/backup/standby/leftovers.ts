@@ -1,12 +1,12 @@
 /** Finds what a target holds that its source has removed. A snapshot does not tell that. */
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { recordAt } from '../../core/engine/stored-records.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { keysOf } from '../../transfer/follow/scan.ts';
-import { recordAt } from '../contents.ts';
 import type { Leftovers } from './keys.ts';
 
 /**

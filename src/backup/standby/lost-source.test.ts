@@ -1,5 +1,6 @@
 /** An interrupted copy has no marks that name its source, so only the counts of keys protect it. */
 import { expect, onTestFinished, test } from 'vitest';
+import { applyToEtcd } from '../../core/features/etcd/standby.ts';
 import { until } from '../../runtime/testing/cluster.ts';
 import { EtcdClient } from '../../transfer/etcd/client.ts';
 import { cutOverFromEtcd } from '../../transfer/etcd/cut-over.ts';
@@ -7,8 +8,9 @@ import { EtcdFeed } from '../../transfer/etcd/feed.ts';
 import { parseEtcdUrl } from '../../transfer/etcd/url.ts';
 import { follow } from '../../transfer/follow/loop.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
+import { converse } from '../../transfer/talk.ts';
 import { allOfEtcd, numbers, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
-import { applyToEtcd } from './etcd.ts';
+import { writerOf } from './holdings.ts';
 import { ClusterImporter } from './importer.ts';
 import { cutOverFrom } from './switch-over.ts';
 
@@ -16,7 +18,7 @@ import { cutOverFrom } from './switch-over.ts';
 async function interrupted() {
   const stage = await start(1, 1);
   const puts = numbers(5).map((n) => ['PUT', `key${n}`, 'value', '2', '2', '1', '0']);
-  await applyToEtcd(await CommandSink.begin(stage.sides.fence), 2, puts);
+  await converse(applyToEtcd(writerOf(await CommandSink.begin(stage.sides.fence)), 2, puts));
   const copied = () => until(() => stage.progress.lines.some((it) => it.startsWith('caught up')));
   return { ...stage, copied };
 }

@@ -9,33 +9,18 @@
  */
 
 import { USERS_RECORD } from '../../core/access/record.ts';
-import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { viewOf } from '../../core/commands/collection.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { indexesOf } from '../../core/features/ranges/key-indexes.ts';
-import { wordsPerElement } from '../../core/features/redelivery/held-pop.ts';
-import { librariesRevision } from '../../core/features/scripts/stored-libraries.ts';
-import {
-  commandsOfCatalog,
-  SEARCH_RECORD,
-} from '../../core/features/search/definitions/catalog.ts';
-import { searchOf } from '../../core/features/search/index/search-indexes.ts';
+import { recordAt } from '../../core/engine/stored-records.ts';
+import type { Holding, LostItem } from '../../core/features/holding.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import type { Revisions } from '../../core/switch-over/history.ts';
 import { jsonLine, lostLine } from '../../transfer/files/json-writer.ts';
 import { type Carriers, carriersIn, leftOutText } from '../../transfer/holdings.ts';
 import type { Part } from '../../transfer/parts.ts';
-import {
-  etcdItemsOf,
-  type Item,
-  itemsOf,
-  type KeyFilter,
-  librariesOf,
-  recordAt,
-  usersOf,
-} from '../contents.ts';
-import { heldPopsIn } from '../held-pops.ts';
+import { type Item, itemsOf, type KeyFilter, usersOf } from '../contents.ts';
 import { isTooLong } from '../long-keys.ts';
 import { partsOf } from '../restore/parts.ts';
 
@@ -63,16 +48,17 @@ interface Finder {
   against?(search: Search, active: StoreState): Found;
 }
 
-/** The elements of the pops after `revision` that are still held. No key of this cluster has them. */
-function* poppedLines(state: StoreState, revision: number): Generator<string> {
-  const pops = heldPopsIn(state).filter((pop) => pop.revision > revision);
-  for (const { database: db, key, end, words } of pops.sort((a, b) => a.revision - b.revision)) {
-    for (let at = 0; at < words.length; at += wordsPerElement(end)) {
-      const score = end === 'SCORE' ? { score: viewOf(words[at + 1]!) } : {};
-      yield lostLine('popped', { db, key: viewOf(key), value: viewOf(words[at]!), ...score });
-    }
-  }
+function* linesOfLost(items: Iterable<LostItem> = []): Generator<string> {
+  for (const [kind, fields] of items) yield lostLine(kind, fields);
 }
+
+const finderOf = ({ lostWrites }: Holding): Finder => ({
+  *written({ old, shared }) {
+    for (const [group, state] of old.entries())
+      yield* linesOfLost(lostWrites?.written?.(state, shared[group]!));
+  },
+  against: (search, active) => linesOfLost(lostWrites?.against?.(search, active)),
+});
 
 const KEYS: Finder = {
   *written({ old, shared }) {
@@ -82,7 +68,9 @@ const KEYS: Finder = {
         return recordAt(state, database, key)!.revision > shared[group]!.revision || isTooLong(key);
       };
       for (const item of itemsOf(state, state.logTime, isLost)) if (!item.isLeased) yield item;
-      yield* poppedLines(state, shared[group]!.revision);
+      for (const { stage, lostWrites } of HOLDINGS) {
+        if (stage === 'in-keys') yield* linesOfLost(lostWrites?.written?.(state, shared[group]!));
+      }
     }
   },
   *against({ old, opened, unverified }, active) {
@@ -99,23 +87,7 @@ const KEYS: Finder = {
   },
 };
 
-const ETCD: Finder = {
-  *written({ old, shared }) {
-    for (const { key, value, mod, isLeased } of etcdItemsOf(old[0]!)) {
-      if (mod > shared[0]!.etcdRevision && !isLeased) yield lostLine('etcd-key', { key, value });
-    }
-  },
-  *against({ old, opened, unverified }, active) {
-    if (active.config.group !== 0) return;
-    const kept = new Set(Array.from(etcdItemsOf(old[0]!), ({ key }) => latin1(key)));
-    for (const { key, mod, isLeased } of etcdItemsOf(active)) {
-      if (isLeased || mod > opened.etcdRevision || kept.has(latin1(key))) continue;
-      yield lostLine(unverified.includes(0) ? 'etcd-absent' : 'etcd-removal', { key });
-    }
-  },
-};
-
-/** All users share one revision, and so do all libraries. A change of one saves them all. */
+/** All users share one revision, so a change of one saves them all. */
 const FINDERS: Carriers<Finder> = {
   settings: 'left-out',
   users: {
@@ -124,33 +96,10 @@ const FINDERS: Carriers<Finder> = {
       for (const line of usersOf(old[0]!)) yield lostLine('user', { value: latin1Bytes(line) });
     },
   },
-  indexes: {
-    *against({ old }, state) {
-      const { config, settings } = state;
-      if (config.group !== settings!.groupCount - 1) return;
-      const known = indexesOf(state).declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
-      for (const { database: db, prefix } of indexesOf(old.at(-1)!).declared) {
-        if (!known.includes(`${db} ${latin1(prefix)}`)) yield lostLine('index', { db, prefix });
-      }
-    },
+  holding(holding) {
+    if (holding.lostWrites === null) return 'left-out';
+    return holding.stage === 'in-keys' ? 'with-keys' : finderOf(holding);
   },
-  search: {
-    *written({ old, shared }) {
-      for (const [group, state] of old.entries()) {
-        if ((readCatalog(state, SEARCH_RECORD)?.revision ?? 0) <= shared[group]!.revision) continue;
-        for (const words of commandsOfCatalog(searchOf(state).catalog))
-          yield lostLine('search', { value: latin1Bytes(JSON.stringify(words)) });
-      }
-    },
-  },
-  functions: {
-    *written({ old, shared }) {
-      if (librariesRevision(old[0]!) <= shared[0]!.revision) return;
-      for (const value of librariesOf(old[0]!)) yield lostLine('library', { value });
-    },
-  },
-  scripts: 'left-out',
-  etcd: ETCD,
   keys: KEYS,
   leases: 'left-out',
 };
@@ -180,7 +129,8 @@ export class LostWrites {
   /** The number of lost keys, including etcd's, of which a file lacks a line. */
   unsavedKeys(hasLine: (line: string) => boolean): number {
     let count = 0;
-    for (const finder of [ETCD, KEYS]) {
+    const others = HOLDINGS.filter(({ stage }) => stage === 'beside-keys').map(finderOf);
+    for (const finder of [...others, KEYS]) {
       for (const change of finder.written!(this.#search)) {
         const lines: Iterable<string> = typeof change === 'string' ? [change] : linesOf(change);
         if (Array.from(lines, hasLine).includes(false)) count++;

@@ -13,36 +13,31 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../base/assert.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { CHANGE, ChangeLane } from '../../core/engine/change-lane.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { recordsOf } from '../../core/engine/stored-records.ts';
 import { etcdOf } from '../../core/features/etcd/share.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
+import { type Holding, type Mirrored, toAll, type Write } from '../../core/features/holding.ts';
 import type { Setting, SettingValue } from '../../core/setting-table.ts';
 import { entryOf } from '../../core/switch-over/history.ts';
 import type { GroupFacts, Mark, Moment, StoredSettings } from '../../core/switch-over/marks.ts';
-import { CATALOG, CATALOG_GROUP, DATABASES, HELD_MARK, HELD_NAME_BYTES } from '../../core/types.ts';
+import { CATALOG, CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { argumentsOf } from '../../transfer/batcher.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import { carriersIn } from '../../transfer/holdings.ts';
-import { recordsOf } from '../contents.ts';
+import { converse } from '../../transfer/talk.ts';
 import { demandComplete } from '../incomplete.ts';
 import { hashText, type Replica } from '../replica.ts';
-import {
-  mirroredFunctions,
-  mirroredIndexes,
-  mirroredScripts,
-  mirroredUsers,
-  toAll,
-} from './catalog.ts';
-import { MirroredEtcd } from './etcd.ts';
-import { MirroredHeldPops } from './held-pops.ts';
+import { mirroredUsers } from './catalog.ts';
 import { WrongState } from './history-check.ts';
-import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
+import { standbyOf } from './holdings.ts';
+import { type KeyNotes, type Leftovers, MirroredKeys } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
-import { MirroredSearchIndexes } from './search-indexes.ts';
 import { mirroredSettings, storedSettingsOf } from './settings.ts';
 
 const ROUND_CHANGES = 2000;
@@ -77,8 +72,7 @@ export interface Mirroring {
  * copy       the target is empty
  * resume     the target has the replica's state, so the writes are not sent
  * catch-up   rule 4
- * round      rule 1, with the changed names by table, the tables that were flushed, and the
- *            tickets of the held pops that have changed
+ * round      rule 1, with the changed names by table, and the tables that were flushed
  */
 export type Step =
   | { readonly kind: 'copy' | 'resume' }
@@ -87,7 +81,6 @@ export type Step =
       readonly kind: 'round';
       readonly changed: Map<number, Set<string>>;
       readonly flushed: Set<number>;
-      readonly pops: Set<string>;
     };
 
 export interface MirroredPart {
@@ -104,11 +97,9 @@ export class Mirror {
   readonly #changes = new ChangeLane();
   /** The mirrored keys of each database. */
   readonly #keys: MirroredKeys[];
-  readonly #pops: MirroredHeldPops;
-  readonly #search: MirroredSearchIndexes;
+  /** What mirrors each holding that this group carries. */
+  readonly #holdings = new Map<Holding, Mirrored>();
   readonly #parts: readonly MirroredPart[];
-  /** Only group 0 has etcd's keys. */
-  readonly #etcd: MirroredEtcd;
   /** Only the mark of group 0 has the source's settings. */
   readonly #settings: (() => StoredSettings) | null;
   /** The state after the last round. */
@@ -123,9 +114,12 @@ export class Mirror {
     this.#tail = tail;
     this.#state = tail.replica.state;
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
-    this.#pops = new MirroredHeldPops(this.#state, shared);
-    this.#etcd = new MirroredEtcd(this.#state, sink, connection);
-    this.#search = new MirroredSearchIndexes(this.#state, shared);
+    const sources = tails.map(({ replica }) => replica.state);
+    const standby = standbyOf(sink, connection, sources, shared.progress);
+    for (const holding of HOLDINGS) {
+      const mirrored = holding.standby.mirror(this.#state, standby);
+      if (mirrored !== null) this.#holdings.set(holding, mirrored);
+    }
     this.#parts = this.#newParts();
     this.#settings =
       this.#state.config.group === CATALOG_GROUP ? storedSettingsOf(this.#state) : null;
@@ -167,8 +161,9 @@ export class Mirror {
     sink.reach(this.mark);
   }
 
-  countEtcdKeys(): number {
-    return this.#etcd.countKeys();
+  /** Counts the keys that a copy brings besides those of the databases. */
+  countOtherKeys(): number {
+    return [...this.#holdings.values()].reduce((sum, it) => sum + (it.countKeys?.() ?? 0), 0);
   }
 
   /** Whether the log leads from the replica to the stored position. Each group of the target has one. */
@@ -213,7 +208,6 @@ export class Mirror {
         kind: 'round',
         changed: new Map(),
         flushed: new Set(),
-        pops: new Set(),
       };
       for (let changes = 0, bytes = 0; changes < ROUND_CHANGES && bytes < ROUND_BYTES; ) {
         const entry = log.take();
@@ -264,16 +258,13 @@ export class Mirror {
     throw new WrongState(`${config.group}`);
   }
 
-  #noteChanges({ changed, flushed, pops }: Step & { kind: 'round' }): void {
+  #noteChanges({ changed, flushed }: Step & { kind: 'round' }): void {
     const changes = this.#changes;
-    this.#etcd.noteChanges();
+    const holdings = [...this.#holdings.values()];
+    for (const holding of holdings) holding.noteEntry?.();
     for (let row = 0; row < changes.count; row++) {
       const table = changes.database[row]!;
-      const isOfPop = table === CATALOG && changes.key(row)[0] === HELD_MARK;
-      if (isOfPop) {
-        pops.add(latin1(changes.key(row).subarray(1, HELD_NAME_BYTES)));
-        continue;
-      }
+      if (table === CATALOG && holdings.some((it) => it.claims?.(changes.key(row)))) continue;
       const names = changed.get(table) ?? new Set();
       changed.set(table, names);
       if (changes.kind[row] === CHANGE.FLUSH) flushed.add(table);
@@ -317,25 +308,25 @@ export class Mirror {
 
   *#preparedWrites(step: Step): Generator<Write> {
     for (const part of this.#parts) yield* part.writes?.(step) ?? [];
+    for (const holding of this.#holdings.values()) yield* holding.writesAfterKeys?.() ?? [];
   }
 
   /** Where several groups have copies of a part, one of them carries it. */
   #newParts(): MirroredPart[] {
-    const [state, shared, etcd] = [this.#state, this.#shared, this.#etcd];
+    const [state, shared] = [this.#state, this.#shared];
     const onlyIn = (group: number, part: MirroredPart) =>
       group === state.config.group ? part : {};
     return carriersIn<MirroredPart>({
       settings: onlyIn(CATALOG_GROUP, mirroredSettings(state, shared)),
       users: onlyIn(CATALOG_GROUP, mirroredUsers(state, shared)),
-      indexes: onlyIn(shared.tails.length - 1, mirroredIndexes(state, shared)),
-      search: this.#search,
-      functions: onlyIn(CATALOG_GROUP, mirroredFunctions(state, shared)),
-      scripts: mirroredScripts(state, shared),
-      etcd: onlyIn(CATALOG_GROUP, etcd),
-      keys: {
-        prepare: (step) => this.#pops.prepare(step),
-        writes: (step) => this.#pops.around(step, this.#keyWrites(step)),
+      holding: (holding) => {
+        const mirrored = this.#holdings.get(holding);
+        return {
+          prepare: async (step) => mirrored?.prepare && (await converse(mirrored.prepare(step))),
+          writes: (step) => mirrored?.writes?.(step) ?? [],
+        };
       },
+      keys: { writes: (step) => this.#keyWrites(step) },
       leases: 'with-keys',
     });
   }
@@ -358,7 +349,7 @@ export class Mirror {
         if (step.flushed.has(database) && !this.#changes.listsFlushedKeys) {
           this.#keys[database] = this.#newKeys(database);
           yield* toAll(this.#sink.fence.groups, ['FLUSHDB'], database);
-          if (database === 0) yield* this.#search.writesAfterFlush();
+          for (const it of this.#holdings.values()) yield* it.writesAfterFlush?.(database) ?? [];
         }
         yield* this.#keys[database]!.update(step.changed.get(database)!);
       }

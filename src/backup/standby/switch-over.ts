@@ -1,5 +1,6 @@
 /** Gives the switch-over machine (core/switch-over/step.ts) what it needs between two clusters. */
 
+import { applyToEtcd, etcdScanOf } from '../../core/features/etcd/standby.ts';
 import { spanOf, type Tip } from '../../core/switch-over/marks.ts';
 import {
   isEnded,
@@ -14,14 +15,15 @@ import { timeText } from '../../terminal/time.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
-import { etcdScanOf, keysOf } from '../../transfer/follow/scan.ts';
+import { keysOf } from '../../transfer/follow/scan.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
 import { demandRoom, noteLimits } from '../../transfer/safety/eviction.ts';
 import { demandFitToOpen, demandNotEmptied } from '../../transfer/safety/second-check.ts';
 import { goBackText, type Named } from '../../transfer/switch-over/advice.ts';
 import { drive } from '../../transfer/switch-over/drive.ts';
+import { converse } from '../../transfer/talk.ts';
 import { demandComplete } from '../incomplete.ts';
-import { applyToEtcd } from './etcd.ts';
+import { writerOf } from './holdings.ts';
 import type { Lookout } from './lookout.ts';
 import { isPartial } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
@@ -116,7 +118,7 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
     const hasEtcd =
       marksOf(statuses).some(({ facts }) => (facts?.etcdRevision ?? 0) > 0) ||
       (await fence.demand(etcdScanOf('', 1))).items.length > 1;
-    if (hasEtcd) await applyToEtcd(sink, floor, [['REVOKEALL']]);
+    if (hasEtcd) await converse(applyToEtcd(writerOf(sink), floor, [['REVOKEALL']]));
   };
   const means = { target: fence, look: () => lookout.look(), check, endLeases, progress };
   const wording = { source: lookout, target: fence };

@@ -34,7 +34,7 @@ import { demandKeysInFile } from '../../transfer/safety/read-back.ts';
 import { contentOf } from '../full.ts';
 import { syncFolder } from '../places/folder.ts';
 import { Replica } from '../replica.ts';
-import { emptyEtcd } from './etcd.ts';
+import { clearHoldings } from './holdings.ts';
 import { type Fork, LEFT_OUT, LostWrites } from './lost-writes.ts';
 import type { ClusterOrigin } from './origin.ts';
 import { readSavedLines } from './saved-file.ts';
@@ -238,7 +238,7 @@ async function empty(
   const sink = await CommandSink.begin(fence, REJOINER);
   await sink.reset({ kind: 'saved', file: path, unsavedKeys });
   await removeOldUsers(active.fence, sink, progress);
-  await emptyEtcd(sink, connection);
+  await clearHoldings(sink, connection);
   if (!(await fence.statuses()).every(({ isEmpty }) => isEmpty)) {
     throw failure(`${fence.name} still has keys. Repeat the command.`);
   }

@@ -1,13 +1,14 @@
 /** A real cluster in this process, and the states that copies.test.ts puts it into. */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { etcdItemsOf, itemsOf } from '../../backup/contents.ts';
+import { itemsOf } from '../../backup/contents.ts';
 import { ANONYMOUS } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { HttpCaller } from '../../client/http-caller.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { etcdItemsOf } from '../../core/features/etcd/holding.ts';
 import { EMPTIED, REJOINER } from '../../core/features/follow/owners.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { isFormed } from '../../core/raft/configurations.ts';

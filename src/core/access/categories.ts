@@ -97,8 +97,7 @@ const FAST: ReadonlySet<string> = new Set(
   ),
 );
 
-export const isFast = (command: Named): boolean =>
-  command.isFast === true || FAST.has(command.name);
+export const isFast = ({ name, isFast: byRow = false }: Named): boolean => byRow || FAST.has(name);
 
 /** `client` for `client|id`. */
 export const parentOf = (name: string): string => name.split('|')[0]!;

@@ -16,6 +16,7 @@ import type { Feature } from '../features/feature.ts';
 import { FOLLOW_FEATURE } from '../features/follow/feature.ts';
 import { GEO_FEATURE } from '../features/geo/feature.ts';
 import { HASHES_FEATURE } from '../features/hashes/feature.ts';
+import { type Holding, STAGES } from '../features/holding.ts';
 import { JSON_FEATURE } from '../features/json/feature.ts';
 import { KEYS_FEATURE } from '../features/keys/feature.ts';
 import { LEASES_FEATURE } from '../features/leases/feature.ts';
@@ -65,3 +66,8 @@ export const FEATURES: readonly Feature[] = [
 export const DATA_TYPES: readonly DataType[] = FEATURES.flatMap(({ types = [] }) => types);
 
 for (const { shape } of DATA_TYPES) addCollectionType(shape);
+
+/** In the order in which a copy writes them. */
+export const HOLDINGS: readonly Holding[] = STAGES.flatMap((stage) =>
+  FEATURES.flatMap(({ holdings = [] }) => holdings.filter((it) => it.stage === stage)),
+);

@@ -3,6 +3,7 @@
 import { Glob } from '../../base/glob.ts';
 import { typeName } from '../../core/apply/data-types.ts';
 import { SINCE } from '../../core/capabilities.ts';
+import type { Declaration } from '../../core/features/search/declarations.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { LATER_TYPES, type LaterData, raiseText, SEARCH_INDEXES } from '../later-data.ts';
 import {
@@ -14,7 +15,6 @@ import {
   withoutRedis8State,
 } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
-import type { Declaration } from '../search-indexes.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';

@@ -4,8 +4,9 @@ import { dataTypeNamed, typeName } from '../../core/apply/data-types.ts';
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { DataType } from '../../core/features/data-type.ts';
+import type { Declaration } from '../../core/features/search/declarations.ts';
 import { isOneValue, type KeyType, type Part, whyNoValue } from '../parts.ts';
-import { type Declaration, whyInvalid } from '../search-indexes.ts';
+import { whyInvalid } from '../search-indexes.ts';
 import { StreamLines } from './json-stream.ts';
 import {
   bytesOf,

@@ -2,7 +2,6 @@
 import { isUtf8 } from 'node:buffer';
 import { printableJson } from '../../terminal/quoting.ts';
 import { hasExpiringFields, type Part, type StreamPart } from '../parts.ts';
-import { bytesOfWords, type Declaration } from '../search-indexes.ts';
 import { bufferOf, type KeyRecord, timeText } from './records.ts';
 
 export function jsonLine({ db, key, part, expiresAt, end }: KeyRecord): string {
@@ -17,8 +16,9 @@ export function jsonLine({ db, key, part, expiresAt, end }: KeyRecord): string {
   return `${printableJson(object)}\n`;
 }
 
-export const declarationLine = (declaration: Declaration): string =>
-  `${printableJson({ search: bytesOfWords(declaration).map(textOf) })}\n`;
+/** A line of a holding, such as the declaration of a search index. */
+export const wordsLine = (field: string, words: readonly Uint8Array[]): string =>
+  `${printableJson({ [field]: words.map(textOf) })}\n`;
 
 /** A line of `kv standby go-back` that holds no key to import. */
 export function lostLine(lost: string, fields: Record<string, Uint8Array | number>): string {

@@ -5,15 +5,16 @@ import { Glob } from '../../base/glob.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { typeName } from '../../core/apply/data-types.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import type { HeldPop } from '../../core/features/redelivery/held-pop.ts';
-import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import type { Addition, KeyName, LinesPath } from '../../core/features/holding.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import { Additions, partsAround } from '../additions.ts';
 import type { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { HeldElements, listHeldPops, partsAround } from '../held-elements.ts';
 import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part } from '../parts.ts';
@@ -27,9 +28,9 @@ import {
 } from '../reader.ts';
 import { findShortfall } from '../safety/counts.ts';
 import { reportShortfall } from '../safety/second-check.ts';
-import { declarationsAt, noteUndeclared, sendingTo } from '../search-indexes.ts';
+import { converse, requesting, serverOf, voiceOf } from '../talk.ts';
 import type { CsvWriter } from './csv.ts';
-import { declarationLine, jsonLine } from './json-writer.ts';
+import { jsonLine, wordsLine } from './json-writer.ts';
 import { attachedKeys } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
@@ -56,7 +57,7 @@ export class FileExport {
   readonly #reader: KeyReader;
   /** The number of keys to export, or 0 if it is unknown. */
   #total = 0;
-  #held = new HeldElements([]);
+  #additions = new Additions([]);
 
   constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
     this.#connection = connection;
@@ -77,11 +78,10 @@ export class FileExport {
     const carriers: Carriers<() => Promise<void>> = {
       settings: 'left-out',
       users: 'left-out',
-      indexes: 'left-out',
-      search: () => this.#writeSearchIndexes(selection, write),
-      functions: 'left-out',
-      scripts: 'left-out',
-      etcd: 'left-out',
+      holding: ({ lines }) => {
+        if (lines?.write === undefined) return lines?.additions ? 'with-keys' : 'left-out';
+        return () => this.#writeHolding(lines, selection, write);
+      },
       keys: () => this.#writeKeys(selection, write),
       leases: 'left-out',
     };
@@ -90,22 +90,25 @@ export class FileExport {
     if (takesAll) this.#progress.say(leftOutText('the file', carriers));
   }
 
-  /** An export of only some keys has none. */
-  async #writeSearchIndexes({ db, pattern }: Selection, write: Write): Promise<void> {
+  /** An export of only some keys has no holdings. */
+  async #writeHolding(path: LinesPath, { db, pattern }: Selection, write: Write): Promise<void> {
     if ((db ?? 0) !== 0 || latin1(pattern) !== '*') return;
-    const progress = this.#progress;
-    const all = await declarationsAt(sendingTo(this.#connection));
-    if (all === null)
-      progress.say('note: search indexes are left out, because this user may not list them');
-    else if (this.#csv !== null) noteUndeclared(all, 'CSV holds only strings', progress);
-    else if (all.length > 0) await write(all.map(declarationLine).join(''));
+    const talk = path.write!(serverOf(this.#connection), {
+      ...voiceOf(this.#progress),
+      whyOnlyKeys: this.#csv && 'CSV holds only strings',
+      write: (field, lines) =>
+        requesting(async () => {
+          if (lines.length > 0) await write(lines.map((it) => wordsLine(field, it)).join(''));
+        }),
+    });
+    await converse(talk);
   }
 
   async #writeKeys(selection: Selection, write: Write): Promise<void> {
     const connection = this.#connection;
     const isAtLevel = await connection.isAtLevel();
     const readable = await readableOf(connection);
-    if (this.#csv === null) this.#held = await this.#readHeld(selection);
+    if (this.#csv === null) this.#additions = await this.#readAdditions(selection);
     for (const [db, scope] of await this.#scopes(selection, readable, isAtLevel)) {
       connection.database = db;
       const search = { connection, readable, scope, refusalOf };
@@ -116,30 +119,29 @@ export class FileExport {
       );
       this.skipped += reportShortfall(shortfall, `database ${db}`, this.#progress);
     }
-    for (const returned of this.#held.restAt(Date.now())) {
-      const { expiresAt } = returned;
+    for (const added of this.#additions.restAt(Date.now())) {
+      const { expiresAt } = added;
       const expiry = expiresAt === null ? null : { at: BigInt(expiresAt) };
-      const item = { key: returned.key, parts: partsAround(returned).flat(), expiry };
-      await write(recordsOf(returned.database, item).map(jsonLine).join(''));
+      const item = { key: added.key, parts: partsAround(added).flat(), expiry };
+      await write(recordsOf(added.database, item).map(jsonLine).join(''));
       this.exported++;
     }
   }
 
-  /** The popped elements of the selection that are under way now. Only an admin can read them. */
-  async #readHeld({ db, pattern }: Selection): Promise<HeldElements> {
-    const [pops, glob] = [[] as HeldPop[], new Glob(pattern)];
-    const send = async (words: Word[]) => (await this.#connection.send([words]))[0]!;
-    const visit = (_: Uint8Array, pop: HeldPop): void => {
-      const { source, at, bytes } = pop.key;
-      if ((db ?? pop.database) === pop.database && glob.matches(source, at, at + bytes))
-        pops.push(pop);
-    };
-    for (let group = 0; await listHeldPops(group, send, visit); ) group++;
-    return new HeldElements(pops);
+  /** Reads what the holdings add to the selected keys at present. */
+  async #readAdditions({ db, pattern }: Selection): Promise<Additions> {
+    const [all, glob] = [[] as Addition[][], new Glob(pattern)];
+    const wants = ({ database, key }: KeyName): boolean =>
+      (db ?? database) === database && glob.matches(key, 0, key.length);
+    for (const { lines } of HOLDINGS) {
+      if (lines?.additions)
+        all.push(await converse(lines.additions(serverOf(this.#connection), wants)));
+    }
+    return new Additions(all.flat());
   }
 
-  #withHeld(db: number, item: Item): Item {
-    const [before, after] = partsAround(this.#held.take(db, item.key, item.parts[0]!.type));
+  #withAdditions(db: number, item: Item): Item {
+    const [before, after] = partsAround(this.#additions.take(db, item.key, item.parts[0]!.type));
     return { ...item, parts: [...before, ...item.parts, ...after] };
   }
 
@@ -152,7 +154,7 @@ export class FileExport {
       return !isAttached;
     };
     for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
-      const records = items.flatMap((item) => recordsOf(db, this.#withHeld(db, item)));
+      const records = items.flatMap((item) => recordsOf(db, this.#withAdditions(db, item)));
       await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
       this.exported += items.length;
       for (const each of skipped) this.#skip(each);
@@ -199,7 +201,7 @@ export class FileExport {
     let last: Part | null = null;
     let isOpen = false;
     let isChanged = false;
-    const [before, after] = partsAround(this.#held.take(about.db, key, type));
+    const [before, after] = partsAround(this.#additions.take(about.db, key, type));
     async function* allParts() {
       for (const some of [before, parts, after]) yield* some;
     }

@@ -10,6 +10,12 @@ import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type {
+  ListedComparison,
+  PagedComparison,
+  Stamps,
+  StampsPage,
+} from '../../core/features/holding.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
@@ -20,22 +26,15 @@ import { isUnknownCommand } from '../field-times.ts';
 import { type Carriers, carriersIn, leftOutText } from '../holdings.ts';
 import { type Batch, KeyReader } from '../reader.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
+import { converse, serverOf } from '../talk.ts';
 import { catchUp } from './cut-over.ts';
 import { addDigests, type Digest, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
-import { type Ask, indexesIn, type Listing, librariesIn, searchIndexesIn } from './listings.ts';
 import { isModuleType, SKIP_ADVICE } from './module-data.ts';
 import type { Origin, OriginKeys } from './origin.ts';
+import { demand, keysOf, refusalOf } from './scan.ts';
 import {
-  demand,
-  etcdKeysOf,
-  etcdScanOf,
-  etcdStampsOf,
-  keysOf,
-  refusalOf,
-  type Stamps,
-} from './scan.ts';
-import {
+  type Ask,
   areComplete,
   askingThrough,
   differencesOf,
@@ -113,21 +112,18 @@ export class Comparison {
     }
   }
 
-  /** A standby's users take effect only later, and no command lists the scripts. */
+  /** A standby's users take effect only later. */
   #carriersFor(source: OriginKeys): Carriers<() => Promise<void>> {
     const { cluster } = source;
     return {
       settings: cluster ? () => this.#compareSettings(cluster) : 'left-out',
       users: 'left-out',
-      indexes: cluster ? () => this.#compareListed('indexes', indexesIn, cluster) : 'left-out',
-      search: cluster
-        ? () => this.#compareListed('search indexes', searchIndexesIn, cluster)
-        : 'left-out',
-      functions: cluster
-        ? () => this.#compareListed('functions', librariesIn, cluster)
-        : 'left-out',
-      scripts: 'left-out',
-      etcd: cluster ? () => this.#compareEtcd(cluster) : 'left-out',
+      holding: ({ name, comparison }) => {
+        if (!cluster || comparison === null) return 'left-out';
+        return comparison.form === 'listed'
+          ? () => this.#compareListed(name, comparison, cluster)
+          : () => this.#comparePaged(name, comparison, cluster);
+      },
       keys: () => this.#compareKeys(source),
       leases: 'with-keys',
     };
@@ -143,10 +139,15 @@ export class Comparison {
     for (const note of notes) this.#progress.say(note);
   }
 
-  /** Compares indexes or functions. The cluster may have items of its own. */
-  async #compareListed(name: string, list: Listing, source: ClusterConnection): Promise<void> {
+  /** Compares a holding with few items. The cluster may have items of its own. */
+  async #compareListed(
+    name: string,
+    comparison: ListedComparison,
+    source: ClusterConnection,
+  ): Promise<void> {
+    const list = (cluster: ClusterConnection) => converse(comparison.list(serverOf(cluster)));
     const { connection } = this.#sides;
-    const [wanted, held] = [await list(asking(source)), await list(asking(connection))];
+    const [wanted, held] = [await list(source), await list(connection)];
     if (wanted === null || held === null) {
       return this.#progress.say(`note: ${name} are not compared; a cluster refused to list them`);
     }
@@ -160,8 +161,8 @@ export class Comparison {
     }
     await this.#settle({
       name,
-      inSource: async () => digestsIn((await list(asking(source))) ?? wanted),
-      inCluster: async () => digestsIn((await list(asking(connection))) ?? held),
+      inSource: async () => digestsIn((await list(source)) ?? wanted),
+      inCluster: async () => digestsIn((await list(connection)) ?? held),
     });
   }
 
@@ -227,20 +228,26 @@ export class Comparison {
     }
   }
 
-  async #compareEtcd(source: ClusterConnection): Promise<void> {
+  async #comparePaged(
+    name: string,
+    comparison: PagedComparison,
+    source: ClusterConnection,
+  ): Promise<void> {
     const { connection } = this.#sides;
-    const [probe] = await source.send([etcdScanOf('', 1)]);
+    const [probe] = await source.send([comparison.probe]);
     if (isUnknownCommand(probe!)) return;
     if (codeOf(probe!) === 'FORBIDDEN') {
-      return this.#progress.say("note: etcd's keys are not compared; that needs the right `admin`");
+      return this.#progress.say(`note: ${name} are not compared; that needs the right \`admin\``);
     }
-    const space: Space = {
-      name: 'etcd',
-      inSource: async (keys) => digestsIn(await etcdStampsOf(source, keys)),
-      inCluster: async (keys) => digestsIn(await etcdStampsOf(connection, keys)),
+    const reading = (cluster: ClusterConnection) => async (keys: Iterable<string>) =>
+      digestsIn(await converse(comparison.stampsOf(serverOf(cluster), [...keys])));
+    const space = {
+      name: comparison.space,
+      inSource: reading(source),
+      inCluster: reading(connection),
     };
-    await this.#compare(space, etcdBatchesOf(source), 0);
-    for await (const held of etcdKeysOf(connection)) {
+    await this.#compare(space, pagesOf(comparison, source), 0);
+    for await (const held of pagesOf(comparison, connection)) {
       const wanted = await space.inSource(held.keys());
       for (const key of held.keys()) if (!wanted.has(key)) this.#suspects.add(key);
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
@@ -310,8 +317,15 @@ export async function* batchesOf(
   }
 }
 
-async function* etcdBatchesOf(connection: ClusterConnection): AsyncGenerator<Digests> {
-  for await (const stamps of etcdKeysOf(connection)) yield digestsIn(stamps);
+async function* pagesOf(
+  { page }: PagedComparison,
+  cluster: ClusterConnection,
+): AsyncGenerator<Digests> {
+  for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+    const { stamps, next }: StampsPage = await converse(page(serverOf(cluster), from));
+    from = next;
+    yield digestsIn(stamps);
+  }
 }
 
 const asking =

@@ -12,6 +12,7 @@ import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { MovedApi } from '../../core/features/follow/phases.ts';
 import { type FollowReport, readFollowReport } from '../../core/features/follow/standby.ts';
+import type { Declaration } from '../../core/features/search/declarations.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import {
@@ -24,7 +25,7 @@ import {
 import { ClusterConnection } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
 import { raiseText } from '../later-data.ts';
-import { type Declaration, declarationsAt, sendingTo } from '../search-indexes.ts';
+import { declarationsAt, sendingTo } from '../search-indexes.ts';
 import { adviceAt, type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/advice.ts';
 import { drive } from '../switch-over/drive.ts';
 import { throwFailure } from '../writer.ts';

@@ -14,10 +14,10 @@ import {
   type Words,
 } from '../../core/features/replayed/effects.ts';
 import type { Change } from '../../core/features/replayed/stream-words.ts';
+import { groupOfIndex } from '../../core/features/search/declarations.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { HOME_GROUP, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { argumentsOf } from '../batcher.ts';
-import { groupOfIndex } from '../search-indexes.ts';
 import { groupFor, textsOf } from './search-commands.ts';
 import type { CommandSink } from './sink.ts';
 import { commandText, StreamFault, type Unit } from './units.ts';

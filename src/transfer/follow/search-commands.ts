@@ -2,18 +2,20 @@
 import { EXIT } from '../../base/exit.ts';
 import type { GroupId } from '../../base/units.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import type { Ring } from '../../core/router/ring.ts';
-import { argumentsOf } from '../batcher.ts';
-import { TransferFailure } from '../failure.ts';
 import {
   bytesOfWords,
+  cannotHoldText,
   type Declaration,
-  declarationText,
   fitsRing,
   groupOfIndex,
+  isRemoval,
   SPANS_GROUPS,
-  whyInvalid,
-} from '../search-indexes.ts';
+} from '../../core/features/search/declarations.ts';
+import type { Ring } from '../../core/router/ring.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { argumentsOf } from '../batcher.ts';
+import { TransferFailure } from '../failure.ts';
+import { whyInvalid } from '../search-indexes.ts';
 
 /** Redis replicates these commands under internal names. Most builds start them with `_FT.`. */
 const INTERNAL = /^_?(FT\.)_?(CREATE|ALTER|DROPINDEX|DROP|ALIASADD|ALIASUPDATE|ALIASDEL)(IFN?X)?$/;
@@ -40,11 +42,9 @@ export function asPublicSearchCommand(args: Arguments): Arguments | null {
  * cluster cannot hold, because a copy without it would not be complete.
  */
 export function groupFor(ring: Ring, words: Declaration): GroupId {
-  const isRemoval = words.length === 2;
-  const reason = isRemoval
+  const reason = isRemoval(words)
     ? null
     : (whyInvalid(words) ?? (fitsRing(ring, words) ? null : SPANS_GROUPS));
-  if (reason === null) return groupOfIndex(ring, words[1]!)!;
-  const message = `the cluster cannot hold ${declarationText(words)} of the source: ${reason}. To go on without it, remove it from the source.`;
-  throw new TransferFailure(EXIT.ERROR, message);
+  if (reason === null) return groupOfIndex(ring, words[1]!) as GroupId;
+  throw new TransferFailure(EXIT.ERROR, cannotHoldText(words, reason, printable));
 }

@@ -5,6 +5,7 @@ import { EVICTION_SETTINGS } from '../../core/features/eviction/table.ts';
 import { isRedeliveryOff } from '../../core/features/redelivery/held-keys.ts';
 import { wordsToGet } from '../../core/features/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
+import type { RespReply } from '../../core/protocol/resp/client.ts';
 import {
   type AllValues,
   type Assignment,
@@ -22,7 +23,9 @@ import { shellWord } from '../../terminal/quoting.ts';
 import { unlessRefused } from '../failure.ts';
 import { adviceAt, type Named } from '../switch-over/advice.ts';
 import type { Fence } from './fence.ts';
-import type { Ask } from './listings.ts';
+
+/** Sends one command. Returns its reply, or null if the cluster has refused it. */
+export type Ask = (words: string[]) => Promise<RespReply | null>;
 
 type CheckedKey = {
   [Key in SettingKey]: (typeof SETTING_ROWS)[Key]['standby'] extends `${string}checked`

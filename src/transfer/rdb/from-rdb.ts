@@ -2,7 +2,7 @@
 
 import { readRefusal } from '../../client/refusals.ts';
 import { lookalikeNamed, typeName, wholeTypeNamed } from '../../core/apply/data-types.ts';
-import { latin1 } from '../../core/commands/arguments.ts';
+import { libraryNameIn } from '../../core/features/scripts/functions/holding.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
@@ -85,7 +85,7 @@ export class RdbRecords implements RecordSource {
     for (const source of this.libraries) {
       const [reply] = await connection.send([['FUNCTION', 'LOAD', 'REPLACE', source]]);
       if (reply!.kind !== '-') loaded++;
-      else this.#list(nameOf(source), 'library', whyRefused(textOf(reply!)!));
+      else this.#list(libraryNameIn(source), 'library', whyRefused(textOf(reply!)!));
     }
     return loaded;
   }
@@ -120,7 +120,7 @@ export class RdbRecords implements RecordSource {
       this.#modules.add(event.name);
       this.skippedOfModules++;
     } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
-      this.#list(nameOf(event.source), 'library', 'source over 8 MiB');
+      this.#list(libraryNameIn(event.source), 'library', 'source over 8 MiB');
     } else this.libraries.push(new Uint8Array(event.source));
   }
 
@@ -149,10 +149,6 @@ function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | nul
   if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   return database < DATABASES ? null : 'database over 15';
 }
-
-/** Returns the name of a function library, from its source. */
-export const nameOf = (source: Uint8Array): string =>
-  /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
 
 const whyRefused = (error: string): string =>
   readRefusal(error).code === 'UNKNOWN_COMMAND' ? 'needs feature level 5' : escapeControls(error);

@@ -5,6 +5,7 @@ import { addressText } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { TYPES_IN_REDIS, typeName } from '../../core/apply/data-types.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { declarationText } from '../../core/features/search/declarations.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { parseSetting, type Setting } from '../../core/setting-table.ts';
@@ -19,7 +20,7 @@ import { KeyChanged } from '../pages.ts';
 import { type Part, whyTooLarge } from '../parts.ts';
 import { adviseQuota, heldBytesOf, type KnownQuota } from '../quota-advice.ts';
 import { type Batch, CHANGED } from '../reader.ts';
-import { declarationText, sendingTo, whyInvalid } from '../search-indexes.ts';
+import { sendingTo, whyInvalid } from '../search-indexes.ts';
 import { isStockUser, listedUserOf } from './acl-rules.ts';
 import { indexesOfRedis } from './index-definitions.ts';
 import type { RedisOrigin } from './origin.ts';
@@ -140,8 +141,9 @@ export class RedisCheck {
     const { declarations, gap } = await indexesOfRedis(sendingTo(source));
     for (const it of declarations) {
       const fault = whyInvalid(it);
-      if (fault === null) this.#add('moves', `${declarationText(it)}, but not in an RDB file`);
-      else this.#add('stays', `${declarationText(it)}: ${fault}`, true);
+      if (fault === null)
+        this.#add('moves', `${declarationText(it, printable)}, but not in an RDB file`);
+      else this.#add('stays', `${declarationText(it, printable)}: ${fault}`, true);
     }
     if (gap !== null) this.#add('unknown', gap);
     return declarations.length > 0;

@@ -6,10 +6,11 @@
 import { EXIT } from '../../base/exit.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { type Declaration, declarationsIn } from '../../core/features/search/declarations.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { TransferFailure } from '../failure.ts';
-import { type Declaration, declarationsIn, type Send } from '../search-indexes.ts';
+import type { Send } from '../search-indexes.ts';
 
 export interface RedisIndexes {
   readonly declarations: readonly Declaration[];

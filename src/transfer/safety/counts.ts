@@ -7,11 +7,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessError } from '../../client/access.ts';
-import { STAMPS_MAX } from '../../core/features/follow/etcd.ts';
+import { STAMPS_MAX } from '../../core/features/etcd/copied.ts';
+import { etcdScanOf, stampsIn } from '../../core/features/etcd/standby.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Fence } from '../follow/fence.ts';
-import { etcdScanOf, stampsIn } from '../follow/scan.ts';
 import { databasesIn } from '../redis/survey.ts';
 
 const ROUNDS = 20;

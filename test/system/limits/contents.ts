@@ -1,14 +1,11 @@
 /** Reduces what a restore must bring back to one checksum for each key, whatever the number of groups. */
 import { crc32 } from 'node:zlib';
-import {
-  etcdItemsOf,
-  type Item,
-  itemsOf,
-  librariesOf,
-  scriptsOf,
-} from '../../../src/backup/contents.ts';
+import { type Item, itemsOf } from '../../../src/backup/contents.ts';
 import { partsOf } from '../../../src/backup/restore/parts.ts';
 import type { StoreState } from '../../../src/core/engine/state.ts';
+import { etcdItemsOf } from '../../../src/core/features/etcd/holding.ts';
+import { librariesOf } from '../../../src/core/features/scripts/functions/holding.ts';
+import { scriptsOf } from '../../../src/core/features/scripts/holding.ts';
 import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import type { StreamPart } from '../../../src/transfer/parts.ts';

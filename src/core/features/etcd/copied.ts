@@ -53,3 +53,6 @@ export interface CopyPage extends StampPage {
 
 /** The TTL of a lease that a copied key names, until a GRANT gives the true one. */
 export const UNKNOWN_TTL_SECONDS = 1;
+
+/** The most stamps that one page of FOLLOW ETCDSCAN has. */
+export const STAMPS_MAX = 1000;

@@ -6,6 +6,7 @@ export {
   KINDS_OF_APPLY,
   KINDS_OF_COPY,
   type RestoredKey,
+  STAMPS_MAX,
   type StampPage,
 } from './copied.ts';
 export { copyChanges, pageOf } from './copy.ts';

@@ -34,6 +34,7 @@ import {
   KINDS_OF_COPY,
   mirrorChanges,
   pageOf,
+  STAMPS_MAX,
   type StampPage,
   stampsOf,
 } from '../etcd/public.ts';
@@ -41,7 +42,6 @@ import { attemptIn, isValidKey, REVISION_FLOOR_MAX, restoredKeyIn } from './back
 import { etcdRefusal } from './contents.ts';
 import { NOT_APPLIED, recordIn } from './phases.ts';
 
-export const STAMPS_MAX = 1000;
 /** The number of words in each kind of change, including the word that names the kind. */
 const WORDS = { PUT: 7, DEL: 2, GRANT: 4, DROP: 2, REVOKEALL: 1, CLEAR: 1 } as const;
 const FIRST_CHANGE = 5;

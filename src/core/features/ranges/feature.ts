@@ -1,11 +1,13 @@
 import type { Feature } from '../feature.ts';
 import { checkIndexes } from './check.ts';
+import { RANGE_INDEXES } from './holding.ts';
 import { indexesOf } from './key-indexes.ts';
 import { recordsWith } from './prefix-records.ts';
 import { RANGE_COMMANDS } from './table.ts';
 
 export const RANGES_FEATURE: Feature = {
   commands: RANGE_COMMANDS,
+  holdings: [RANGE_INDEXES],
   hooks(state) {
     const indexes = indexesOf(state);
     return {

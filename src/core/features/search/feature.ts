@@ -1,4 +1,5 @@
 import type { Feature } from '../feature.ts';
+import { SEARCH_DECLARATIONS } from './holding.ts';
 import { doSearchWork } from './index/background.ts';
 import { checkSearchIndexes } from './index/check.ts';
 import { searchOf } from './index/search-indexes.ts';
@@ -6,6 +7,7 @@ import { SEARCH_COMMANDS } from './table.ts';
 
 export const SEARCH_FEATURE: Feature = {
   commands: SEARCH_COMMANDS,
+  holdings: [SEARCH_DECLARATIONS],
   hooks(state) {
     const search = searchOf(state);
     const { vectors } = search;

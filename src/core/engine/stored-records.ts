@@ -1,0 +1,23 @@
+/** Reads the records of a store between its steps. A view is valid until the store's next step. */
+import type { StoreState } from './state.ts';
+import { TableIterator } from './table/iterator.ts';
+import { newRecordView, type RecordView, readRecord } from './table/record.ts';
+import type { Table } from './table/table.ts';
+
+/** Yields one view, which it reuses for each record. */
+export function* recordsOf(table: Table): Generator<RecordView> {
+  const [record, walk, { slab }] = [newRecordView(), new TableIterator(table), table];
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+    yield record;
+  }
+}
+
+/** Returns the key's record even if it has expired, or null. */
+export function recordAt({ tables }: StoreState, database: number, key: Uint8Array) {
+  const table = tables.find((it) => it.database === database);
+  if (table === undefined || !table.locate(key, 0, key.length)) return null;
+  const record = newRecordView();
+  readRecord(table.slab.bytesAt(table.address), table.slab.offsetAt(table.address), record);
+  return record;
+}

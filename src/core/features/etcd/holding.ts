@@ -1,0 +1,148 @@
+/** How the tools carry etcd's present keys and its leases. Only group 0 has any, and their history stays behind. */
+import { latin1 } from '../../commands/arguments.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { TTL_SECONDS_MAX } from '../../etcd/checks.ts';
+import { etcdRevisionAt } from '../../revisions.ts';
+import { CATALOG_GROUP } from '../../types.ts';
+import type {
+  Holding,
+  Lane,
+  LaneKey,
+  RestoreChoices,
+  Restorer,
+  RestoreTarget,
+} from '../holding.ts';
+import { storedBytesMax } from './changes.ts';
+import type { EtcdLease, RestoredKey } from './copied.ts';
+import { GRANT_BYTES, leasesOf } from './leases.ts';
+import { etcdOf } from './share.ts';
+import { clearEtcd, ETCD_COMPARISON, MirroredEtcd } from './standby.ts';
+
+export interface EtcdItem extends RestoredKey {
+  /** The most that the key counts towards the quota. */
+  readonly bytes: number;
+  readonly lease: bigint;
+  readonly isLeased: boolean;
+}
+
+/** Yields etcd's present keys in order. All bytes are views of the store. */
+export function* etcdItemsOf(state: StoreState): Generator<EtcdItem> {
+  const space = etcdOf(state);
+  if (space === null) return;
+  const { names, version } = space;
+  for (let rank = 1; rank <= space.keys; rank++) {
+    names.seek(rank);
+    version.loadNewest(names.keyAfter(1));
+    const { create, mod, count } = version;
+    const [key, value] = [version.key(), version.value()];
+    const bytes = storedBytesMax(key, value.length);
+    const lease = version.lease();
+    yield { key, value, create, mod, count, bytes, lease, isLeased: lease !== 0n };
+  }
+}
+
+const isKept = ({ isLeased }: EtcdItem, choices: RestoreChoices): boolean =>
+  choices.keepsEtcdLeases || !isLeased;
+
+function restoredBytesOf(state: StoreState, choices: RestoreChoices): number {
+  let bytes = choices.keepsEtcdLeases ? GRANT_BYTES * (etcdOf(state)?.leases ?? 0) : 0;
+  for (const item of etcdItemsOf(state)) if (isKept(item, choices)) bytes += item.bytes;
+  return bytes;
+}
+
+function restorer(target: RestoreTarget): Restorer {
+  const { attempt, choices, counts } = target;
+  const head = (subcommand: string) => ['BACKUP', subcommand, CATALOG_GROUP, attempt];
+  const plain: Lane = { group: CATALOG_GROUP, head: head('ETCDFILL') };
+  // A command on a lease cannot follow a write of another key in a request.
+  const leased: Lane = { group: CATALOG_GROUP, head: null };
+  let leases: readonly EtcdLease[] = [];
+  function* keysOf(state: StoreState): Generator<LaneKey> {
+    for (const item of etcdItemsOf(state)) {
+      const { key, value, create, mod, count, lease, bytes } = item;
+      const words = [key, value, create, mod, count];
+      if (!item.isLeased) yield { lane: plain, words, bytes };
+      else if (choices.keepsEtcdLeases) {
+        // However long the restore takes, the lease must last until `finish`.
+        const grant = [...head('ETCDLEASE'), `${lease}`, TTL_SECONDS_MAX];
+        yield { lane: leased, words: [...grant, ...words], bytes };
+      }
+    }
+  }
+  return {
+    take(state) {
+      const space = etcdOf(state);
+      if (space === null) return null;
+      // The shortest start last, so that they lose the least time before the cluster opens.
+      leases = choices.keepsEtcdLeases
+        ? leasesOf(space).toSorted((left, right) => right.ttlSeconds - left.ttlSeconds)
+        : [];
+      if (leases.length > 0 && target.level === null) {
+        target.fail('FEATURE_LEVEL_TOO_LOW', '--keep-etcd-leases needs level 6');
+      }
+      let total = 0;
+      for (const item of etcdItemsOf(state)) {
+        counts[isKept(item, choices) ? 'keys' : 'leased']++;
+        if (isKept(item, choices)) total += item.bytes;
+      }
+      return target.writeKeys(keysOf(state), total);
+    },
+    *begin(first, now) {
+      // Any key that the closed cluster still has is one of etcd's, from an earlier attempt.
+      if (etcdOf(first) === null && (yield* target.keysIn(CATALOG_GROUP)) === 0) return;
+      const time = first.logTime - first.clockOffset;
+      const floor = etcdRevisionAt(now, [{ etcdRevision: etcdOf(first)?.revision ?? 0, time }]);
+      yield* target.write(null, [...head('ETCDBEGIN'), floor]);
+    },
+    // Each lease gets its whole TTL from now on, as when etcd starts.
+    finish: () =>
+      target.writeAll(
+        leased,
+        leases.map(({ id, ttlSeconds }) => [...head('ETCDLEASE'), `${id}`, ttlSeconds]),
+      ),
+  };
+}
+
+const STANDBY_NOTE =
+  "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over";
+
+export const ETCD_KEYS: Holding = {
+  name: "etcd's keys",
+  stage: 'beside-keys',
+  count: (state, before) => before + (etcdOf(state)?.keys ?? 0),
+  keysIn: (head) => head.etcdKeys,
+  restore: {
+    reserve(bytes, state, _ring, choices) {
+      bytes[CATALOG_GROUP]! += restoredBytesOf(state, choices);
+    },
+    whole: restorer,
+  },
+  standby: {
+    mirror: (state, standby) =>
+      state.config.group === CATALOG_GROUP ? new MirroredEtcd(state, standby) : null,
+    note: (first) => (etcdOf(first)?.isUsed === true ? STANDBY_NOTE : null),
+    clear: clearEtcd,
+  },
+  rdb: {
+    listMissing({ head: { etcdKeys } }, file) {
+      if (etcdKeys > 0) file.list('*', 'etcd', `${file.countText(etcdKeys, 'key')} left out`);
+    },
+  },
+  lines: null,
+  comparison: ETCD_COMPARISON,
+  lostWrites: {
+    *written(state, shared) {
+      for (const { key, value, mod, isLeased } of etcdItemsOf(state)) {
+        if (mod > shared.etcdRevision && !isLeased) yield ['etcd-key', { key, value }];
+      }
+    },
+    *against({ old, opened, unverified }, active) {
+      if (active.config.group !== CATALOG_GROUP) return;
+      const kept = new Set(Array.from(etcdItemsOf(old[CATALOG_GROUP]!), ({ key }) => latin1(key)));
+      for (const { key, mod, isLeased } of etcdItemsOf(active)) {
+        if (isLeased || mod > opened.etcdRevision || kept.has(latin1(key))) continue;
+        yield [unverified.includes(CATALOG_GROUP) ? 'etcd-absent' : 'etcd-removal', { key }];
+      }
+    },
+  },
+};

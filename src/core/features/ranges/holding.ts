@@ -1,0 +1,92 @@
+/** How the tools carry the declared prefixes. A cluster derives each index from its keys. */
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { CATALOG } from '../../types.ts';
+import {
+  type Holding,
+  type Mirrored,
+  mayHaveChanged,
+  type RestoreTarget,
+  type Standby,
+  toAll,
+  type Write,
+} from '../holding.ts';
+import { type Talk, textIn } from '../talk.ts';
+import type { Declared } from './declared.ts';
+import { indexesOf } from './key-indexes.ts';
+
+const declaredIn = (state: StoreState): readonly Declared[] => indexesOf(state).declared;
+
+const nameOf = ({ database, prefix }: Declared): string => `${database} ${latin1(prefix)}`;
+
+/** Every group with keys has a copy of the declarations, so the tools take those of the last one. */
+const isLastGroup = ({ config, settings }: StoreState): boolean =>
+  config.group === settings!.groupCount - 1;
+
+/** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */
+function* restoreAll(indexes: readonly Declared[], target: RestoreTarget): Talk {
+  for (const { database, prefix } of indexes) {
+    let refusal: string | null = null;
+    for (let group = 0; group < target.ring.groups && refusal === null; group++) {
+      refusal = yield* target.offer(group, database, ['INDEX', 'ADD', prefix]);
+    }
+    if (refusal === null) continue;
+    target.counts.indexes--;
+    const name = `${target.printable(prefix)} in database ${database}`;
+    target.say(`note: the index of ${name} is left out: ${refusal}`);
+  }
+}
+
+/** The standby's own indexes stay, because its readers may need them. */
+function mirrored(state: StoreState, { groups }: Standby): Mirrored {
+  const withKeys = groups.length === 1 ? groups : groups.slice(1);
+  const prefixIn = (name: string) => latin1Bytes(name.slice(name.indexOf(' ') + 1));
+  const change = (verb: string, name: string): Write[] =>
+    toAll(withKeys, ['INDEX', verb, prefixIn(name)], Number.parseInt(name, 10));
+  let held: string[] = [];
+  return {
+    *writes(step) {
+      if (!mayHaveChanged(step, CATALOG)) return;
+      const before = held;
+      held = declaredIn(state).map(nameOf);
+      for (const name of before) if (!held.includes(name)) yield* change('REMOVE', name);
+      for (const name of held) if (!before.includes(name)) yield* change('ADD', name);
+    },
+  };
+}
+
+export const RANGE_INDEXES: Holding = {
+  name: 'indexes',
+  stage: 'before-keys',
+  count: (state, before) => Math.max(before, declaredIn(state).length),
+  restore: {
+    whole: (target) => ({
+      take(state) {
+        if (!isLastGroup(state)) return null;
+        target.counts.indexes = declaredIn(state).length;
+        return restoreAll(declaredIn(state), target);
+      },
+    }),
+  },
+  standby: { mirror: (state, standby) => (isLastGroup(state) ? mirrored(state, standby) : null) },
+  rdb: null,
+  lines: null,
+  comparison: {
+    form: 'listed',
+    *list({ ask }) {
+      const { kind, items } = yield* ask(['INDEX', 'LIST']);
+      if (kind === '-') return null;
+      return new Map(items.map((it) => [`${textIn(it.items[3]!)} ${textIn(it.items[1]!)}`, '']));
+    },
+  },
+  lostWrites: {
+    *against({ old }, active) {
+      if (!isLastGroup(active)) return;
+      const known = declaredIn(active).map(nameOf);
+      for (const index of declaredIn(old.at(-1)!)) {
+        if (known.includes(nameOf(index))) continue;
+        yield ['index', { db: index.database, prefix: index.prefix }];
+      }
+    },
+  },
+};

@@ -1,0 +1,247 @@
+/** How the tools carry search indexes and their aliases: as the commands of declarations.ts. */
+import { EXIT } from '../../../base/exit.ts';
+import { SINCE } from '../../capabilities.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { readCatalog } from '../../engine/catalog.ts';
+import type { StoreState } from '../../engine/state.ts';
+import { CATALOG_GROUP } from '../../types.ts';
+import type {
+  Holding,
+  KeyName,
+  Mirrored,
+  Restorer,
+  RestoreTarget,
+  ServingTarget,
+  SpooledGroup,
+  Standby,
+  Write,
+} from '../holding.ts';
+import type { KeyRing, Talk } from '../talk.ts';
+import {
+  bytesOfWords,
+  cannotHoldText,
+  commandsBetween,
+  type Declaration,
+  declarationsIn,
+  declarationText,
+  fitsRing,
+  groupOfIndex,
+  isAlias,
+  isRemoval,
+  kindOf,
+  listDeclarations,
+  prefixesOf,
+  SPANS_GROUPS,
+  undeclaredText,
+} from './declarations.ts';
+import {
+  commandsOfCatalog,
+  NO_INDEXES,
+  readSearchCatalog,
+  SEARCH_RECORD,
+  type SearchCatalog,
+} from './definitions/catalog.ts';
+import { coversKey, type Definition } from './definitions/definition.ts';
+import { searchOf } from './index/search-indexes.ts';
+
+const catalogOf = (state: StoreState): SearchCatalog => searchOf(state).catalog;
+const declarationsOf = (state: StoreState): Declaration[] => commandsOfCatalog(catalogOf(state));
+
+/** Returns the group's declarations that a cluster with this ring can hold. An alias needs its index. */
+function fittingIn(state: StoreState, ring: KeyRing): Declaration[] {
+  const fitting = declarationsOf(state).filter((it) => fitsRing(ring, it));
+  return fitting.filter((it) => !isAlias(it) || fitting.some(([, name]) => name === it[2]));
+}
+
+function spanningIn(state: StoreState, ring: KeyRing): Declaration[] {
+  const fitting = new Set(fittingIn(state, ring).map(([, name]) => name));
+  return declarationsOf(state).filter(([, name]) => !fitting.has(name));
+}
+
+/** The store knows only the sum of what its indexes count, so each is taken to have an equal share. */
+function reserve(bytes: number[], state: StoreState, ring: KeyRing): void {
+  const share = Math.ceil(searchOf(state).bytes / catalogOf(state).indexes.length);
+  for (const declaration of fittingIn(state, ring)) {
+    if (!isAlias(declaration)) bytes[groupOfIndex(ring, declaration[1]!)!]! += share;
+  }
+}
+
+/** Indexes come before the keys, so that they are complete when the cluster opens. */
+function restorer(target: RestoreTarget): Restorer {
+  const { ring, counts, choices } = target;
+  const textOf = (declaration: Declaration) => declarationText(declaration, target.printable);
+  function demandNone(refused: readonly Declaration[], reason: string): void {
+    if (refused.length === 0 || choices.skipsRefusedIndexes) return;
+    const names = refused.map(textOf).join(', ');
+    target.fail('RESTORE_INDEX_REFUSED', `the cluster cannot hold ${names}: ${reason}`);
+  }
+  function leaveOut(declaration: Declaration, reason: string): void {
+    counts.undeclared++;
+    target.say(`note: ${textOf(declaration)} is left out: ${reason}`);
+  }
+  function* declareAll(declarations: readonly Declaration[]): Talk {
+    for (const it of declarations) {
+      const refusal = yield* target.offer(groupOfIndex(ring, it[1]!)!, 0, bytesOfWords(it));
+      if (refusal === null) continue;
+      demandNone([it], refusal);
+      if (!isAlias(it)) counts.searchIndexes--;
+      leaveOut(it, refusal);
+    }
+  }
+  return {
+    demandFit: (state) => demandNone(spanningIn(state, ring), SPANS_GROUPS),
+    alwaysFits: (source) =>
+      choices.skipsRefusedIndexes === true ||
+      !ring.isSplit ||
+      (ring.groups === source.groups &&
+        ring.tagPatterns === source.tagPatterns &&
+        ring.spreadPrefixes === source.spreadPrefixes),
+    take(state) {
+      for (const { words } of catalogOf(state).dropping) {
+        const index = textOf(['FT.CREATE', ...words]);
+        target.say(`note: the keys of ${index} were being deleted; the rest is restored`);
+      }
+      const fitting = fittingIn(state, ring);
+      for (const it of spanningIn(state, ring)) leaveOut(it, SPANS_GROUPS);
+      for (const it of fitting.filter((each) => ring.isSplit && prefixesOf(each).includes(''))) {
+        const effect = `leaves out the keys that start with ${ring.spreadPrefixes}`;
+        target.say(`note: ${textOf(it)} has no prefix, and ${effect}`);
+      }
+      counts.searchIndexes += fitting.filter((it) => !isAlias(it)).length;
+      return declareAll(fitting);
+    },
+  };
+}
+
+function coversSome(index: Definition, keys: Iterable<KeyName>): boolean {
+  for (const { database, key } of keys) {
+    if (database === 0 && coversKey(index, latin1(key))) return true;
+  }
+  return false;
+}
+
+/** A restore of some keys declares no index. It names each that covered some of them, and that the cluster lacks. */
+function* noteMissing(
+  state: StoreState,
+  keys: () => Iterable<KeyName>,
+  target: ServingTarget,
+): Talk {
+  const { printable, shellWord } = target;
+  const shellText = (words: Declaration): string =>
+    bytesOfWords(words).map(printable).map(shellWord).join(' ');
+  for (const index of catalogOf(state).indexes) {
+    const isMissing = yield* target.refuses(bytesOfWords(['FT.INFO', index.name]));
+    if (!isMissing || !coversSome(index, keys())) continue;
+    const declaration = ['FT.CREATE', ...index.words];
+    const subject = `${declarationText(declaration, printable)}, which covered these keys`;
+    target.say(`note: the cluster lacks ${subject}. It was: ${shellText(declaration)}`);
+    for (const [alias, name] of catalogOf(state).aliases) {
+      if (name !== index.name) continue;
+      target.say(`note: that index had an alias: ${shellText(['FT.ALIASADD', alias, name])}`);
+    }
+  }
+}
+
+/** Returns the standby's group for a command of `commandsBetween`, or fails if no group can hold it. */
+function groupFor(words: Declaration, standby: Pick<Standby, 'ring' | 'fail' | 'printable'>) {
+  const { ring, printable } = standby;
+  if (isRemoval(words) || fitsRing(ring, words)) return groupOfIndex(ring, words[1]!)!;
+  return standby.fail(EXIT.ERROR, cannotHoldText(words, SPANS_GROUPS, printable));
+}
+
+/** Returns the standby's declarations that this group of the source is responsible for. */
+function* heldBy(standby: Standby, { settings, config }: StoreState): Talk<Declaration[]> {
+  if (settings!.featureLevel < SINCE.search) return [];
+  const all = yield* listDeclarations(standby.reader.ask);
+  if (all === null) {
+    const cause = `${standby.name} refused to list its search indexes`;
+    return standby.fail(EXIT.NOT_AUTHORISED, `${cause}. The user needs +ft._definitions.`);
+  }
+  const groupOf = (name: string) => groupOfIndex(standby.sourceRing, name) ?? CATALOG_GROUP;
+  return all.filter(([, name]) => groupOf(name!) === config.group);
+}
+
+/** Gives a standby the search indexes and aliases of one group of the source, and no others. */
+function mirror(state: StoreState, standby: Standby): Mirrored {
+  /** What the standby has once it has got all writes so far. */
+  let held: readonly Declaration[] = [];
+  /** The source's catalog that `held` was made from, or null. */
+  let catalog: SearchCatalog | null = null;
+  const writesFrom = (before: readonly Declaration[]): Write[] =>
+    commandsBetween(before, held).map((it) => [groupFor(it, standby), 0, bytesOfWords(it)]);
+  return {
+    *prepare({ kind }) {
+      if (kind === 'round') return;
+      catalog = null;
+      // Without the log, only the standby can tell what it has.
+      held = kind === 'catch-up' ? yield* heldBy(standby, state) : [];
+    },
+    *writes() {
+      if (catalog === catalogOf(state)) return;
+      const before = held;
+      [catalog, held] = [catalogOf(state), declarationsOf(state)];
+      yield* writesFrom(before);
+    },
+    // A flush of database 0 drops all indexes, also those that the same round has declared.
+    writesAfterFlush: (database) => (database === 0 ? writesFrom([]) : []),
+  };
+}
+
+function spooledCatalogOf(group: SpooledGroup): SearchCatalog {
+  for (const { bytes, keyAt, keyBytes, valueAt, valueBytes } of group.catalog()) {
+    if (latin1(bytes.subarray(keyAt, keyAt + keyBytes)) !== latin1(SEARCH_RECORD)) continue;
+    return readSearchCatalog(bytes.subarray(valueAt, valueAt + valueBytes));
+  }
+  return NO_INDEXES;
+}
+
+export const SEARCH_DECLARATIONS: Holding = {
+  name: 'search indexes',
+  stage: 'before-keys',
+  level: SINCE.search,
+  count: (state, before) => before + catalogOf(state).indexes.length,
+  restore: { reserve, whole: restorer, afterSomeKeys: noteMissing },
+  standby: {
+    mirror,
+    demandFit(state, standby) {
+      for (const words of declarationsOf(state)) groupFor(words, standby);
+    },
+  },
+  rdb: {
+    listMissing(group, file) {
+      for (const it of commandsOfCatalog(spooledCatalogOf(group))) {
+        const name = file.printable(latin1Bytes(it[1]!));
+        file.list(name, kindOf(it), 'left out; an export as JSON lines has it');
+      }
+    },
+  },
+  lines: {
+    *write({ ask }, file) {
+      const [all, reason] = [yield* listDeclarations(ask), file.whyOnlyKeys];
+      if (all === null) {
+        file.say('note: search indexes are left out, because this user may not list them');
+      } else if (reason === null) yield* file.write('search', all.map(bytesOfWords));
+      else for (const it of all) file.say(undeclaredText(it, reason, file.printable));
+    },
+  },
+  comparison: {
+    form: 'listed',
+    // Aliases are items too. A cluster that lacks the command has none.
+    *list({ ask }) {
+      const reply = yield* ask(['FT._DEFINITIONS']);
+      if (reply.kind !== '-') {
+        return new Map(declarationsIn(reply).map((it) => [it[1]!, JSON.stringify(it)]));
+      }
+      const known = yield* ask(['COMMAND', 'INFO', 'FT._DEFINITIONS']);
+      return known.items[0]?.items.length === 0 ? new Map() : null;
+    },
+  },
+  lostWrites: {
+    *written(state, shared) {
+      if ((readCatalog(state, SEARCH_RECORD)?.revision ?? 0) <= shared.revision) return;
+      for (const words of declarationsOf(state)) {
+        yield ['search', { value: latin1Bytes(JSON.stringify(words)) }];
+      }
+    },
+  },
+};

@@ -3,8 +3,8 @@ import { logIndex, type Term } from '../../base/units.ts';
 import { newLog } from '../../core/raft/log.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
-import { newThrottle } from '../proposals/throttle.ts';
 import type { NodeState } from '../state.ts';
+import { newLogCredit } from './log-credit.ts';
 import { isLogLong, replayBytesMax } from './log-limits.ts';
 
 const MIB = 1024 * 1024;
@@ -18,7 +18,7 @@ function isDue(newBytes: number, underWayBytes: number): boolean {
   const group = { raft, store, saving: { newBytes, logBytesAtStart: 0 } } as unknown as Group;
   const wal = { stats: { writtenBytes: 0 } };
   const held = { groups: [group], awake: [group], sleepers: { contentBytes: 0 } };
-  const node = { config: NODE_DEFAULTS, ...held, wal, throttle: newThrottle() };
+  const node = { config: NODE_DEFAULTS, ...held, wal, logCredit: newLogCredit() };
   return isLogLong(node as unknown as NodeState, group);
 }
 

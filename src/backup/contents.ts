@@ -28,6 +28,8 @@ import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';
 import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
 import { DATABASES } from '../core/types.ts';
+import { UNKNOWN_TYPE } from '../node/replication/feature-level.ts';
+import { BackupError } from './failure.ts';
 
 export interface Item {
   readonly database: number;
@@ -54,7 +56,10 @@ export function opener(
   draft.clockOffset = state.clockOffset;
   const space = new DraftCollections(state, draft);
   return ({ bytes, valueAt }) => {
-    const collection = new OpenCollection(space, COLLECTION_TYPES[bytes[valueAt]!]!);
+    const type = COLLECTION_TYPES[bytes[valueAt]!];
+    // Only a spooled snapshot gets here with such a type, because loading refuses it.
+    if (!type) throw new BackupError(UNKNOWN_TYPE.code, UNKNOWN_TYPE.detail);
+    const collection = new OpenCollection(space, type);
     collection.open(bytes, valueAt);
     return collection;
   };

@@ -22,7 +22,7 @@ export function settled(replica: Replica): StoreState {
   return state;
 }
 
-function nextEntry(state: StoreState, words: readonly string[]): Uint8Array {
+export function nextEntry(state: StoreState, words: readonly string[]): Uint8Array {
   const value = encodeCommandList([{ words }]);
   const head = {
     kind: ENTRY_KIND.COMMANDS,

@@ -11,9 +11,10 @@
 
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
+import { ALL_COMMANDS_LEVEL, STORE_COMMANDS } from '../../core/apply/table.ts';
 import { FEATURE_LEVEL_MAX, SINCE } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -36,6 +37,25 @@ export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
   detail: `the cluster runs above feature level ${FEATURE_LEVEL_MAX}, the highest that this version supports`,
 };
+
+export const UNKNOWN_TYPE: Failure = {
+  code: 'DATA_DIR_TOO_NEW',
+  detail: 'a snapshot has a value of a data type that this build lacks',
+};
+
+/**
+ * Call it after an entry that has set `unknownCommand`. A node refuses unknown commands before it logs
+ * them. So one with the prefix of no known type, as in `GROUP.VERB`, comes from a build with more types,
+ * and going on would drop its write. Returns that failure, or null.
+ */
+export function takeUnknownCommand(store: StoreState): Failure | null {
+  const name = store.unknownCommand!;
+  store.unknownCommand = null;
+  const prefix = /^([a-z]+\.)[a-z]+$/.exec(name.toLowerCase())?.[1];
+  if (prefix === undefined || STORE_COMMANDS.some((it) => it.name.startsWith(prefix))) return null;
+  const detail = `the log has the command ${name}, of a data type that this build lacks`;
+  return { code: 'DATA_DIR_TOO_NEW', detail };
+}
 
 export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;
 

@@ -22,7 +22,7 @@ import { failNode, findGroup, wake } from '../common.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
 import { awaitsConfirmation, type Group, type Incoming, isLeading } from '../group.ts';
 import { neededIndex } from '../repair/rebuild.ts';
-import { TOO_NEW } from '../replication/feature-level.ts';
+import { TOO_NEW, UNKNOWN_TYPE } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
@@ -125,6 +125,7 @@ function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   const fault = node.storeOut.failed;
   if (fault === null) return null;
   if (fault === 'TOO_NEW') return TOO_NEW;
+  if (fault === 'UNKNOWN_TYPE') return UNKNOWN_TYPE;
   // Only a file that has passed its CRC check gets here.
   const detail =
     `the snapshot of group ${state.config.group} is on disk as it was written, but does not load (${fault}). ` +
@@ -225,7 +226,7 @@ function finishInstall(node: SnapshotsView, group: Group, readFailure: Failure |
   if (!isUseful || failure !== null) {
     abortInstall(node, group, failure);
     stepFiles(node, group, { kind: 'rejected', index: meta.index });
-    if (failure === TOO_NEW) failNode(node, TOO_NEW);
+    if (failure?.code === TOO_NEW.code) failNode(node, failure);
     return;
   }
   endWaiting(node, group, meta);

@@ -64,6 +64,8 @@ export type SnapshotFault =
   | 'INCOMPATIBLE'
   /** Its feature level is unknown to this version. */
   | 'TOO_NEW'
+  /** It is sound, but has a value of a type that this build lacks. */
+  | 'UNKNOWN_TYPE'
   /** It belongs to another group. */
   | 'WRONG_GROUP'
   /** Its content does not match its HEAD block. */

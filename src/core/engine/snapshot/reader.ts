@@ -12,6 +12,7 @@ import { getU32, getU64, isSafeU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId } from '../../../base/units.ts';
 import { SINCE } from '../../capabilities.ts';
+import { COLLECTION_TYPES } from '../../commands/value-types.ts';
 import { SESSION_WINDOW } from '../../types.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { Removals } from '../removals.ts';
@@ -70,6 +71,7 @@ export class SnapshotReader {
   #partialBytes = 0;
   #blocks = 0;
   #hasEnded = false;
+  #hasUnknownType = false;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
@@ -90,6 +92,7 @@ export class SnapshotReader {
   finish(): void {
     if (this.fault !== null) return;
     if (!this.#hasEnded || this.#partialBytes > 0) this.fault = 'TRUNCATED';
+    else if (this.#hasUnknownType && this.#matchesDigest()) this.fault = 'UNKNOWN_TYPE';
     else if (!this.#matchesHead()) this.fault = 'WRONG_CONTENT';
     else this.sessions.sortByUse();
   }
@@ -267,6 +270,8 @@ export class SnapshotReader {
     target.revision = revision;
     target.deadline = deadline;
     target.isTyped = source.isTyped;
+    if (source.isTyped && !COLLECTION_TYPES[source.bytes[source.valueAt]!])
+      this.#hasUnknownType = true;
     const valueEnd = source.valueAt + valueBytes;
     target.valueCrc = table.ahead.hasCrcOf(source.bytes, source.valueAt, valueEnd)
       ? table.ahead.crc >>> 0
@@ -318,15 +323,18 @@ export class SnapshotReader {
   #matchesHead(): boolean {
     const { head, sessions } = this;
     assert(head !== null, 'internal', 'an end without a head');
-    const digest = contentDigest(this);
     return (
       liveKeys(this) === head.keys &&
       logicalBytes(this) === head.logicalBytes &&
       sessions.count === head.sessions &&
       this.removals.isWhole &&
-      digest.low === head.digestLow &&
-      digest.high === head.digestHigh
+      this.#matchesDigest()
     );
+  }
+
+  #matchesDigest(): boolean {
+    const { low, high } = contentDigest(this);
+    return low === this.head!.digestLow && high === this.head!.digestHigh;
   }
 }
 

@@ -50,9 +50,10 @@ export function runWords(
   const { operation, valueAt, valueBytes } = view;
   const isRead = operation === OPERATION.READ_COMMANDS;
   const { featureLevel } = state.settings!;
-  const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
+  const fault = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel);
   state.budget.spent += valueBytes;
-  if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
+  if (fault !== null || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
+    if (fault === 'UNKNOWN_COMMAND' && !isRead) state.unknownCommand = list.args.quoted(0);
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;
   }

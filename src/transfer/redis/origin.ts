@@ -38,7 +38,7 @@ export interface RedisAccess {
   readonly password: string;
   /** The password for a Sentinel whose password is not that of its master. */
   readonly sentinelPassword?: string;
-  /** Whether the move leaves out Bloom filters and the other data of modules. */
+  /** Whether the move leaves out the data of modules that a cluster cannot take. */
   readonly skipsModuleData?: boolean;
 }
 

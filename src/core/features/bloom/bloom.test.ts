@@ -1,29 +1,29 @@
 /** What the reference store cannot judge: rates, limits, costs, and damaged chunks. */
 
 import { expect, test } from 'vitest';
-import { crc32c } from '../../src/base/crc32c.ts';
-import { newPrng, nextBelow } from '../../src/base/prng.ts';
-import { checkWholeStore } from '../../src/core/apply/check.ts';
-import { Replica } from '../../src/core/apply/testing/fixture.ts';
-import { reply } from '../../src/core/apply/testing/fixture-words.ts';
-import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { logicalBytes } from '../../src/core/engine/totals.ts';
-import { Layers } from '../../src/core/features/bloom/layers.ts';
-import { RespReader } from '../../src/core/protocol/resp/client.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import { newPrng, nextBelow } from '../../../base/prng.ts';
+import { checkWholeStore } from '../../apply/check.ts';
+import { Replica } from '../../apply/testing/fixture.ts';
+import { reply } from '../../apply/testing/fixture-words.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { logicalBytes } from '../../engine/totals.ts';
+import { Layers } from './layers.ts';
 
 const newStore = (): Replica => Replica.formed({ quotaBytes: 2 ** 30 });
 const items = (length: number, name = 'item') => Array.from({ length }, (_, n) => `${name}:${n}`);
-const parsed = (text: string) => new RespReader().receive(latin1Bytes(text))[0]!;
+/** The content of the bulk string with which a reply ends. */
+const bulkIn = (text: string): string => text.replace(/^[^$]*\$\d+\r\n/, '').slice(0, -2);
 const found = (store: Replica, key: string, names: readonly string[]): number =>
   reply(store, ['BF.MEXISTS', key, ...names]).split('#t').length - 1;
 
 function scan(store: Replica, key: string, between = (): void => {}): [string, string][] {
   const chunks: [string, string][] = [];
   for (let iterator = '0'; ; between()) {
-    const [next, chunk] = parsed(reply(store, ['BF.SCANDUMP', key, iterator])).items;
-    iterator = latin1(next!.value!);
+    const text = reply(store, ['BF.SCANDUMP', key, iterator]);
+    iterator = /:(\d+)/.exec(text)![1]!;
     if (iterator === '0') return chunks;
-    chunks.push([iterator, latin1(chunk!.value!)]);
+    chunks.push([iterator, bulkIn(text)]);
   }
 }
 
@@ -93,7 +93,7 @@ test('chunks copy a filter that grows meanwhile, and DUMP copies it exactly', ()
     ...chunks.map((chunk) => ['BF.LOADCHUNK', 'copy', ...chunk]),
   );
   expect([found(store, 'copy', early), found(store, 'copy', ['replaced'])]).toEqual([1500, 0]);
-  const payload = latin1(parsed(reply(store, 'DUMP b')).value!);
+  const payload = bulkIn(reply(store, 'DUMP b'));
   expect(reply(store, ['RESTORE', 'restored', '0', payload])).toBe('+OK\r\n');
   expect(scan(store, 'restored')).toEqual(scan(store, 'b'));
   const older = Replica.formed({ featureLevel: 6 });

@@ -1,4 +1,4 @@
-// The import rules (docs/internals/architecture.md). test/walls.test.ts shows that each one catches
+// The import rules (docs/internals/architecture.md). test/tree/walls.test.ts shows that each one catches
 // a violation.
 //
 // Where possible, a rule lists what is allowed, so that unforeseen imports are forbidden too. Tests
@@ -7,11 +7,15 @@
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
-/** The protocol and the store both use the table of commands (ADR 0018), rights and members. */
-const CORE_SHARED =
-  '^src/core/([^/]+\\.ts$|budget/|engine/|features/|apply/|commands/|rdb/|access/|roster/|placement/|etcd/)';
+/** The types and codecs beside the core's folders, which every machine may import. */
+const CORE_SHARED = '^src/core/[^/]+\\.ts$';
+const FEATURE = '^src/core/features/([^/]+)/';
+/** The two files of a feature that the rest of the core may import. */
+const FEATURE_FRONT = '^src/core/features/[^/]+/(feature|public)\\.ts$';
 const PORTS = '^src/ports/';
 const TEST_SERVER = '^src/test-server/';
+/** What runs a node in a real process. */
+const SERVER = '^src/(runtime|operator|daemon)/';
 /** What puts the runtime together: the command line, the library and the test server. */
 const COMPOSITION_ROOT = '^src/((main|commands|index|testing)\\.ts$|cli/|embedded/|test-server/)';
 /** The engines of backup, restore, import and export. They run in the command line's process. */
@@ -26,18 +30,32 @@ const NODE_SHARED = '^src/node/(common|group|route|requester|config|contract)\\.
 /** The top folders of src. Each imports only those before it, even types. */
 const FOLDER_ORDER = [
   ...['base', 'core', 'ports', 'lua', 'node', 'terminal', 'client', 'runtime'],
-  ...['transfer', 'backup', 'cli', 'embedded', 'test-server'],
+  ...['operator', 'daemon', 'transfer', 'backup', 'cli', 'embedded', 'test-server'],
 ];
 
 /** @param {string[]} names */
 const folders = (...names) => `^src/(${names.join('|')})/`;
 
 /** @param {string[]} names */
+const coreFolders = (...names) => `^src/core/(${names.join('|')})/`;
+
+/** The folders of src/core below the store: what commands, rights and records are. */
+const VOCABULARY_ORDER = ['budget', 'commands', 'access', 'etcd', 'roster', 'placement', 'rdb'];
+const VOCABULARY = coreFolders(...VOCABULARY_ORDER);
+/** The store and what it stands on, from the lowest floor up. Each imports only those before it, even types. */
+const STORE_ORDER = [...VOCABULARY_ORDER, 'engine', 'features', 'apply'];
+const STORE = coreFolders(...STORE_ORDER);
+/** The table of commands, the list of features, and the reader of a request's commands. */
+const STORE_FRONT = '^src/core/(apply/(table|features)|engine/transactions/payload-reader)\\.ts$';
+/** The two machines that read commands, and so need more than the shared files. */
+const COMMAND_READERS = coreFolders('protocol', 'switch-over');
+
+/** @param {string[]} names */
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
 /** The folders of src/node. Each imports only those before it, even types. */
 export const NODE_ORDER = [
-  ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
+  ...['charts', 'cluster', 'clients', 'metrics', 'raft-trace', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['entries', 'repair', 'script-effects', 'snapshots', 'replicas', 'membership', 'placement'],
   ...[
@@ -60,6 +78,18 @@ const UPKEEP = nodeFolders(
 );
 /** The folders that only track or record what the others do. */
 const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
+
+/** The folders of src/runtime. Each imports only those before it, even types. */
+export const RUNTIME_ORDER = [
+  ...['log', 'supervision', 'tls', 'disk', 'peers', 'net', 'native', 'memory'],
+  ...['access', 'members', 'apply', 'etcd-files', 'warm-up'],
+];
+/** The same for src/operator. The folders from `http` on have the routes. */
+export const OPERATOR_ORDER = [
+  ...['groups', 'standby', 'health', 'changes', 'status', 'metrics'],
+  ...['http', 'dashboard', 'settings', 'membership', 'users', 'keys', 'collections', 'search'],
+  ...['etcd', 'console', 'audit', 'backup', 'usage', 'activity', 'doctor'],
+];
 
 /** @typedef {import('dependency-cruiser').IForbiddenRuleType} Rule */
 
@@ -87,6 +117,25 @@ const mustNotImport = (name, comment, from, to) => ({
   to,
 });
 
+/**
+ * Each folder of src/`top` imports only the folders before it in `order`, which must list them all.
+ * @param {string} top
+ * @param {string[]} order
+ * @returns {Rule[]}
+ */
+const serverFoldersInOrder = (top, order) =>
+  order.map((folder, place) =>
+    mustNotImport(
+      `${top}-folders-in-order`,
+      `A folder of src/${top} imports only the folders before it in ${top.toUpperCase()}_ORDER.`,
+      { path: `^src/${top}/${folder}/`, pathNot: TEST },
+      {
+        path: `^src/${top}/[^/]+/`,
+        pathNot: `^src/${top}/(${order.slice(0, place + 1).join('|')})/`,
+      },
+    ),
+  );
+
 export default {
   forbidden: [
     mustNotImport(
@@ -106,21 +155,55 @@ export default {
     mayImportOnly('base-is-a-leaf', 'base imports only base.', BASE, [BASE]),
     mayImportOnly(
       'core-shared-imports-base',
-      'Shared core files import only base and each other, never a machine.',
+      'The files beside the folders of the core import only base and each other.',
       CORE_SHARED,
       [BASE, CORE_SHARED],
     ),
-    mayImportOnly(
+    mustNotImport(
       'machines-stand-alone',
-      'A machine imports base, shared core files and itself, never another machine.',
-      '^src/core/([^/]+)/',
-      [BASE, CORE_SHARED, '^src/core/$1/'],
+      'A machine imports base, the shared files of the core and itself, never another machine or the store.',
+      { path: '^src/core/([^/]+)/', pathNot: [TEST, STORE, COMMAND_READERS] },
+      { pathNot: [BASE, CORE_SHARED, '^src/core/$1/'] },
     ),
-    mayImportOnly('ports-are-vocabulary', 'Ports use only the types of base and core.', PORTS, [
+    mustNotImport(
+      'command-readers-see-the-table',
+      'Of the store, these machines import only the vocabulary, STORE_FRONT and the public files of features.',
+      { path: COMMAND_READERS, pathNot: [TEST, '/testing/'] },
+      {
+        pathNot: [BASE, CORE_SHARED, '^src/core/$1/', VOCABULARY, FEATURE_FRONT, STORE_FRONT],
+      },
+    ),
+    mayImportOnly('store-stands-alone', 'The store imports no other machine.', STORE, [
       BASE,
       CORE_SHARED,
-      PORTS,
+      STORE,
     ]),
+    ...STORE_ORDER.slice(0, -1).map((folder, place) =>
+      mustNotImport(
+        'store-floors-in-order',
+        'A floor of the store imports only the floors before it in STORE_ORDER. So the engine imports no feature: it offers hooks.',
+        { path: coreFolders(folder), pathNot: [TEST, '/testing/'] },
+        { path: coreFolders(...STORE_ORDER.slice(place + 1)) },
+      ),
+    ),
+    mustNotImport(
+      'features-hide-their-insides',
+      'A feature imports only the public.ts or the feature.ts of another.',
+      { path: FEATURE, pathNot: [TEST, '/testing/'] },
+      { path: FEATURE, pathNot: ['^src/core/features/$1/', FEATURE_FRONT] },
+    ),
+    mustNotImport(
+      'apply-sees-no-insides',
+      'Apply, and the types that all features share, import only the public.ts or the feature.ts of a feature.',
+      { path: '^src/core/(apply/|features/[^/]+$)', pathNot: [TEST, '/testing/'] },
+      { path: FEATURE, pathNot: FEATURE_FRONT },
+    ),
+    mayImportOnly(
+      'ports-are-vocabulary',
+      'Ports use the types of base and core, but not those of a machine.',
+      PORTS,
+      [BASE, CORE_SHARED, VOCABULARY, FEATURE_FRONT, PORTS],
+    ),
     mustNotImport(
       'ports-are-types',
       'Ports are types only.',
@@ -129,9 +212,9 @@ export default {
     ),
     mayImportOnly(
       'lua-stands-alone',
-      'The engine of scripts imports only base and shared core files. Machines get it as a value.',
+      'The engine of scripts imports only base, the shared files of the core and the vocabulary of commands. Machines get it as a value.',
       '^src/lua/',
-      [BASE, CORE_SHARED, '^src/lua/'],
+      [BASE, CORE_SHARED, coreFolders('budget', 'commands'), '^src/lua/'],
     ),
     mayImportOnly(
       'node-is-portable',
@@ -148,7 +231,7 @@ export default {
     ...NODE_ORDER.slice(0, -1).map((folder, place) =>
       mustNotImport(
         'node-folders-in-order',
-        'A folder of src/node imports only the folders before it in NODE_ORDER. Its view.ts says what it needs of others.',
+        'A folder of src/node imports only the folders before it in NODE_ORDER. Move the field down, or let the caller pass its value.',
         { path: nodeFolders(folder), pathNot: TEST },
         { path: nodeFolders(...NODE_ORDER.slice(place + 1)) },
       ),
@@ -177,14 +260,19 @@ export default {
       { path: nodeFolders('clients'), pathNot: TEST },
       {
         path: NODE,
-        pathNot: [nodeFolders('clients', 'metrics'), '^src/node/(config|requester)\\.ts$'],
+        pathNot: [nodeFolders('clients'), '^src/node/(config|requester)\\.ts$'],
       },
     ),
     mustNotImport(
       'node-replies-through-requesters',
       'Code outside the request path replies through a Requester, whatever its kind.',
       { path: [UPKEEP, PASSIVE], pathNot: TEST },
-      { path: [nodeFolders('clients'), '^src/node/forwarding/(leader|follower)\\.ts$'] },
+      {
+        path: [
+          nodeFolders('clients'),
+          '^src/node/(forwarding/(leader|follower)|requests/served-streams)\\.ts$',
+        ],
+      },
     ),
     mustNotImport(
       'node-observers-are-passive',
@@ -197,7 +285,7 @@ export default {
       'Only two files decode a request. The rest of the node asks requests/summary.ts.',
       { path: NODE, pathNot: ['^src/node/(requests/summary|clients/native-commands)\\.ts$', TEST] },
       {
-        path: '^src/core/(transaction|commands/payload)-reader\\.ts$',
+        path: '^src/core/(transaction|engine/transactions/payload)-reader\\.ts$',
         dependencyTypesNot: ['type-only'],
       },
     ),
@@ -211,13 +299,33 @@ export default {
       'machines-are-tested-alone',
       'A machine is tested alone; machines meet in src/node and in the simulator.',
       { path: '^src/core/([^/]+)/.*\\.test\\.ts$' },
-      { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', CORE_SHARED] },
+      { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', STORE] },
+    ),
+    ...serverFoldersInOrder('runtime', RUNTIME_ORDER),
+    mustNotImport(
+      'runtime-shared-files-are-leaves',
+      'All folders of src/runtime may import the files beside them, so these import no folder.',
+      { path: '^src/runtime/[^/]+$', pathNot: TEST },
+      { path: '^src/runtime/[^/]+/' },
+    ),
+    mustNotImport(
+      'server-folders-name-their-facts',
+      "Only the daemon sees the node's whole state. Name the fields with NodeFacts of src/runtime/node-facts.ts.",
+      { path: '^src/(runtime|operator)/', pathNot: ['/node-facts\\.ts$', TEST, '/testing/'] },
+      { path: '^src/node/state\\.ts$' },
+    ),
+    ...serverFoldersInOrder('operator', OPERATOR_ORDER),
+    mustNotImport(
+      'operator-server-is-the-top',
+      'The HTTP server and its list of routes call into the folders of src/operator, never the reverse.',
+      { path: '^src/operator/[^/]+/', pathNot: TEST },
+      { path: '^src/operator/(server|api)\\.ts$' },
     ),
     mustNotImport(
       'runtime-behind-the-root',
       'Only the composition root, the engines and the conformance suite know the runtime.',
-      { pathNot: ['^src/runtime/', COMPOSITION_ROOT, ENGINES, '^sim/conformance/', '^test/'] },
-      { path: '^src/runtime/' },
+      { pathNot: [SERVER, COMPOSITION_ROOT, ENGINES, '^sim/conformance/', '^test/'] },
+      { path: SERVER },
     ),
     mustNotImport(
       'root-is-the-top',

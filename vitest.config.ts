@@ -46,7 +46,7 @@ const SLOW = [
   'src/backup/{archiving/archiver,cold,entries/omissions,long-keys,restart-check,set-back,standby/lost-source,standby/set-back}.test.ts',
   'src/backup/restore/{etcd,etcd-match,match,quota,tags}.test.ts',
   'src/backup/{incomplete,standby/settings}.test.ts',
-  'src/{cli/serve/misplaced,runtime/health/refusals,transfer/etcd/together}.test.ts',
+  'src/{cli/serve/misplaced,operator/health/refusals,transfer/etcd/together}.test.ts',
   'src/transfer/{files,rdb}/round-trip.test.ts',
   'src/runtime/{access/refusals,members/{members,secret-host},tls/peers}.test.ts',
   'src/cli/{serve/settings,tls/revoke}.test.ts',
@@ -65,8 +65,9 @@ const SLOW = [
 const TOOLS = [
   'bench/{memory/memory,path/path,cost/limits,compare/latency,driver/nodes}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
-  'test/{purity,walls}.test.ts',
-  'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',
+  'test/tree/{purity,walls}.test.ts',
+  'test/install/{bootstrap,dev-run,release,static-launcher}.test.ts',
+  'test/{checks/engines,deploy/bench-graph,tree/{pure-types,scenarios}}.test.ts',
 ];
 
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */

@@ -5,17 +5,18 @@
  * It is a separate composition root, so the daemon needs no benchmark hooks. The parent generates
  * the load, so the figures cover only the node.
  */
+
 import { readFileSync } from 'node:fs';
 import { nodeId } from '../../src/base/units.ts';
-import { contentDigest } from '../../src/core/engine/state.ts';
 import { storeFootprint } from '../../src/core/engine/table/footprint.ts';
+import { contentDigest } from '../../src/core/engine/totals.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
 import { bytesBetween, lastIndex } from '../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { Daemon } from '../../src/daemon/daemon.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { SYSTEM_CLOCK } from '../../src/runtime/clock.ts';
-import { Daemon } from '../../src/runtime/daemon.ts';
 import { openDataDirectory } from '../../src/runtime/disk/data-directory.ts';
 import { DaemonLog } from '../../src/runtime/log/log.ts';
 import { bestImplementation } from '../../src/runtime/native/choice.ts';

@@ -3,8 +3,8 @@
  * shapes. A move may go back and forth in up to three legs (leg.ts), which oracle.ts judges.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
+import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/revisions.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { CLOCK_ERROR_MS, EPOCH_MS } from '../../src/core/switch-over/revisions.ts';
 import type { Happening } from '../run/chronicle.ts';
 import { drawLevel } from '../run/settings.ts';
 import { withPurityGuards } from '../world/purity.ts';

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { AccessError } from '../client/access.ts';
 import { ARCHIVE, readTrail, revisionsText } from '../client/trail.ts';
 import type { TrailEntry } from '../client/trail-types.ts';
-import { KINDS, type Kind } from '../core/features/audit/actions.ts';
+import { KINDS, type Kind } from '../core/commands/audit.ts';
 import { RECORDS_MAX } from '../core/features/audit/record.ts';
 import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../terminal/output.ts';
 import { escapeControls } from '../terminal/quoting.ts';
@@ -27,7 +27,7 @@ export function register(program: Command): void {
     .description('show who changed users, settings or members, flushed, or took a backup')
     .addOption(new Option('--kind <kind>', 'show only actions of this kind').choices(KINDS))
     .option('--count <number>', 'how many of the latest actions to show', count, COUNT_DEFAULT)
-    .addOption(outputOption('table on a terminal, else raw'));
+    .addOption(outputOption());
   withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command)));
 }
 

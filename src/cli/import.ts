@@ -10,6 +10,7 @@ import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
+import type { Declaration } from '../core/features/search/declarations.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
@@ -38,7 +39,6 @@ import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { CopyGuard } from '../transfer/safety/open-copy.ts';
 import { visitRedis, watchOf } from '../transfer/safety/secured-sources.ts';
 import {
-  type Declaration,
   declareAll,
   noteUndeclared,
   ONLY_DATABASE_0,

@@ -2,9 +2,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
-import type { MemberPlan, MemberRequest } from '../runtime/api/membership/types.ts';
+import type { MemberPlan, MemberRequest } from '../operator/membership/types.ts';
+import { MEMBERS_PATH } from '../operator/membership/types.ts';
 import { printableJson } from '../terminal/quoting.ts';
-import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
+import { isFailure } from './member/cluster.ts';
 import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';

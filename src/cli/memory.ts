@@ -3,11 +3,11 @@
 import type { Command } from 'commander';
 import type { Failure } from '../base/errors.ts';
 import { encodeUtf8 } from '../base/text.ts';
-import { typeName } from '../core/rdb/type-names.ts';
-import { decodeKey, encodeKey } from '../runtime/api/key-text.ts';
-import { type Branch, typesOf } from '../runtime/usage/sums.ts';
-import { percentText, queryOf, rowsOf, type Survey, surveys } from '../runtime/usage/survey.ts';
-import { MEMORY_PATH, type UsagePage } from '../runtime/usage/types.ts';
+import { typeName } from '../core/apply/data-types.ts';
+import { decodeKey, encodeKey } from '../operator/http/key-text.ts';
+import { type Branch, typesOf } from '../operator/usage/sums.ts';
+import { percentText, queryOf, rowsOf, type Survey, surveys } from '../operator/usage/survey.ts';
+import { MEMORY_PATH, type UsagePage } from '../operator/usage/types.ts';
 import { column, type Listing, note, type OutputForm, textIn } from '../terminal/output.ts';
 import { Progress, sizeText } from '../terminal/progress.ts';
 import { printable } from '../terminal/quoting.ts';

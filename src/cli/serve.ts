@@ -18,19 +18,19 @@ import { attempt } from '../base/attempt.ts';
 import { errorRow, type Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
+import { Daemon, type DaemonEnd } from '../daemon/daemon.ts';
 import { stretched } from '../node/replicas/timeouts.ts';
 import { tooOld } from '../node/replication/feature-level.ts';
 import { violationRemedy } from '../runtime/apply/report.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
-import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { type DataDirectory, openDataDirectory, useOf } from '../runtime/disk/data-directory.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
 import { REQUIRED_FILE } from '../runtime/members/secret-files.ts';
 import type { Choice, NetChoice } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
+import { openListenersFor } from '../runtime/native/open.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
-import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
@@ -72,8 +72,7 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
-  for (const text of flags.sourceWarnings)
-    log.warn({ component: 'node', event: 'node.warning' }, text);
+  for (const text of flags.sourceWarnings) log.warnOfNode(text);
   let opening = openTls(flags, log);
   ignoreSignals(async (signal) => {
     const tls = await opening;
@@ -116,7 +115,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
     const problem = hasStore(directory) ? null : await emptyNodeProblem(flags, passwords, tls);
     if (problem !== null) return logFailure(log, problem);
     for (const text of [...passwords.warnings, ...(directory.warning ? [directory.warning] : [])])
-      log.warn({ component: 'node', event: 'node.warning' }, text);
+      log.warnOfNode(text);
     const misplaced = await joinProblem(flags, directory.path, tls);
     if (misplaced !== null) return logFailure(log, misplaced, JOIN_REMEDY);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
@@ -235,7 +234,7 @@ function logStart(opened: Opened, warnings: readonly string[]): void {
     const without = { component: 'node', event: 'node.no-native-helper', reason } as const;
     log.info(without, `sockets or disk run on plain Node: there is no native helper: ${reason}`);
   }
-  for (const warning of warnings) log.warn({ component: 'node', event: 'node.warning' }, warning);
+  for (const warning of warnings) log.warnOfNode(warning);
 }
 
 /** A warning for a lone node: if the directory is the wrong one, no peer restores its data. */

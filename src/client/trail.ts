@@ -6,7 +6,7 @@
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
-import type { Action, Kind } from '../core/features/audit/actions.ts';
+import type { Action, Kind } from '../core/commands/audit.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/features/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
@@ -16,7 +16,7 @@ export const ARCHIVE = 'ARCHIVE';
 
 export interface TrailQuery {
   readonly count: number;
-  /** Null: all. */
+  /** The only kind of action to read. Null: all kinds. */
   readonly kind: Kind | null;
   /** What `kv restore` needs to reach the cluster. */
   readonly flags: readonly string[];

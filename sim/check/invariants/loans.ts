@@ -8,7 +8,6 @@
  * 4. client-oracle: after a turn, a node that would refuse, hold or report a read has no open loan.
  */
 
-import { isRestoring } from '../../../src/core/features/follow/restore.ts';
 import { mayRun } from '../../../src/core/protocol/resp/table.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { isClosing } from '../../../src/node/common.ts';
@@ -85,7 +84,7 @@ function objectionOf({ groups, connections, stopping, roster }: NodeState): stri
   const { groupCount } = group.store.settings!;
   const { monitors, slowLog, pause } = connections.out.call.activity;
   if (groupCount > 1) return 'its keys are in other groups';
-  if (isRestoring(group.store)) return 'it is being restored';
+  if (group.store.fence.isRestoring) return 'it is being restored';
   if (group.rebuild !== null || isTied(group)) return 'its state may have diverged';
   if (roster.standing !== 'member') return `it is ${roster.standing}`;
   if (isClosing(stopping)) return 'it is stopping';

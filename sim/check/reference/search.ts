@@ -6,7 +6,10 @@
  * checks that an index follows its keys, and not how a text is split. Queries do not use these terms:
  * words/queries.ts answers them from the keys.
  */
+
+import { UNMETERED } from '../../../src/core/budget/meter.ts';
 import { spanOf } from '../../../src/core/commands/collection.ts';
+import { JSON_TYPE } from '../../../src/core/features/json/document.ts';
 import {
   readSearchCatalog,
   type SearchCatalog,
@@ -14,7 +17,6 @@ import {
 import type { Definition } from '../../../src/core/features/search/definitions/definition.ts';
 import type { Source } from '../../../src/core/features/search/definitions/reader.ts';
 import { analyze, type Outcome } from '../../../src/core/features/search/index/analysis.ts';
-import { JSON_TYPE } from '../../../src/core/rdb/parts.ts';
 import { bytesOf } from './commands.ts';
 import { COMPLETE } from './indexes.ts';
 import {
@@ -61,7 +63,7 @@ export function outcomeOf(definition: Definition, value: Value, time: number): O
     },
     fields: () => [],
   };
-  return analyze(definition, source, { spend() {}, isDue: false }).next().value as Outcome;
+  return analyze(definition, source, UNMETERED).next().value as Outcome;
 }
 
 const countedBytes = ({ length }: string): number =>

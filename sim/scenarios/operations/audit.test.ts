@@ -1,7 +1,7 @@
 /** The audit trail in a cluster. The reference store checks every record on every replica. */
 
 import { expect, test } from 'vitest';
-import { logicalBytes } from '../../../src/core/engine/state.ts';
+import { logicalBytes } from '../../../src/core/engine/totals.ts';
 import { decodeRecord, RECORDS_MAX } from '../../../src/core/features/audit/record.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import type { Settings } from '../../../src/core/types.ts';

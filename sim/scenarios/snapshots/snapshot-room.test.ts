@@ -1,7 +1,8 @@
 /** The memory and the disk space that snapshots share with each other, and with the log. */
+
 import { expect, test } from 'vitest';
 import { type GroupId, nodeId } from '../../../src/base/units.ts';
-import { storedBytes } from '../../../src/core/engine/state.ts';
+import { storedBytes } from '../../../src/core/engine/totals.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { groupCountFor } from '../../../src/core/router/ring.ts';
 import { SNAPSHOT_SIZES } from '../../../src/core/snapshots/state.ts';
@@ -49,7 +50,7 @@ test('groups that write their snapshots at once share the limit for old values',
   };
   write(12, 4_000);
   // All groups begin at once, as they do when writers wait for them.
-  const { credit } = scenario.state(1).throttle;
+  const credit = scenario.state(1).logCredit;
   Object.defineProperty(credit, 'isBehind', { get: () => true, set: () => {} });
   for (const { id } of groups) scenario.snapshot(1, id);
   scenario.until(() => groups.every(({ store }) => store.snapshot !== null));

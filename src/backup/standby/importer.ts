@@ -7,10 +7,10 @@
 
 import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
+import { HOLDINGS } from '../../core/apply/features.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf } from '../../core/features/follow/fence.ts';
-import { commandsOfCatalog } from '../../core/features/search/definitions/catalog.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { spanOf } from '../../core/switch-over/marks.ts';
 import {
@@ -32,7 +32,6 @@ import {
   type Occasion,
   type Setback,
 } from '../../transfer/follow/loop.ts';
-import { groupFor } from '../../transfer/follow/search-commands.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import type { Counts } from '../../transfer/safety/counts.ts';
 import type { CopyGuard } from '../../transfer/safety/open-copy.ts';
@@ -44,8 +43,8 @@ import { demandComplete } from '../incomplete.ts';
 import { lostRules } from '../lost-rules.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { RestartCheck } from '../restart-check.ts';
-import { emptyEtcd } from './etcd.ts';
 import { areDiverged, HistoryCheck, type Verdicts, WrongState } from './history-check.ts';
+import { clearHoldings, demandHoldingsFit } from './holdings.ts';
 import { KeyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
@@ -249,7 +248,7 @@ export class ClusterImporter {
   #demandFit(): void {
     const fence = this.#fence;
     for (const { state } of this.#tails.map(({ replica }) => replica)) {
-      for (const words of commandsOfCatalog(state.search.catalog)) groupFor(fence.ring, words);
+      demandHoldingsFit(state, fence, this.#progress);
     }
   }
 
@@ -258,11 +257,7 @@ export class ClusterImporter {
     const { state } = this.#tails[0]!.replica;
     const notes: string[] = [];
     if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
-    if (state.etcd?.isUsed === true) {
-      notes.push(
-        "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over",
-      );
-    }
+    notes.push(...HOLDINGS.flatMap(({ standby }) => standby.note?.(state) ?? []));
     for (const { text } of lostRules(state.settings!, this.#fence.ring))
       notes.push(`the cluster ${text}`);
     if (state.settings!.featureLevel < SERVED_LEVEL_MIN)
@@ -304,14 +299,14 @@ export class ClusterImporter {
       name: source,
       source: { cluster },
     } = this.#origin;
-    const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countEtcdKeys(), 0);
+    const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countOtherKeys(), 0);
     const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories: [cluster] } as const;
     // The reset forgets which users the source had earlier.
     const earlier = (await awaitingIn(sink.fence)) ?? [];
     await sink.reset(this.#isForced ? { kind: 'forced' } : snapshot);
     // A mirror compares etcd's keys only if the source has used that API. And keys that were given up
     // must be gone before the next attempt meets the guard.
-    if (this.#isForced || etcdKeys === 0) await emptyEtcd(sink, this.#connection);
+    if (this.#isForced || etcdKeys === 0) await clearHoldings(sink, this.#connection);
     this.#isForced = false;
     await followUsers(
       sink,

@@ -12,9 +12,9 @@ import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import type { StoreState } from '../../core/engine/state.ts';
 import { EMPTIED, REJOINER } from '../../core/features/follow/owners.ts';
+import { REVISION_MARGIN, revisionAt } from '../../core/revisions.ts';
 import { isRejoining } from '../../core/switch-over/go-back.ts';
 import { NO_REVISIONS, sharedRevisions } from '../../core/switch-over/history.ts';
-import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';
 import {
   isFollowing,
   isOfPromotion,
@@ -22,7 +22,7 @@ import {
   marksOf,
   type Statuses,
 } from '../../core/switch-over/status.ts';
-import { listText } from '../../runtime/groups/texts.ts';
+import { listText } from '../../operator/groups/texts.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
@@ -34,7 +34,7 @@ import { demandKeysInFile } from '../../transfer/safety/read-back.ts';
 import { contentOf } from '../full.ts';
 import { syncFolder } from '../places/folder.ts';
 import { Replica } from '../replica.ts';
-import { emptyEtcd } from './etcd.ts';
+import { clearHoldings } from './holdings.ts';
 import { type Fork, LEFT_OUT, LostWrites } from './lost-writes.ts';
 import type { ClusterOrigin } from './origin.ts';
 import { readSavedLines } from './saved-file.ts';
@@ -238,7 +238,7 @@ async function empty(
   const sink = await CommandSink.begin(fence, REJOINER);
   await sink.reset({ kind: 'saved', file: path, unsavedKeys });
   await removeOldUsers(active.fence, sink, progress);
-  await emptyEtcd(sink, connection);
+  await clearHoldings(sink, connection);
   if (!(await fence.statuses()).every(({ isEmpty }) => isEmpty)) {
     throw failure(`${fence.name} still has keys. Repeat the command.`);
   }

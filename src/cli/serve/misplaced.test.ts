@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { EXIT } from '../../base/exit.ts';
 import { nodeId } from '../../base/units.ts';
-import { Daemon } from '../../runtime/daemon.ts';
+import { Daemon } from '../../daemon/daemon.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { openListeners } from '../../runtime/net/listeners.ts';
 import { peerGreeting } from '../../runtime/peers/greeting.ts';
@@ -227,7 +227,7 @@ test('a second cluster serves nothing once its old peers are back', async () => 
   await start(1, one);
   await untilReady(one);
   await Promise.all([start(2, two), start(3, three)]);
-  await untilSays(one, /WRONG_CLUSTER: node [23] calls this node as a member of another cluster/);
+  await untilSays(one, /WRONG_CLUSTER: node [23] calls this node .*, so it serves nothing/);
   expect(await pageOf(one)).not.toMatch(/^ready$/m);
 
   // The message advises this.

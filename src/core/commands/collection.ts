@@ -4,7 +4,7 @@
  * A collection has a few bytes of metadata, and one or more sequences of cells. A cell has a key and
  * a value. Finding, adding and removing a cell costs a logarithm of their number.
  */
-import type { ExpiringFields } from '../features/collections/expiring-fields.ts';
+import type { ExpiringFields } from './cells/expiring-fields.ts';
 
 /** The bytes [at, at + bytes) of `source`. */
 export interface Span {
@@ -20,7 +20,7 @@ export const EMPTY: Span = spanOf(new Uint8Array(0));
 
 /** The limit on a cell's key, and on its value. */
 export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
-/** A cell's flat bytes are its key, its value and this overhead (quota.ts). */
+/** A cell's flat bytes are its key, its value and this overhead (engine/collections/quota.ts). */
 export const CELL_OVERHEAD_BYTES = 24;
 
 export const ORDER = {
@@ -42,9 +42,9 @@ export const ORDER = {
  */
 export interface Cells {
   readonly count: number;
-  /** The flat bytes of the cells (quota.ts). */
+  /** The flat bytes of the cells (engine/collections/quota.ts). */
   readonly bytes: number;
-  /** It lies inside the key's record. */
+  /** Whether the sequence is small enough to lie inside the key's record. */
   readonly isSmall: boolean;
   readonly key: Span;
   readonly value: Span;
@@ -77,7 +77,7 @@ export interface Cells {
   removeRange(from: number, to: number): void;
 }
 
-/** The first byte of a typed record's value. A string has none, and counts as 0. */
+/** The first byte of a typed record's value. A string has none, and counts as 0. Features add higher codes. */
 export const TYPE = {
   STRING: 0,
   HASH: 1,
@@ -86,17 +86,15 @@ export const TYPE = {
   ZSET: 4,
   STREAM: 5,
   LEASE: 6,
-  JSON: 7,
-  BLOOM: 8,
 } as const;
 
 export interface CollectionType {
   readonly code: number;
-  /** As TYPE replies. */
+  /** The type's name, as the command TYPE replies it. */
   readonly name: string;
   /** The ORDER of each of its sequences. At most six. */
   readonly orders: readonly number[];
-  /** At most 256. They start as zeros. */
+  /** The size of a collection's metadata, at most 256 bytes. The metadata starts as zeros. */
   readonly metaBytes: number;
   /** False: the key goes when a command leaves the first sequence empty. */
   readonly staysEmpty: boolean;
@@ -120,11 +118,8 @@ export interface Collection {
   readonly expiring: ExpiringFields | null;
   /** Only for a hash, from feature level 5 on: lets its fields have deadlines. It is no change yet. */
   withDeadlines(): ExpiringFields;
-  /** Counts as a change. */
+  /** Marks the collection as changed, even if no cell changes. */
   touch(): void;
   /** Adds a keyspace notification of a stream to those of the running command. */
   notify(event: string): void;
 }
-
-/** A command that may take long. It has `if (keys.isDue) yield;` in each loop. */
-export type Job = Generator<void, void, void>;

@@ -1,6 +1,7 @@
-/** A word that names a database. */
+/** The words of the commands that name or empty a database. */
 
 import { DATABASES } from '../types.ts';
+import type { Arguments } from './arguments.ts';
 import { error, NOT_AN_INTEGER, type Reply } from './replies.ts';
 import type { Translation } from './row.ts';
 
@@ -15,3 +16,7 @@ export function readDatabase({ args }: Translation, word: number): number | Repl
   }
   return index >= 0 && index < DATABASES ? index : NO_SUCH_DATABASE;
 }
+
+/** Whether the command ends before this word, or with SYNC or ASYNC in it. */
+export const hasFlushSyntax = (args: Arguments, word: number): boolean =>
+  args.count === word || (args.count === word + 1 && args.oneOf(word, ['SYNC', 'ASYNC']) !== null);

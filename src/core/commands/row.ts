@@ -9,10 +9,10 @@
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
  */
 
-import type { Audit } from '../features/audit/actions.ts';
-import type { PopEnd } from '../features/redelivery/held-pop.ts';
+import type { Job } from '../budget/job.ts';
 import type { Arguments } from './arguments.ts';
-import type { Collection, Job } from './collection.ts';
+import type { Audit } from './audit.ts';
+import type { Collection } from './collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
@@ -58,7 +58,7 @@ export const COMMAND = {
 
   /**
    * With WRITES: the right to write its keys is enough. Its reply must then show nothing that is
-   * stored: counts are allowed, values and names are not (test/command-table.test.ts). Replicated.
+   * stored: counts are allowed, values and names are not (test/commands/command-table.test.ts). Replicated.
    */
   BLIND: 1 << 18,
   /** It checks rights itself, on keys that its words do not name. So its log entry carries them. */
@@ -199,8 +199,15 @@ export interface CursorOptions {
   readonly idleMs: number;
 }
 
+/** Where popped elements go back to: an end of their list, or their score in a sorted set. */
+export type PopEnd = 'LEFT' | 'RIGHT' | 'SCORE';
+
 /** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
 export interface Traits {
+  /** Redis lists the command as fast. access/categories.ts names Redis' own commands that it lists so. */
+  readonly isFast: boolean;
+  /** Redis' flags for its keys, if they follow neither from its row nor from access/key-flags.ts. */
+  readonly keyFlags: string | null;
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   readonly events: Events | null;
   /**
@@ -369,6 +376,8 @@ const DEFAULT_TRAITS: Traits = {
   keysBeforePatterns: null,
   beforeRedis8: null,
   isUse: false,
+  isFast: false,
+  keyFlags: null,
   touches: false,
   findsMaster: false,
   passesPause: false,
@@ -391,8 +400,6 @@ const COST_OF_GROUP: Partial<Record<string, Traits['cost']>> = {
   'sorted-set': 'cells',
   stream: 'cells',
   geo: 'cells',
-  bloom: 'cells',
-  json: 'documents',
   scripting: 'script',
 };
 
@@ -429,7 +436,8 @@ type Row<Action> = readonly [
   traits?: Partial<Traits>,
 ];
 
-function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]: Row<unknown>) {
+function fieldsOf(group: string, row: Row<unknown>, shared: Partial<Traits> = {}) {
+  const [usage, arity, flags, keys, , summary, traits] = row;
   const [name, ...syntax] = usage.split(' ');
   const cost = COST_OF_GROUP[group] ?? 'values';
   const isUse = (flags & READS) !== 0;
@@ -443,6 +451,7 @@ function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]:
     ...DEFAULT_TRAITS,
     cost,
     isUse,
+    ...shared,
     ...traits,
   };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
@@ -456,13 +465,14 @@ export const translated = <Translator = Translate>(
 ): readonly Command<Translator>[] =>
   rows.map((row) => ({ ...fieldsOf(group, row), level, translate: row[4], run: null }));
 
-/** Rows whose action is a `Run`. */
+/** Rows whose action is a `Run`. `shared` has the traits that all of them have. */
 export const commands = (
   group: string,
   level: number,
   rows: readonly Row<Run>[],
+  shared?: Partial<Traits>,
 ): readonly Command[] =>
-  rows.map((row) => ({ ...fieldsOf(group, row), level, translate: null, run: row[4] }));
+  rows.map((row) => ({ ...fieldsOf(group, row, shared), level, translate: null, run: row[4] }));
 
 export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (flags & flag) !== 0;
 

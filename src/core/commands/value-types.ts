@@ -1,11 +1,12 @@
 /** The shape of each type. It is part of the stored format. */
-import { BLOOM_TYPE, JSON_TYPE } from '../rdb/parts.ts';
+
+import { assert } from '../../base/assert.ts';
 import { type CollectionType, ORDER, TYPE } from './collection.ts';
 
 const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
 const PLAIN = { metaBytes: 0, staysEmpty: false };
 
-/** A cell is a field and its value. Deadlines add two sequences (expiring-fields.ts). */
+/** A cell is a field and its value. Deadlines add two sequences (cells/expiring-fields.ts). */
 export const HASH: CollectionType = { code: TYPE.HASH, name: 'hash', orders: [BY_HASH], ...PLAIN };
 export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [POSITION], ...PLAIN };
 /** A cell's key is a member. */
@@ -28,6 +29,9 @@ export const STREAM: CollectionType = {
   staysEmpty: true,
 };
 
+/** The places of a stream's sequences after the first, which has its entries. */
+export const STREAM_SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
+
 /** leases.ts has the cells. */
 export const LEASE: CollectionType = {
   code: TYPE.LEASE,
@@ -37,32 +41,24 @@ export const LEASE: CollectionType = {
   staysEmpty: true,
 };
 
-/** json/document.ts has its only cell. */
-export const JSON_DOCUMENT: CollectionType = {
-  code: TYPE.JSON,
-  name: JSON_TYPE,
-  orders: [POSITION],
-  ...PLAIN,
-};
+const BY_CODE: (CollectionType | null)[] = [null, HASH, LIST, SET, ZSET, STREAM, LEASE];
 
-/** bloom/filter.ts has the cells. */
-export const BLOOM: CollectionType = {
-  code: TYPE.BLOOM,
-  name: BLOOM_TYPE,
-  orders: [BYTES],
-  metaBytes: 28,
-  staysEmpty: true,
-};
+/**
+ * The shape of each type, by its code. It is null for a string, and for a code that this build lacks.
+ * It is complete only once all modules have loaded, so derive no constant from it.
+ */
+export const COLLECTION_TYPES: readonly (CollectionType | null)[] = BY_CODE;
 
-/** By code. */
-export const COLLECTION_TYPES = [
-  null,
-  HASH,
-  LIST,
-  SET,
-  ZSET,
-  STREAM,
-  LEASE,
-  JSON_DOCUMENT,
-  BLOOM,
-] as const;
+/**
+ * The list of features calls this for each of their types, while it loads. The shapes are no value of
+ * a store, because the engine measures and frees records in places that have nothing but their bytes.
+ */
+export function addCollectionType(type: CollectionType): void {
+  const isFree = type.code > TYPE.LEASE && type.code <= 0xff && !BY_CODE[type.code];
+  assert(isFree, 'internal', `the code of the type ${type.name} is not free`);
+  while (BY_CODE.length < type.code) BY_CODE.push(null);
+  BY_CODE[type.code] = type;
+}
+
+/** Returns what TYPE replies for a key of the type with this code. */
+export const nameOfType = (code: number): string => COLLECTION_TYPES[code]?.name ?? 'string';

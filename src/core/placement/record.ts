@@ -23,21 +23,13 @@ import {
   SETTINGS_BYTES,
   withTail,
 } from '../settings.ts';
-import type { Member, Settings } from '../types.ts';
+import type { Member, Policy, Settings } from '../types.ts';
 
 export const PLACEMENT_RECORD = asciiBytes('placement');
 export const REPLICAS_MAX = SETTING_ROWS.replicas.kind.high;
 /** The most groups with keys that a cluster can be formed with. */
 export const DATA_GROUPS_MAX = SETTING_ROWS.groups.kind.high;
 export const HEAL_AFTER_MS_MIN = SETTING_ROWS.healAfterMs.kind.low;
-
-/** What operators set. */
-export interface Policy {
-  readonly replicas: number;
-  /** A node that has been dead for this long loses its replicas. */
-  readonly healAfterMs: number;
-  readonly isPaused: boolean;
-}
 
 export const DEFAULT_POLICY: Policy = {
   replicas: SETTING_ROWS.replicas.usual,
@@ -50,9 +42,9 @@ export type MoveReason = (typeof REASONS)[number];
 
 export interface Move {
   readonly group: GroupId;
-  /** NOBODY: the group only gains a replica. */
+  /** The node that loses its replica, or NOBODY if the group only gains one. */
   readonly from: NodeId;
-  /** NOBODY: the group only loses one. */
+  /** The node that gains a replica, or NOBODY if the group only loses one. */
   readonly to: NodeId;
   readonly reason: MoveReason;
 }

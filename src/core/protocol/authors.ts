@@ -6,9 +6,8 @@
  */
 
 import { COMMAND_FLAG } from '../command.ts';
-import { encodeAuthor, NO_ID } from '../features/audit/record.ts';
+import { encodeAuthor, NO_ID } from '../features/audit/public.ts';
 import type { Login } from './logins.ts';
-import type { ProtocolOut } from './requests.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -64,11 +63,3 @@ export const signed = (author: Uint8Array) => ({
   key: author,
   flags: author.length === 0 ? 0 : COMMAND_FLAG.AUTHOR,
 });
-
-/** Gives the last row its author, unless it was refused. */
-export function signLast({ requests, call }: ProtocolOut, login: Login): void {
-  const isCommand = requests.operation[requests.count - 1] !== 0;
-  if (!isCommand) return;
-  const author = call.accessControl.authors.unique(login);
-  if (author.length > 0) requests.signLast(author);
-}

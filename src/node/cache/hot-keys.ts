@@ -3,10 +3,10 @@
 import type { StoreState } from '../../core/engine/state.ts';
 import { recordKeyAt, recordKeyBytes } from '../../core/engine/table/record.ts';
 import { shardOf } from '../../core/engine/table/shard.ts';
+import { cacheOf, renewUses } from '../../core/features/eviction/eviction.ts';
 import { type HotCount, HotCounts } from '../../core/features/eviction/hot-counts.ts';
-import { renewUses } from '../../core/features/eviction/uses.ts';
 import { takeDirectReads } from './step.ts';
-import type { CacheView } from './view.ts';
+import type { HotKeysView } from './view.ts';
 
 const COUNTING_MS = 30_000;
 const WINDOW_MS = 10_000;
@@ -27,22 +27,24 @@ export interface HotKey {
  * Returns the most used keys, hottest first. Call it between turns. The first call only starts the
  * counting, which goes on for 30 s after the last. Keys that do not exist are left out.
  */
-export function hotKeys(node: CacheView, most: number): HotKey[] {
+export function hotKeys(node: HotKeysView, most: number): HotKey[] {
   const { cache, groups, now } = node;
   cache.hot ??= { since: now, until: 0 };
   cache.hot.until = now + COUNTING_MS;
   cache.isOn = true;
   for (const { store } of groups) {
-    if ((store.uses?.hot ?? null) === null) renewUses(store, new HotCounts());
+    if ((cacheOf(store).uses?.hot ?? null) === null) renewUses(store, new HotCounts());
   }
   takeDirectReads(node);
   const elapsedMs = now - cache.hot.since;
   if (elapsedMs <= 0) return [];
   const counts = groups.flatMap(({ store }) =>
-    store.uses!.hot!.list().map((count) => ({ store, count })),
+    cacheOf(store)
+      .uses!.hot!.list()
+      .map((count) => ({ store, count })),
   );
   if (elapsedMs > WINDOW_MS) {
-    for (const { store } of groups) store.uses!.hot!.fade(WINDOW_MS / elapsedMs);
+    for (const { store } of groups) cacheOf(store).uses!.hot!.fade(WINDOW_MS / elapsedMs);
     cache.hot.since = now - WINDOW_MS;
   }
   counts.sort((left, right) => usesOf(right.count) - usesOf(left.count));

@@ -1,13 +1,13 @@
 /** The turn's step for the cache. state.ts has the overview. */
 
-import { clientKeys } from '../../core/engine/state.ts';
-import { renewUses } from '../../core/features/eviction/uses.ts';
+import { clientKeys } from '../../core/engine/totals.ts';
+import { evictionOf, renewUses } from '../../core/features/eviction/eviction.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
-import type { CacheView } from './view.ts';
+import type { CacheView, HotKeysView } from './view.ts';
 
 /** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
 const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
@@ -36,13 +36,14 @@ export function serveCache(node: CacheView): void {
 }
 
 /** Counts the keys that direct reads have found as used. The reader serves only a cluster with one group. */
-export function takeDirectReads(node: CacheView): void {
-  const { cache, direct } = node;
-  const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
-  if (cache.isReaderNoting !== (uses !== null)) direct.port?.noteFoundKeys(uses !== null);
+export function takeDirectReads(node: HotKeysView): void {
+  const { cache } = node;
+  const reader = node.ports.reader ?? null;
+  const uses = findGroup(node, CATALOG_GROUP)?.store.hooks.uses ?? null;
+  if (cache.isReaderNoting !== (uses !== null)) reader?.noteFoundKeys(uses !== null);
   cache.isReaderNoting = uses !== null;
-  if (uses === null || direct.port === null) return;
-  const found = direct.port.takeFoundKeys() ?? [];
+  if (uses === null || reader === null) return;
+  const found = reader.takeFoundKeys() ?? [];
   for (let at = 0; at < found.length; at += 2) uses.read(found[at + 1]!, found[at]!);
 }
 
@@ -55,7 +56,7 @@ function visitGroups(node: CacheView): void {
   }
   let isBusy = false;
   for (const group of groups) {
-    const { eviction } = group.store;
+    const eviction = evictionOf(group.store);
     if (eviction === null) group.evictor = null;
     if (eviction === null || eviction.unsharedReads.length === 0) continue;
     shareReads(node, group, eviction.unsharedReads);
@@ -63,13 +64,13 @@ function visitGroups(node: CacheView): void {
   }
   if (now >= cache.surveyAt) beginSurveys(node);
   cache.visitAt = now + (isBusy ? VISIT_MS.BUSY : VISIT_MS.IDLE);
-  cache.isOn = cache.hot !== null || groups.some(({ store }) => store.uses !== null);
+  cache.isOn = cache.hot !== null || groups.some(({ store }) => store.hooks.uses !== null);
 }
 
 function beginSurveys({ cache, groups, now }: CacheView): void {
   let keys = 0;
   for (const { store } of groups) {
-    const leased = store.eviction?.leased ?? null;
+    const leased = evictionOf(store)?.leased ?? null;
     if (leased === null || leased.isEmpty || leased.isSurveying) continue;
     leased.beginSurvey();
     keys += clientKeys(store);
@@ -79,7 +80,8 @@ function beginSurveys({ cache, groups, now }: CacheView): void {
 
 /** Does one group's background work, and returns when the group has more to do. */
 function serveGroup(node: CacheView, group: Group): number {
-  const { eviction, paused } = group.store;
+  const { paused } = group.store;
+  const eviction = evictionOf(group.store);
   if (eviction === null) return Number.POSITIVE_INFINITY;
   const { counts, leased, census } = eviction;
   counts.setClock(Math.floor(node.now / 1000));

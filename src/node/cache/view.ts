@@ -1,15 +1,13 @@
-/** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { ReaderPort } from '../../ports/reader.ts';
-import type { StorageView } from '../storage/view.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { RaftStepView } from '../replication/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 import type { Cache } from './state.ts';
 
-interface Owned {
+export interface CacheFields {
   readonly cache: Cache;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly direct: { readonly port: ReaderPort | null };
-}
+export type HotKeysView = CacheFields & Pick<SharedFields, 'ports'> & CommonView;
 
-export type CacheView = Owned & Needed & StorageView;
+export type CacheView = HotKeysView & Pick<RequestsFields, 'summary'> & RaftStepView & LogSpaceView;

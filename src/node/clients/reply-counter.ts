@@ -9,9 +9,9 @@ import { type Counts, errorWord } from '../../core/protocol/resp/activity/counts
 import type { Server } from '../../core/protocol/resp/server.ts';
 import { commandRow, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import { isRead, STATUS } from '../../core/types.ts';
-import { SlowStages } from '../metrics/slow-stage.ts';
 import type { Connection } from './connection.ts';
 import { SLOT, type Slots } from './slots.ts';
+import { SlowStages } from './slow-stage.ts';
 
 export class ReplyCounter {
   readonly stages = new SlowStages();

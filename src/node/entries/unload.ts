@@ -20,7 +20,7 @@ const loadedBytes = (log: Log): number =>
   log.loadedBytes + log.entries.length * ENTRY_OVERHEAD_BYTES;
 
 /** The memory of the node's log: its entries in memory, and the indexes of those on disk. */
-export function logMemoryBytes({ groups, wal }: EntriesView): number {
+export function logMemoryBytes({ groups, wal }: Pick<EntriesView, 'groups' | 'wal'>): number {
   let bytes = wal?.fetchedBytes ?? 0;
   for (const row of wal?.ledger.groups.values() ?? []) bytes += row.entries.memoryBytes;
   for (const group of groups) {
@@ -32,7 +32,7 @@ export function logMemoryBytes({ groups, wal }: EntriesView): number {
 
 export function unloadEntries(node: EntriesView): void {
   const { entries, config, now } = node;
-  entries.addedBytes = 0;
+  node.appendedBytes = 0;
   entries.unloadAt = millis(now + UNLOAD_MS);
   unloadAbove(node, config.entryMemoryBytes, lastApplied);
   unloadAbove(node, config.entryMemoryBytes * UNAPPLIED_FACTOR, lastDurable);

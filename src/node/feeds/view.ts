@@ -1,26 +1,31 @@
-/** What this folder may touch of the node's state. ../common.ts explains views. */
-import type { LogIndex, Millis } from '../../base/units.ts';
-import type { ForwardRequest } from '../../core/forward/codec.ts';
-import type { Placement } from '../../core/placement/record.ts';
-import type { Member } from '../../core/types.ts';
-import type { Group } from '../group.ts';
-import type { ReplicationView } from '../replication/view.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { StatusView } from '../metrics/view.ts';
+import type { FreshnessView, RaftStepView, ReplicationFields } from '../replication/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
 import type { Feeds } from './state.ts';
 
-interface Owned {
+export interface FeedsFields {
   readonly feeds: Feeds;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly served: {
-    stream(
-      from: Member,
-      group: Group,
-      name: Pick<ForwardRequest, 'nonce' | 'term'>,
-    ): { readonly lastWrite: LogIndex } | null;
-  };
-  readonly placement: { readonly record: Placement | null; readonly recordSince: Millis };
-}
+/** What it takes to follow the history of changes. */
+export type HistoryView = Pick<FeedsFields, 'feeds'> &
+  Pick<RequestsFields, 'pausedJob'> &
+  CommonView;
 
-export type FeedsView = Owned & Needed & ReplicationView;
+/** What it takes to tell whether a group's feed is current (progress.ts). */
+export type ProgressView = Pick<SharedFields, 'placement'> & StatusView & FreshnessView;
+
+/** What it takes to ask the leaders what they have committed (barrier.ts). */
+export type BarrierView = Pick<SharedFields, 'nonce'> &
+  Pick<ReplicationFields, 'levels' | 'peers'> &
+  HistoryView;
+
+/** What it takes for a leader to tell other nodes what it has committed (read-indexes.ts). */
+export type ReadIndexView = Pick<RequestsFields, 'served'> & RaftStepView & BarrierView;
+
+export type FeedsView = FeedsFields &
+  Pick<SharedFields, 'previousTurnAt'> &
+  Pick<RequestsFields, 'storeOut'> &
+  ProgressView &
+  ReadIndexView;

@@ -64,7 +64,7 @@ import {
   sendBatch,
   sendWaiting,
 } from './stream.ts';
-import type { ForwardingView } from './view.ts';
+import type { ExecuteView, ForwardingView } from './view.ts';
 
 const QUERY_HEARTBEATS = 2;
 
@@ -94,23 +94,18 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   };
 }
 
-export function forward(
-  node: ForwardingView,
-  route: Route,
-  leader: Member,
-  request: RoutedRequest,
-) {
+export function forward(node: ExecuteView, route: Route, leader: Member, request: RoutedRequest) {
   const stream = openStream(node, route, leader);
   if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
 }
 
-function openStream(node: ForwardingView, route: Route, leader: Member): ForwardStream {
+function openStream(node: ExecuteView, route: Route, leader: Member): ForwardStream {
   route.routing.stream ??= newStream(route, leader, nextNonce(node));
   return route.routing.stream;
 }
 
 /** Combines the random nonce of this process run with a stream counter. */
-function nextNonce(node: ForwardingView): number {
+function nextNonce(node: ExecuteView): number {
   return node.nonce * STREAMS_PER_BOOT + node.streams++;
 }
 
@@ -160,12 +155,12 @@ function queryProgress(node: ForwardingView, route: Route, stream: ForwardStream
 }
 
 /** When the next progress query is due. At once if waiting requests can be routed again. */
-export function forwardDeadline(node: ForwardingView): number {
+export function forwardDeadline(node: ForwardingView, canRouteParked: boolean): number {
   const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
   let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
     const { stream, parked } = route.routing;
-    if (parked.length > 0 && node.userWatch.hasJustLearnt) return node.now;
+    if (parked.length > 0 && canRouteParked) return node.now;
     if (stream === null) continue;
     if (stream.replyDueAt > node.now) deadline = Math.min(deadline, stream.replyDueAt);
     else if (areOutcomesKnown(route, stream)) return node.now;
@@ -268,7 +263,7 @@ function receiveReply(node: ForwardingView, route: Route, view: PeerFrameView, f
       hasRefusals = true;
       retryReads(node, route, batch, refusedForSize(view, reply.count));
     }
-    if (row.kind === ROW_KIND.UNKNOWN) node.direct.mandate.noteUncertainForward(node.feeds.round);
+    if (row.kind === ROW_KIND.UNKNOWN) node.readerGuard.noteUncertainForward(node.feeds.round);
     deliverRow(node, requests, n, { row, bytes: view.bytes });
   }
 }
@@ -296,7 +291,7 @@ export function expireForwards(node: ForwardingView, before: number): void {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     recallReads(node, route);
-    node.direct.mandate.noteUncertainForward(node.feeds.round);
+    node.readerGuard.noteUncertainForward(node.feeds.round);
     if (staysInDoubt(node, stream, before)) continue;
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.

@@ -5,6 +5,7 @@
  * cluster. The log is flushed even before that, so a member that loses its log never mistakes
  * itself for a new one.
  */
+
 import { putU32, toHex } from '../../base/bytes.ts';
 import type { ClusterId } from '../../base/units.ts';
 import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
@@ -19,12 +20,14 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeFormation, type Formation } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import type { Group } from '../group.ts';
 import { ensureGroup } from '../replicas/create-group.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import { stepIdentity } from '../storage/identity.ts';
 import { suspectedPeers } from './callers.ts';
 import { startGossip } from './gossip.ts';
@@ -66,7 +69,7 @@ function answerSeekers(node: MembershipView, seekers: readonly Member[]): void {
 }
 
 /** The feature level that an empty node must know before it gets the log: that of the cluster. */
-export function levelToJoin(node: MembershipView): number {
+export function levelToJoin(node: CommonView): number {
   return findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
 }
 
@@ -82,7 +85,7 @@ function withMemberIds({ groups }: MembershipView, status: Status): Status {
 }
 
 /** Whether no group has an entry or a term. */
-export function hasNoHistory(node: MembershipView): boolean {
+export function hasNoHistory(node: CommonView): boolean {
   return node.groups.every(({ raft }) => lastIndex(raft.log) === 0 && raft.currentTerm === 0);
 }
 
@@ -148,7 +151,7 @@ function writeFormation(
 }
 
 /** Writes entry 1. placement/found.ts does it for the groups after the catalog's. */
-export function formGroup(node: MembershipView, group: Group, formation: Formation): void {
+export function formGroup(node: RaftStepView, group: Group, formation: Formation): void {
   const body = encodeFormation(formation);
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
   bytes.set(body, ENTRY_HEADER_BYTES);

@@ -1,5 +1,6 @@
 /** Puts a newer record of members into effect, and decides this node's own standing. */
 
+import { newDurations } from '../../base/histograms/durations.ts';
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
@@ -8,12 +9,11 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Standing } from '../cluster/roster.ts';
 import { findGroup } from '../common.ts';
-import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
 import { claimant } from './callers.ts';
 import { gossipPeers, stepGossip } from './gossip.ts';
-import type { Standing } from './roster.ts';
 import type { MembershipView } from './view.ts';
 
 /** A removed node and the members stay linked this long, so that it hears of its removal. */
@@ -22,7 +22,7 @@ const PARTING_TIMEOUTS = 20;
 const partingEnd = ({ config }: MembershipView, since: Millis): number =>
   since + PARTING_TIMEOUTS * config.electionTimeoutMs;
 
-/** After apply. */
+/** Puts a changed record of members into effect. Call it after the stores have run. */
 export function followMembers(node: MembershipView): void {
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const { memberWatch: watch } = node;

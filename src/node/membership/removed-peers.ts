@@ -11,31 +11,31 @@
 import type { NodeId } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { keepLink } from './follow.ts';
-import type { MembershipView } from './view.ts';
+import type { CallersView, MembershipView } from './view.ts';
 
 /** Rule 4 applies this many election timeouts after the first refusal. */
 const STRANDED_TIMEOUTS = 40;
 
 /** Whether only an admin may bring this id back. */
-export const isBarred = (node: MembershipView, id: NodeId): boolean =>
+export const isBarred = (node: CallersView, id: NodeId): boolean =>
   node.roster.removedIds.includes(id);
 
-export const refusesPeer = (node: MembershipView, id: NodeId): boolean =>
+export const refusesPeer = (node: CallersView, id: NodeId): boolean =>
   node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);
 
-const isStranded = ({ memberWatch, now, config }: MembershipView): boolean =>
+const isStranded = ({ memberWatch, now, config }: CallersView): boolean =>
   !memberWatch.hasCaughtUp &&
   now - (memberWatch.firstRefusalAt ?? now) >= STRANDED_TIMEOUTS * config.electionTimeoutMs;
 
-const hasVote = ({ groups }: MembershipView, id: NodeId): boolean =>
+const hasVote = ({ groups }: CallersView, id: NodeId): boolean =>
   groups.some(({ raft }) => {
     const { voters, outgoing } = currentConfiguration(raft);
     return [...voters, ...outgoing].some((voter) => voter.id === id);
   });
 
 /** A leader's heartbeat alone must not end rule 4: the record that lists that leader may come later. */
-export function noteCatchUp({ memberWatch, userWatch }: MembershipView): void {
-  memberWatch.hasCaughtUp ||= userWatch.isCaughtUp;
+export function noteCatchUp({ memberWatch }: MembershipView, isCaughtUp: boolean): void {
+  memberWatch.hasCaughtUp ||= isCaughtUp;
 }
 
 /** A frame or a connection of the removed node `id` was refused. */

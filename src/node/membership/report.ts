@@ -1,14 +1,15 @@
 /** How far a leader has taken its group towards the wanted members, for operators. */
+
 import { allMembers, includesMember, isJoint, sameMember } from '../../core/members.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { hasSeveralGroups } from '../common.ts';
 import type { Group } from '../group.ts';
 import { shortfallText, survivesOf } from './plan.ts';
 import { afterDemotion, hasCaughtUp, isResponsive } from './steer.ts';
-import type { MembershipView } from './view.ts';
 
 export interface MemberReport {
   readonly id: number;
@@ -36,7 +37,7 @@ export interface GroupReport {
 }
 
 /** Call it on a leader. */
-export function reportOf(node: MembershipView, group: Group): GroupReport {
+export function reportOf(node: CommonView, group: Group): GroupReport {
   const { raft } = group;
   const configuration = currentConfiguration(raft);
   const { voters, outgoing, learners } = configuration;
@@ -72,7 +73,7 @@ function placeOf({ raft }: Group, member: Member): MemberReport['place'] {
   return votes === halves.length ? 'voter' : 'changing';
 }
 
-export function memberReport(node: MembershipView, group: Group, member: Member): MemberReport {
+export function memberReport(node: CommonView, group: Group, member: Member): MemberReport {
   const { log, leading } = group.raft;
   const last = lastIndex(log);
   const isSelf = sameMember(member, node.self!);

@@ -13,6 +13,7 @@
  * 4. A leader's record may be older than its configuration. So it leaves a member alone that the
  *    record does not mention.
  */
+
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
 import { holdersOf } from '../../core/placement/codec.ts';
@@ -22,10 +23,12 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import { lineOf, type MemberLine } from '../../core/roster/record.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup, hasSeveralGroups } from '../common.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { transferLeadership } from '../leadership/transfer.ts';
 import { chooseTransferTarget } from '../leadership/transfer-target.ts';
+import type { ProposingView } from '../proposals/view.ts';
 import type { Route } from '../route.ts';
 import { proposeChange } from './changes.ts';
 import { type Situation, survivesOf } from './plan.ts';
@@ -66,7 +69,7 @@ export function steerMembers(node: MembershipView): void {
 }
 
 /** Whether the member has answered lately. Call it on a leader. */
-export function isResponsive(node: MembershipView, { raft }: Group, member: Member): boolean {
+export function isResponsive(node: CommonView, { raft }: Group, member: Member): boolean {
   if (sameMember(member, node.self!)) return true;
   const progress = findProgress(raft.leading!, member);
   if (progress === null || progress.clockOffset === null) return false;
@@ -74,7 +77,7 @@ export function isResponsive(node: MembershipView, { raft }: Group, member: Memb
 }
 
 /** It has the log of a moment ago, and the configuration that is in force. */
-export function hasCaughtUp(node: MembershipView, group: Group, member: Member): boolean {
+export function hasCaughtUp(node: CommonView, group: Group, member: Member): boolean {
   const { raft, membership } = group;
   if (sameMember(member, node.self!)) return true;
   const goal = Math.max(
@@ -94,7 +97,7 @@ function dropRemoved(node: MembershipView, group: Group): boolean {
 }
 
 /** The members that should vote, and whose id has no vote yet. */
-export function awaitedVoters({ roster }: MembershipView, { raft }: Group): MemberLine[] {
+function awaitedVoters({ roster }: MembershipView, { raft }: Group): MemberLine[] {
   const { voters } = currentConfiguration(raft);
   const lines = roster.wanted?.members ?? [];
   return lines.filter(({ id, role }) => role === 'voter' && voters.every((it) => it.id !== id));
@@ -114,13 +117,13 @@ function promoteJoiners(node: MembershipView, group: Group): boolean {
   return true;
 }
 
-function stayingVoters({ roster }: MembershipView, { raft }: Group): Member[] {
+function stayingVoters({ roster }: CommonView, { raft }: Group): Member[] {
   const { voters } = currentConfiguration(raft);
   return voters.filter((voter) => (roster.wishFor(voter) ?? 'voter') === 'voter');
 }
 
 /** The voters once those that should not vote have lost their votes. Null: there are none such. */
-export function afterDemotion(node: MembershipView, group: Group): Situation | null {
+export function afterDemotion(node: CommonView, group: Group): Situation | null {
   const staying = stayingVoters(node, group);
   if (staying.length === currentConfiguration(group.raft).voters.length) return null;
   const able = staying.filter((voter) => hasCaughtUp(node, group, voter));
@@ -143,7 +146,7 @@ function demoteVoters(node: MembershipView, group: Group): void {
   reconfigure(node, group, { voters: staying, learners: [...learners, ...demoted] });
 }
 
-export function handOver(node: MembershipView, group: Group, heirs: readonly number[]): void {
+export function handOver(node: ProposingView, group: Group, heirs: readonly number[]): void {
   const { now, config } = node;
   if (now < group.membership.handOverAt) return;
   group.membership.handOverAt = millis(now + HAND_OVER_TIMEOUTS * config.electionTimeoutMs);

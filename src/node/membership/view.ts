@@ -3,14 +3,15 @@ import type { ClusterId, Millis, NodeId } from '../../base/units.ts';
 import type { FormationOut, FormationState } from '../../core/formation/state.ts';
 import type { SwimState } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { LeadershipView } from '../leadership/view.ts';
-import type { ReplicasView } from '../replicas/view.ts';
-import type { Roster } from './roster.ts';
-import type { MemberWatch, Neighbour } from './state.ts';
+import type { CommonView, SharedFields } from '../common.ts';
+import type { OwnEntryView, ProposingView } from '../proposals/view.ts';
+import type { RepairFields } from '../repair/view.ts';
+import type { CreationView } from '../replicas/view.ts';
+import type { RefusalView } from '../requests/view.ts';
+import type { IdentityView, StorageFields } from '../storage/view.ts';
+import type { MemberWatch } from './state.ts';
 
-interface Owned {
-  /** A cluster id to write to the identity once the log has been flushed. */
-  adopting: ClusterId | null;
+export interface MembershipFields {
   formation: FormationState | null;
   readonly formationOut: FormationOut;
   /** The initial members of a new cluster, while its id is being stored. */
@@ -21,20 +22,26 @@ interface Owned {
   gossipAt: Millis;
   /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
-  readonly roster: Roster;
   readonly memberWatch: MemberWatch;
   /** When update.ts runs next. */
   nextMembershipUpdate: Millis;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly placement: {
-    readonly nodes: Map<NodeId, Neighbour>;
-    readonly deadSince: Map<NodeId, Millis>;
-    readonly currentAt: Millis;
-  };
-  readonly userWatch: { readonly isCaughtUp: boolean };
-}
+/** What it takes to tell which nodes can host a group (hosts.ts). */
+export type HostsView = Pick<MembershipFields, 'swim'> &
+  Pick<SharedFields, 'placement'> &
+  CommonView;
 
-export type MembershipView = Owned & Needed & ReplicasView & LeadershipView;
+/** For the questions about peers that call this node, or that it refuses. */
+export type CallersView = Pick<MembershipFields, 'memberWatch'> & CommonView;
+
+export type MembershipView = MembershipFields &
+  Pick<SharedFields, 'cluster'> &
+  Pick<StorageFields, 'adopting'> &
+  Pick<RepairFields, 'repair'> &
+  RefusalView &
+  IdentityView &
+  OwnEntryView &
+  ProposingView &
+  CreationView &
+  HostsView;

@@ -1,12 +1,9 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { Millis } from '../../base/units.ts';
-import type { Activity } from '../../core/protocol/resp/activity/activity.ts';
 import type { CommonView } from '../common.ts';
-import type { Latencies } from './latencies.ts';
-import type { SlowStages } from './slow-stage.ts';
 import type { Timings } from './stages.ts';
 
-interface Owned {
+export interface MetricsFields {
   /** The most data that all groups have held since this node started, as of the last sweep. */
   peakBytes: number;
   /** When every group last had a leader that this node heard. Null: not since the start. */
@@ -14,15 +11,10 @@ interface Owned {
   readonly timings: Timings;
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly connections: {
-    readonly micros: number;
-    readonly stages: SlowStages;
-    readonly latencies: Latencies;
-    readonly out: { readonly call: { readonly activity: Activity } };
-  };
-  readonly roster: { readonly standing: string };
-}
+/** What it takes to measure a stage of a request (stages.ts). */
+export type TimingView = Pick<MetricsFields, 'timings'> & CommonView;
 
-export type MetricsView = Owned & Needed & CommonView;
+/** What it takes to tell whether the node is cut off, and the peak of its data. */
+export type StatusView = Pick<MetricsFields, 'leaderContactAt' | 'peakBytes'> & CommonView;
+
+export type MetricsView = MetricsFields & CommonView;

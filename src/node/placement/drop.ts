@@ -8,6 +8,7 @@
  * 3. Only a message from a log beyond that position brings it back. It then is a replica whose state
  *    is lost (repair/rebuild.ts): it votes by the position, does not campaign, and asks for a snapshot.
  */
+
 import { assert } from '../../base/assert.ts';
 import { type GroupId, logIndex, ZERO_INDEX } from '../../base/units.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
@@ -19,6 +20,7 @@ import { type Group, isLeading } from '../group.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { addGroup, ensureGroup, newStore, openFiles } from '../replicas/create-group.ts';
 import { forgetReplica, isReplicaBusy } from '../replicas/replica-changes.ts';
+import type { RaftStepView } from '../replication/view.ts';
 import type { Heard } from '../route.ts';
 import type { PlacementView } from './view.ts';
 
@@ -32,7 +34,10 @@ export function dropReplicas(node: PlacementView): void {
   }
 }
 
-/** Rule 1. A settled leader's entry at its commit index is of its own term. */
+/**
+ * Whether the announced configuration lets this replica be dropped (rule 1). A settled leader's
+ * entry at its commit index is of its own term.
+ */
 function isOut({ raft }: Group, { isSettled, configuration, term, commitIndex }: Heard): boolean {
   if (!isSettled || includesMember(allMembers(configuration), raft.config.self)) return false;
   const isPast = (lastTerm(raft.log) - term || lastIndex(raft.log) - commitIndex) > 0;
@@ -124,8 +129,11 @@ function isBeyond(message: Message, { snapshotTerm, snapshotIndex }: RecoveredGr
   return isAfter(term, Math.max(commitIndex, previousIndex + entries.length));
 }
 
-/** Only a later snapshot gets a mark, which replaces that of the drop. */
-export function awaitState(node: PlacementView, group: Group): void {
+/**
+ * Makes the replica wait for a later snapshot than its own. Only such a one gets a mark in the log,
+ * which replaces the mark of the drop.
+ */
+export function awaitState(node: RaftStepView, group: Group): void {
   beginRebuild(node, group, 'UNAVAILABLE', 'the group is being copied to this node');
   group.rebuild!.minIndex = logIndex(group.raft.snapshotIndex + 1);
 }

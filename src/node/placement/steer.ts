@@ -10,7 +10,6 @@
  *    adds and removes those.
  */
 
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import {
   adoptedRevision,
   librariesRevision,
@@ -55,7 +54,7 @@ export function steerPlacement(node: PlacementView, catalog: Group): void {
 
 interface Wanted {
   readonly ids: readonly number[];
-  /** Of those that are present. */
+  /** The stores of the wanted nodes that are present. */
   readonly stores: readonly Member[];
 }
 
@@ -101,6 +100,7 @@ function copyLibraries(node: PlacementView, group: Group, catalog: Group): void 
   // A paused job may have stored only a part of its change.
   if (!isServed(node, group) || node.pausedJob !== null || !mayProposeOwn(group)) return;
   const revision = librariesRevision(catalog.store);
-  if (revision <= adoptedRevision(store) || isRestoring(store) || store.fence.refusesWrites) return;
+  if (revision <= adoptedRevision(store) || store.fence.isRestoring || store.fence.refusesWrites)
+    return;
   proposeOwn(node, group, commandToAdopt(revision, storedLibraries(catalog.store)));
 }

@@ -27,6 +27,7 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import { requestHousekeeping } from '../common.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { Route } from '../route.ts';
@@ -71,7 +72,7 @@ export function forwardedBytes({ served }: ProposalsView): number {
   return bytes;
 }
 
-/** Once a turn. */
+/** Asks the followers that forward much to pause, or tells them to go on. Call it once a turn. */
 export function paceFollowers(node: ProposalsView, mustPause: boolean): void {
   const { served, config, now } = node;
   const askedAt = served.pauseAskedAt;
@@ -87,7 +88,7 @@ export function paceFollowers(node: ProposalsView, mustPause: boolean): void {
 }
 
 export function receivePause(
-  node: ProposalsView,
+  node: CommonView,
   stream: { readonly term: number; pausedUntil: Millis },
   pause: ForwardRequest,
 ): void {
@@ -105,7 +106,7 @@ export function sendProgress(
   node.peers!.send(to, head, [encodeRequestHead(body)]);
 }
 
-/** Once a turn. A span of 0 ends the limit. */
+/** Reports this node's credit to its leaders. A span of 0 ends the limit. Call it once a turn. */
 export function reportCredit(node: ProposalsView, { isLimiting, bytes, spanMs }: LogCredit): void {
   const { throttle, config, now } = node;
   const { sentAt } = throttle.reports;

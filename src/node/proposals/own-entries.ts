@@ -10,7 +10,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace } from '../storage/log-limits.ts';
-import type { ProposalsView } from './view.ts';
+import type { OwnEntryView } from './view.ts';
 
 /**
  * Whether this node leads, and has applied what earlier leaders wrote and its own last entry.
@@ -25,7 +25,7 @@ export function mayProposeOwn({ raft, store, membership: { ownEntry } }: Group):
 }
 
 /** Returns whether it was accepted. */
-export function proposeOwn(node: ProposalsView, group: Group, command: Uint8Array): boolean {
+export function proposeOwn(node: OwnEntryView, group: Group, command: Uint8Array): boolean {
   const bytes = entryOf(command);
   if (!hasLogSpace(node, bytes.length) || !hasDiskSpace(node, bytes.length)) return false;
   const entryKind = ENTRY_KIND.COMMANDS;
@@ -39,7 +39,7 @@ export function proposeOwn(node: ProposalsView, group: Group, command: Uint8Arra
 const NO_AUTHOR = new Uint8Array(0);
 
 export function proposeWords(
-  node: ProposalsView,
+  node: OwnEntryView,
   group: Group,
   words: readonly string[],
   author: Uint8Array = NO_AUTHOR,

@@ -10,6 +10,7 @@ import { SINCE } from '../../core/capabilities.ts';
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { hasCapability } from '../../core/engine/databases.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
@@ -36,13 +37,14 @@ import { withTicketKey } from '../requests/ticket-key.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 import { makeRoom } from './expiry.ts';
 import { gatherWrites } from './gathering.ts';
 import { lacksRoom, markIfRecord } from './job-records.ts';
-import type { ProposalsView } from './view.ts';
+import type { ProposalsView, ProposingView } from './view.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
-export function addToBatch(node: ProposalsView, group: Group, request: RoutedRequest): void {
+export function addToBatch(node: ProposingView, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
   else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
@@ -53,14 +55,14 @@ export function addToBatch(node: ProposalsView, group: Group, request: RoutedReq
 }
 
 /** Only apply can tell whether a script frees space or needs more. */
-const mayTryScripts = (node: ProposalsView, group: Group, request: RoutedRequest): boolean =>
+const mayTryScripts = (node: ProposingView, group: Group, request: RoutedRequest): boolean =>
   node.summary.read(request).hasScripts &&
   spaceRefusal(node, group, OPERATION.DELETE) === null &&
   levelRefusal(node, group, request) === null;
 
-export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRequest): void {
+export function appendToBatch(node: ProposingView, group: Group, given: RoutedRequest): void {
   const flags = given.source[given.at + FLAGS_AT]!;
-  if (group.store.takenJobs.isNearlyFull) markIfRecord(node, group.store, given);
+  if (group.store.isNearlyFull) markIfRecord(node, group.store, given);
   const hasEarlyTicket =
     (flags & COMMAND_FLAG.TICKET) !== 0 && !hasCapability(group.store, SINCE.defaultRedelivery);
   const request = hasEarlyTicket ? withTicketKey(given, null) : given;
@@ -84,11 +86,11 @@ export function appendToBatch(node: ProposalsView, group: Group, given: RoutedRe
 }
 
 /** Why the leader must refuse the command now, or null. */
-function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): ErrorCode | null {
+function refusalOf(node: ProposingView, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
   const { store } = group;
-  if (store.takenJobs.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
+  if (store.isNearlyFull && lacksRoom(node, store, request)) return 'QUOTA_EXCEEDED';
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
   const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;
@@ -96,7 +98,7 @@ function refusalOf(node: ProposalsView, group: Group, request: RoutedRequest): E
 }
 
 export function spaceRefusal(
-  node: ProposalsView,
+  node: LogSpaceView,
   group: Group,
   operation: number,
 ): ErrorCode | null {
@@ -120,7 +122,7 @@ export function proposeBatches(node: ProposalsView): void {
 }
 
 /** Submits the batch so far. It is called early when an entry is full. */
-export function proposeGroup(node: ProposalsView, group: Group): void {
+export function proposeGroup(node: ProposingView, group: Group): void {
   if (group.batch.reads.rows.count > 0 && areReadsBlocked(group)) {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
@@ -130,11 +132,12 @@ export function proposeGroup(node: ProposalsView, group: Group): void {
     requestReadIndex(node, group, group.batch.reads.take());
 }
 
-function proposeWrites(node: ProposalsView, group: Group, { bytes, rows }: WriteBatch): void {
+function proposeWrites(node: ProposingView, group: Group, { bytes, rows }: WriteBatch): void {
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
-  if (limit === null && group.store.eviction !== null) evictAhead(node, group, bytes);
+  if (limit === null && group.store.hooks.uses !== null && evictionOf(group.store) !== null)
+    evictAhead(node, group, bytes);
   const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);
@@ -159,7 +162,7 @@ function proposeWrites(node: ProposalsView, group: Group, { bytes, rows }: Write
 }
 
 /** Measures the entry's first request, which usually waited longest. */
-function noteQueue(node: ProposalsView, rows: Rows): void {
+function noteQueue(node: ProposingView, rows: Rows): void {
   const requester = rows.requester[0]!;
   const arrivedAt =
     requester.kind === 'peer' ? null : node.connections.arrivedAt(requester.id, rows.slot[0]!);
@@ -169,7 +172,7 @@ function noteQueue(node: ProposalsView, rows: Rows): void {
 type Limit = 'overloaded' | 'no-room' | 'disk-full';
 
 /** The limit that an entry of this size would exceed, or null. */
-function exceededLimit(node: ProposalsView, group: Group, bytes: number): Limit | null {
+function exceededLimit(node: ProposingView, group: Group, bytes: number): Limit | null {
   if (isBacklogged(node, group) || exceedsShare(node, group, bytes)) return 'overloaded';
   if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
@@ -180,16 +183,16 @@ function exceededLimit(node: ProposalsView, group: Group, bytes: number): Limit 
  * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
  * work.
  */
-function isBacklogged({ now, requestTimeout }: ProposalsView, { raft, proposals }: Group): boolean {
+function isBacklogged({ now, requestTimeout }: ProposingView, { raft, proposals }: Group): boolean {
   const { waiting, lastTimedOut } = proposals;
   const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
   if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
   return waiting.length > 0 && now - waiting[0]!.since >= requestTimeout.patienceMs(0.5);
 }
 
-/** Null: accepted. */
+/** Returns why Raft has refused the entry, or null if it has accepted it. */
 function proposeEntry(
-  node: ProposalsView,
+  node: ProposingView,
   group: Group,
   bytes: Uint8Array,
   count: number,
@@ -205,7 +208,7 @@ function proposeEntry(
   return outcome.kind === 'refused' ? outcome.reason : null;
 }
 
-export function refusalCode(reason: Refusal | Limit): ErrorCode {
+function refusalCode(reason: Refusal | Limit): ErrorCode {
   switch (reason) {
     case 'disk-full':
       return 'DISK_FULL';
@@ -223,7 +226,7 @@ export function refusalCode(reason: Refusal | Limit): ErrorCode {
   }
 }
 
-function requestReadIndex(node: ProposalsView, group: Group, reads: ReadRows): void {
+function requestReadIndex(node: ProposingView, group: Group, reads: ReadRows): void {
   const { leading, config } = group.raft;
   if (leading !== null && leading.reads.length >= config.readsMax) {
     refuse(node, reads.rows, 'OVERLOADED');

@@ -14,12 +14,7 @@ import { clearList } from '../../base/lists.ts';
 import { type Millis, millis } from '../../base/units.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isLeading } from '../group.ts';
-import {
-  type LogCredit,
-  newLogCredit,
-  uncommittedBytes,
-  updateLogCredit,
-} from '../storage/log-credit.ts';
+import { uncommittedBytes, updateLogCredit } from '../storage/log-credit.ts';
 import { fillBytes, fullBytes } from '../storage/log-limits.ts';
 import {
   type CreditReports,
@@ -43,12 +38,12 @@ const WAKE_MS_MAX = 20;
 const ROOMY_SHARE = 3 / 4;
 
 interface Writer {
-  /** Null: the followers. */
+  /** The writer's connection. Null stands for all followers that forward writes. */
   readonly connection: Connection | null;
   readonly since: Millis;
   /** What it wrote in the turn that made it wait. */
   readonly bytes: number;
-  /** It goes on once `paidBytes` has reached this. */
+  /** The writer may go on once the throttle's `paidBytes` has reached this. */
   readonly dueBytes: number;
 }
 
@@ -60,11 +55,10 @@ interface TurnWriters {
 }
 
 export interface Throttle {
-  readonly credit: LogCredit;
   readonly reports: CreditReports;
   isOn: boolean;
   readonly turn: TurnWriters;
-  /** Oldest first. */
+  /** The writers that wait, oldest first. */
   readonly waiting: Writer[];
   areFollowersWaiting: boolean;
   /** The log's growth since the throttle is on, and the part of it that the rate has paid for. */
@@ -77,7 +71,6 @@ export interface Throttle {
 }
 
 export const newThrottle = (): Throttle => ({
-  credit: newLogCredit(),
   reports: newCreditReports(),
   isOn: false,
   turn: { count: 0, connection: [], bytes: [] },
@@ -92,7 +85,7 @@ export const newThrottle = (): Throttle => ({
 
 export const isThrottling = ({ throttle }: ProposalsView): boolean => throttle.isOn;
 
-/** Null: the followers. */
+/** Counts a write of this turn. A null `connection` stands for the followers. */
 export function noteWrite(turn: TurnWriters, connection: Connection | null, bytes: number): void {
   const last = turn.count - 1;
   if (last >= 0 && turn.connection[last] === connection) turn.bytes[last]! += bytes;
@@ -109,8 +102,8 @@ export function forgetWriters({ throttle: { turn } }: ProposalsView): void {
 
 /** Whether `throttleWriters` has nothing to do, as long as the log has room. */
 export function isThrottleIdle(node: ProposalsView): boolean {
-  const { isOn, credit, reports } = node.throttle;
-  if (isOn || credit.isBehind || node.served.pauseAskedAt !== null) return false;
+  const { isOn, reports } = node.throttle;
+  if (isOn || node.logCredit.isBehind || node.served.pauseAskedAt !== null) return false;
   return reports.sentAt === null && reports.received.length === 0 && !isForwardingPaused(node);
 }
 
@@ -126,16 +119,16 @@ export function measureRoomyLog(node: ProposalsView): boolean {
   return true;
 }
 
-/** After the turn's entries have joined the log. */
+/** Call it after the turn's entries have joined the log. */
 export function throttleWriters(node: ProposalsView): void {
   if (node.wal === null) return;
   const { throttle } = node;
-  const { credit } = throttle;
+  const credit = node.logCredit;
   const lastFillBytes = throttle.fillBytes;
   const full = fullBytes(node);
   throttle.fillBytes = fillBytes(node, full);
   const grownBytes = Math.max(0, throttle.fillBytes - lastFillBytes);
-  updateLogCredit(node, full);
+  updateLogCredit(node, { fullBytes: full, fillBytes: throttle.fillBytes });
   const isPaused = isForwardingPaused(node);
   const { reports } = throttle;
   const isReported = reports.sentAt !== null || reports.received.length > 0;
@@ -216,7 +209,7 @@ function releaseWriters(node: ProposalsView, isPaused: boolean, rate: number): v
   const { waiting } = throttle;
   let count = 0;
   let roomBytes = NO_LIMIT;
-  if (rate !== NO_LIMIT && throttle.credit.isLimiting) {
+  if (rate !== NO_LIMIT && node.logCredit.isLimiting) {
     roomBytes = fullBytes(node) - throttle.fillBytes - uncommittedBytes(node);
   }
   for (const { connection, since, bytes, dueBytes } of waiting) {

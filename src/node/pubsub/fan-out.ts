@@ -7,10 +7,11 @@
  * 4. The log cannot wait for subscribers. If the queue is too long, the receivers of its oldest
  *    messages are closed. If it still grows, all subscribers are.
  */
+
 import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { memoryOfMessage, type Published } from '../../core/features/pubsub/publish.ts';
+import { memoryOfMessage, type Published } from '../../core/engine/messages.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
 import { maySee } from './keyspace.ts';
 import { LARGE_PIECE_BYTES, type Outgoing, PAYLOAD_END } from './outgoing.ts';
@@ -26,7 +27,7 @@ const isMessage = (item: Published | Job): item is Published => 'payload' in ite
 
 export class FanOut {
   queuedBytes = 0;
-  /** One for each message and subscription. */
+  /** The number of deliveries: one for each message and subscription. */
   deliveries = 0;
   /** The next item is the last of `#front`. New ones join `#back`. */
   #front: (Published | Job)[] = [];
@@ -67,7 +68,7 @@ export class FanOut {
     this.dropMessages();
   }
 
-  /** Only after all subscribers were closed. */
+  /** Call it only after all subscribers were closed. */
   dropMessages(): void {
     if (this.queuedBytes === 0) return;
     this.#front = this.#front.filter((item) => !isMessage(item));

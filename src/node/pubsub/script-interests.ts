@@ -1,17 +1,18 @@
 /** Finds the source of the script that a command runs, and remembers what it sees of subscribers. */
+
 import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Command } from '../../core/commands/row.ts';
 import type { StoreState } from '../../core/engine/state.ts';
+import { SHA_BYTES, SOURCE_BYTES_MAX } from '../../core/features/scripts/forms.ts';
 import { loadedSource } from '../../core/features/scripts/library.ts';
 import {
   librariesRevision,
   storedLibraries,
 } from '../../core/features/scripts/stored-libraries.ts';
-import { SHA_BYTES, SOURCE_BYTES_MAX } from '../../core/features/scripts/table.ts';
 import { type Interest, interestOf, UNKNOWN_SOURCE } from './script-sources.ts';
 
 const SOURCES_KEPT = 256;
-/** A longer source of EVAL is read anew each time. */
+/** A longer source of EVAL is not cached, so it is read at each call. */
 const KEPT_SOURCE_BYTES_MAX = 16 * 1024;
 
 /** What the latest sources see: by their text, their SHA-1, or the name of a function. */

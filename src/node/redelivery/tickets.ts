@@ -7,15 +7,16 @@
  */
 
 import { putU32, putU64 } from '../../base/bytes.ts';
+import { mayStartRedelivery } from '../../core/apply/boot-entries.ts';
 import { TICKET_KEY_BYTES } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { mayStartRedelivery } from '../../core/engine/catalog.ts';
 import { entryIndex } from '../../core/entry.ts';
 import type { PopCommand } from '../../core/features/redelivery/held-keys.ts';
 import { TICKET_BYTES } from '../../core/features/redelivery/held-pop.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { Connection } from '../clients/connection.ts';
 import { isUnnamed } from '../clients/resetting-clients.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { withTicketKey } from '../requests/ticket-key.ts';
@@ -60,7 +61,7 @@ export function beginPop(
 
 /** Notes what the words of an unnamed client's pop say about a later reset (clients/resetting-clients.ts). */
 export function noteWords(
-  { connections }: RedeliveryView,
+  { connections }: CommonView,
   connection: Connection,
   pop: Pop,
   { command, args }: { readonly command: PopCommand; readonly args: Arguments },

@@ -44,8 +44,6 @@ interface Seen {
 export interface SetBackWatch {
   /** Where this run found the end of its log. */
   found: Position;
-  /** How far the log was synced at its last record. A later sync marker promises nothing. */
-  synced: Position;
   /** A node id has 16 bits, which bounds this map. */
   readonly seen: Map<NodeId, Seen>;
   dueAt: Millis;
@@ -60,7 +58,6 @@ const NO_RUN = 0;
 
 export const newSetBackWatch = (reportMs: number): SetBackWatch => ({
   found: LOG_START,
-  synced: LOG_START,
   seen: new Map(),
   dueAt: reportMs === 0 ? NEVER : millis(0),
   witness: NOBODY,
@@ -88,10 +85,10 @@ function reportsTo(node: RepairView, configuration: Configuration, member: Membe
   return end !== LOG_START || isVoter(configuration, node.self!) || isVoter(configuration, member);
 }
 
-function report({ setBack, nonce, peers }: RepairView, to: Member): void {
-  const { found, synced } = setBack;
+function report({ setBack, nonce, peers, syncedEnd }: RepairView, to: Member): void {
+  const { found } = setBack;
   const seen = seenOf(setBack, to);
-  const body = { nonce, found, synced, seenNonce: seen.nonce, seen: seen.end };
+  const body = { nonce, found, synced: syncedEnd, seenNonce: seen.nonce, seen: seen.end };
   const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.POSITIONS, group: 0 };
   peers!.send(to, head, [encodePositions(body)]);
 }
@@ -121,7 +118,10 @@ export function receivePositions(node: RepairView, from: Member, positions: Posi
   setBack.dueAt = node.now;
 }
 
-/** Rule 3. A late report of an earlier run also changes nothing. */
+/**
+ * Keeps a peer's reported position, unless its run found a shorter log than is known (rule 3). So a
+ * late report of an earlier run changes nothing.
+ */
 function notePeer(setBack: SetBackWatch, from: Member, { nonce, found, synced }: Positions): void {
   const known = seenOf(setBack, from);
   const reached = nonce === known.nonce ? synced : found;
@@ -150,7 +150,10 @@ export function noteFinding(node: RepairView, finding: string): void {
   node.setBack.finding = finding;
 }
 
-/** Rule 5. It runs in every turn until the identity is durable. */
+/**
+ * Records in the identity that the store was set back, and then fails the node (rule 5). It runs in
+ * every turn until the identity is durable.
+ */
 function giveUpStore(node: RepairView): void {
   if (node.adopting !== null || node.identity.draft !== null) return;
   if (!node.storedIdentity!.isSetBack) {

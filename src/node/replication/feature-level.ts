@@ -9,11 +9,13 @@
  * 4. A command of a higher level is unknown, as it is to a version without it.
  * 5. A group below the lowest served level takes no request (lifecycle/old-level.ts).
  */
+
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
+import { ALL_COMMANDS_LEVEL, STORE_COMMANDS } from '../../core/apply/table.ts';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
+import type { StoreState } from '../../core/engine/state.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -27,9 +29,10 @@ import { controlEntriesAfter, termAt } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { decodeChanges, decodeFormation, numberIn } from '../../core/settings.ts';
 import { CATALOG_GROUP, isCommandList, type Member, OPERATION } from '../../core/types.ts';
+import type { CommonView } from '../common.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import type { ReplicationView } from './view.ts';
+import type { LevelView, ReplicationFields } from './view.ts';
 
 export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
@@ -41,6 +44,25 @@ export const tooOld = (level: number): Failure =>
     'DATA_DIR_TOO_OLD',
     `the data is at feature level ${level}, and this version serves from level ${SERVED_LEVEL_MIN} on`,
   );
+
+export const UNKNOWN_TYPE: Failure = {
+  code: 'DATA_DIR_TOO_NEW',
+  detail: 'a snapshot has a value of a data type that this build lacks',
+};
+
+/**
+ * Call it after an entry that has set `unknownCommand`. A node refuses unknown commands before it logs
+ * them. So one with the prefix of no known type, as in `GROUP.VERB`, comes from a build with more types,
+ * and going on would drop its write. Returns that failure, or null.
+ */
+export function takeUnknownCommand(store: StoreState): Failure | null {
+  const name = store.unknownCommand!;
+  store.unknownCommand = null;
+  const prefix = /^([a-z]+\.)[a-z]+$/.exec(name.toLowerCase())?.[1];
+  if (prefix === undefined || STORE_COMMANDS.some((it) => it.name.startsWith(prefix))) return null;
+  const detail = `the log has the command ${name}, of a data type that this build lacks`;
+  return { code: 'DATA_DIR_TOO_NEW', detail };
+}
 
 export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;
 
@@ -71,11 +93,11 @@ export function loggedLevel(group: Group): number {
 }
 
 /** Whether the replica has applied a level at which this node serves. */
-export const isServed = ({ config }: ReplicationView, group: Group): boolean =>
+export const isServed = ({ config }: Pick<LevelView, 'config'>, group: Group): boolean =>
   levelOf(group) >= config.levelMin;
 
 /** Null: the member has sent no frame since this node started. */
-export function levelKnownBy(node: ReplicationView, member: Member): number | null {
+export function levelKnownBy(node: LevelView, member: Member): number | null {
   return sameMember(member, node.self!) ? FEATURE_LEVEL_MAX : node.levels.of(member);
 }
 
@@ -84,7 +106,7 @@ export function levelKnownBy(node: ReplicationView, member: Member): number | nu
  * differ here. Null: this node cannot tell. Followers send each other no frames, so what one has
  * heard from another may be from before an upgrade.
  */
-export function memberLevels(node: ReplicationView): [member: NodeId, level: number | null][] {
+export function memberLevels(node: LevelView): [member: NodeId, level: number | null][] {
   const catalog = node.routes[CATALOG_GROUP]?.replica;
   if (!catalog) return [];
   const { raft } = catalog;
@@ -96,7 +118,7 @@ export function memberLevels(node: ReplicationView): [member: NodeId, level: num
 }
 
 /** Why the group may not go to `level` now, or null. */
-export function checkLevel(node: ReplicationView, group: Group, level: number): Failure | null {
+export function checkLevel(node: LevelView, group: Group, level: number): Failure | null {
   if (level <= levelOf(group)) return null;
   for (const member of allMembers(currentConfiguration(group.raft))) {
     const known = levelKnownBy(node, member);
@@ -111,7 +133,7 @@ export function checkLevel(node: ReplicationView, group: Group, level: number): 
 }
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
-const isWithin = (node: ReplicationView, level: number, request: RoutedRequest): boolean =>
+const isWithin = (node: LevelView, level: number, request: RoutedRequest): boolean =>
   level >= ALL_COMMANDS_LEVEL ||
   (level > 0 && !isCommandList(request.operation)) ||
   node.summary.read(request).level <= level;
@@ -121,7 +143,7 @@ const isCurrent = ({ store, raft }: Group): boolean =>
   raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
-export function knownLevel({ groups, routes }: ReplicationView): number {
+export function knownLevel({ groups, routes }: CommonView): number {
   // A replica that is being filled shows no level.
   if (routes.length > 1)
     return routes[0]!.replica?.store.settings?.featureLevel ?? SERVED_LEVEL_MIN;
@@ -137,7 +159,7 @@ export function knownLevel({ groups, routes }: ReplicationView): number {
  * The level that this node has applied, or that its log held at the boot. 0: it has no settings.
  * A level never falls, so this needs no leader. If the logged raise is lost, rule 3 refuses the request.
  */
-export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
+export function leastLevel({ routes, loggedRaise }: LevelView): number {
   const group = routes[0]?.replica ?? null;
   const applied = group?.store.settings?.featureLevel ?? 0;
   if (applied === 0 || loggedRaise === null || loggedRaise.level <= applied) return applied;
@@ -147,7 +169,7 @@ export function leastLevel({ routes, loggedRaise }: ReplicationView): number {
 }
 
 /** Finds the last entry of a recovered log that sets a level. */
-export function findLoggedRaise({ raft, store }: Group): ReplicationView['loggedRaise'] {
+export function findLoggedRaise({ raft, store }: Group): ReplicationFields['loggedRaise'] {
   const entries = controlEntriesAfter(raft.log, store.appliedIndex);
   const entry = entries.findLast((control) => levelSetBy(control) > 0);
   if (entry === undefined) return null;
@@ -155,7 +177,7 @@ export function findLoggedRaise({ raft, store }: Group): ReplicationView['logged
 }
 
 /** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */
-export function offeredLevel({ routes, config }: ReplicationView): number {
+export function offeredLevel({ routes, config }: CommonView): number {
   const group = routes[0]?.replica ?? null;
   const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
   const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
@@ -164,7 +186,7 @@ export function offeredLevel({ routes, config }: ReplicationView): number {
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
 export function levelRefusal(
-  node: ReplicationView,
+  node: LevelView,
   group: Group,
   request: RoutedRequest,
 ): ErrorCode | null {

@@ -12,7 +12,7 @@ import { raft } from '../../core/raft/step.ts';
 import { requestHousekeeping, wake } from '../common.ts';
 import type { Group } from '../group.ts';
 import { sendOnLinks } from './express.ts';
-import type { ReplicationView } from './view.ts';
+import type { RaftStepView } from './view.ts';
 
 /** Events that need housekeeping only if they change the role, the leader or what it demands. */
 const isRoutine = ({ kind }: RaftEvent): boolean =>
@@ -24,7 +24,7 @@ const isRoutine = ({ kind }: RaftEvent): boolean =>
   kind === 'tick' ||
   kind === 'unload';
 
-export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent): ProposalOutcome {
+export function stepRaft(node: RaftStepView, group: Group, event: RaftEvent): ProposalOutcome {
   wake(node, group);
   const out = group.raftOut;
   out.clear();
@@ -36,14 +36,14 @@ export function stepRaft(node: ReplicationView, group: Group, event: RaftEvent):
     currentTerm === group.raft.currentTerm &&
     demanded === group.raft.demanded;
   if (!isSame || !isRoutine(event) || out.snapshotsWanted.length > 0) requestHousekeeping(node);
-  node.direct.afterRaftStep(group.raft);
+  node.readerGuard.afterRaftStep(group.raft);
   node.observer?.stepped(group.raft, event, out);
   if (out.records.length > 0) {
     for (const record of out.records) {
       node.records.push(record);
       if (record.kind !== 'entry') continue;
       node.reservedBytes += record.bytes.length;
-      node.entries.addedBytes += record.bytes.length + ENTRY_OVERHEAD_BYTES;
+      node.appendedBytes += record.bytes.length + ENTRY_OVERHEAD_BYTES;
     }
     group.unsynced.turnTicket = out.ticket;
   }

@@ -1,18 +1,19 @@
 /** What this folder may touch of the node's state. ../common.ts explains views. */
 import type { GroupId, LogIndex, Term, Ticket } from '../../base/units.ts';
-import type { DiskSubmission } from '../../core/disk.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import type { RaftState } from '../../core/raft/state.ts';
 import type { WalRecord } from '../../core/types.ts';
 import type { Position } from '../../core/wal/flush.ts';
 import type { ReadResult } from '../../core/wal/reads.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../../core/wal/state.ts';
-import type { RequestsView } from '../requests/view.ts';
+import type { CommonView, PhaseView, SharedFields } from '../common.ts';
+import type { TimingView } from '../metrics/view.ts';
+import type { RequestsFields } from '../requests/view.ts';
+import type { DiskRouter } from './disk-router.ts';
 import type { PeerLevels } from './peer-levels.ts';
 import type { Peers } from './peers.ts';
 import type { SyncInTurn } from './sync-in-turn.ts';
 
-interface Owned {
+export interface ReplicationFields {
   /** The peer frame that is being read. */
   readonly frame: PeerFrameView;
   wal: WalState | null;
@@ -42,16 +43,49 @@ interface Owned {
   lastTicket: Ticket;
   /** Null if no turn may wait for the disk. */
   readonly syncInTurn: SyncInTurn | null;
+  readonly diskRouter: DiskRouter;
+  /** How far the log was synced at its last record. A later sync marker promises nothing. */
+  syncedEnd: Position;
+  /** The memory of the entries that were appended since entries/unload.ts last ran. */
+  appendedBytes: number;
+  /** The reads that the WAL has finished, and that entries/reads.ts has yet to deliver. */
+  readonly walReads: ReadResult[];
 }
 
-/** Fields that later folders own. */
-interface Needed {
-  readonly setBack: { synced: Position };
-  readonly diskRouter: {
-    submit(user: 'wal', group: 0, submissions: readonly DiskSubmission[]): void;
-  };
-  readonly entries: { addedBytes: number; readonly results: ReadResult[] };
-  readonly direct: { afterRaftStep(raft: RaftState): void };
-}
+/** What it takes to compare feature levels (feature-level.ts). */
+export type LevelView = Pick<ReplicationFields, 'levels' | 'loggedRaise'> &
+  Pick<RequestsFields, 'summary'> &
+  CommonView;
 
-export type ReplicationView = Owned & Needed & RequestsView;
+/** What it takes to tell how old a replica's state may be (freshness.ts). */
+export type FreshnessView = Pick<SharedFields, 'awakeSince'> & CommonView;
+
+/** What it takes to step Raft, and to send its messages (step-raft.ts). */
+export type RaftStepView = Pick<
+  ReplicationFields,
+  'appendedBytes' | 'frame' | 'peers' | 'records' | 'reservedBytes'
+> &
+  Pick<SharedFields, 'observer' | 'readerGuard'> &
+  CommonView;
+
+/** What it takes to step the WAL, and to tell Raft what is durable (persist.ts). */
+export type WalStepView = Pick<
+  ReplicationFields,
+  | 'diskRouter'
+  | 'recovery'
+  | 'syncInTurn'
+  | 'syncedEnd'
+  | 'wal'
+  | 'walEvents'
+  | 'walOut'
+  | 'walReads'
+> &
+  Pick<SharedFields, 'hasGrown'> &
+  PhaseView &
+  TimingView &
+  RaftStepView;
+
+export type ReplicationView = ReplicationFields &
+  Pick<SharedFields, 'awakeSince'> &
+  LevelView &
+  WalStepView;

@@ -1,10 +1,27 @@
+/**
+ * Marks the writes with which a queue's worker records its jobs, so that a full quota does not refuse
+ * them (ADR 0033). Celery, for one, loses a task if it pops it and then cannot write it to `unacked`.
+ * Producers must still be refused, or they would use the margin up. This is a guess. It serves the writes that
+ * quote no job, such as heartbeats and locks. The leader recognises the others (proposals/job-records.ts).
+ *
+ * A write gets the flag AFTER_POP if it is small, comes from a worker's host, and runs no script. Also:
+ *
+ * 1. It adds to no list, as producers do. The exceptions put an element back: a lone RPUSH where workers pop
+ *    from the tail, and a connection's first push after a script or a removal from a sorted set.
+ * 2. A lone command writes to a hash, a set or a sorted set, or takes a lock. Lone writes of other
+ *    strings and of streams are those of caches, sessions and producers.
+ */
+
 import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
-import { countedBytes } from '../../core/features/etcd/share.ts';
+import { countedBytes } from '../../core/engine/quota/margins.ts';
+import { evictionOf } from '../../core/features/eviction/eviction.ts';
+import { heldPopsOf } from '../../core/features/redelivery/draft-pops.ts';
 import { maxMemoryShare } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import type { CommonView } from '../common.ts';
 import { findGroup } from '../common.ts';
 import type { Route } from '../route.ts';
 import type { RoutedRequest } from './batch.ts';
@@ -16,7 +33,7 @@ const NEARLY_FULL = 3 / 4;
 const RECORD_GROUPS: readonly string[] = ['hash', 'set', 'sorted-set'];
 
 /** Call it when a worker gets an element, and at intervals. */
-export function watchRoomForWorkers(node: RequestsView): void {
+export function watchRoomForWorkers(node: CommonView): void {
   const { workers } = node.connections;
   workers.needMargin = false;
   const settings = workers.isEmpty ? null : findGroup(node, CATALOG_GROUP)?.store.settings;
@@ -34,15 +51,16 @@ function isNearlyFull({ replica, heard }: Route, settings: Settings): boolean {
  * Call it at intervals. It tells each replica whether to look out for the records of jobs. A cache is always
  * nearly full, and needs that only while it refuses writes.
  */
-export function watchRoomForRecords({ groups }: RequestsView): void {
+export function watchRoomForRecords({ groups }: CommonView): void {
   for (const { store } of groups) {
     if (store.settings === null) continue;
-    const { limitBytes, eviction, takenJobs, quotaRefusals } = store;
+    const { limitBytes, quotaRefusals } = store;
+    const eviction = evictionOf(store);
     const isRefusing = quotaRefusals.keys.neededBytes > 0;
     const share = eviction === null ? NEARLY_FULL : 1;
-    takenJobs.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
+    store.isNearlyFull = isRefusing || countedBytes(store, limitBytes) >= share * limitBytes;
     // A follower must know the excess too, because it may become the leader.
-    takenJobs.excessBytes(store);
+    heldPopsOf(store).takenJobs.excessBytes(store);
   }
 }
 

@@ -17,19 +17,21 @@
  * 3. The others need `read`: a request that has no single group or loads scripts, and any request
  *    while the leader is short of space or the feature level lacks some command.
  */
+
 import { equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId } from '../../base/units.ts';
+import { storeCommand } from '../../core/apply/table.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { SINCE } from '../../core/capabilities.ts';
 import { type CommandView, newCommandView, readCommand, rewritten } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { fixedStart } from '../../core/commands/key-scans.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { ListReader } from '../../core/engine/transactions/payload-reader.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingWrite } from '../../core/etcd/command.ts';
+import { fixedStart } from '../../core/features/keys/scans.ts';
 import { indexNameIn } from '../../core/features/search/definitions/rows.ts';
 import { POSTPONABLE, type RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
@@ -82,7 +84,7 @@ export class Summary {
   cost = 0;
   /** It has steps or words, and those that write only remove data. */
   isFreeing = false;
-  /** It runs, loads or asks about a script. */
+  /** Whether the request runs, loads or asks about a script. */
   hasScripts = false;
   /** The number of its steps or commands, and the last one. */
   commands = 0;
@@ -102,7 +104,7 @@ export class Summary {
   spanning = 0;
   counting = 0;
   caching = 0;
-  /** Its first command that runs only in a cluster of one group. */
+  /** The request's first command that runs only in a cluster of one group. */
   ofOneGroup: Command | null = null;
   /** The `keyPrefixes` of its commands, and the prefixes of its scans. */
   readonly prefixes: Uint8Array[] = [];
@@ -110,8 +112,11 @@ export class Summary {
   readonly scripts = new Arguments();
   readonly isPinned: boolean[] = [];
 
+  /** The work that a request is charged for each byte whose growth is only guessed (guesses.ts). */
+  guessWork = 0;
+
   readonly #head = newCommandView();
-  readonly #list = new ListReader();
+  readonly #list = new ListReader(storeCommand);
   readonly #estimator = new Estimator();
   #source: Uint8Array = NO_BYTES;
   #ring: Ring | null = null;
@@ -160,7 +165,7 @@ export class Summary {
     const lone = call.lone ?? (isOneOfList ? this.command : null);
     if (lone?.isPostponable === true) requests.flags[row]! |= POSTPONABLE;
     const cost = base + SLOW_PATH_WORK + this.cost;
-    const { guessWork } = node.cache;
+    const { guessWork } = this;
     if (guessWork === 0 || isRead(operation)) return cost;
     return Math.max(cost, guessWork * this.#guessedBytes(call, bytes));
   }
@@ -310,7 +315,7 @@ export class Summary {
     }
   }
 
-  /** The same for valid words. */
+  /** Summarizes a list of commands, which must be valid. */
   #readWords(node: RequestsView | null): void {
     const list = this.#list;
     const { valueAt, valueBytes } = this.#head;

@@ -34,7 +34,6 @@ import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { findGroup, requestHousekeeping } from '../common.ts';
 import { execute } from '../forwarding/to-leader.ts';
 import { type Group, isLeading } from '../group.ts';
-import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
@@ -65,7 +64,7 @@ export interface UserWatch {
   hasRevocations: boolean;
   /** When rule 4 began, or null if it does not apply. */
   closingSince: Millis | null;
-  /** Rule 2. */
+  /** At the boot the log held a change of users, and the node has not caught up since (rule 2). */
   hasPendingChange: boolean;
   /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
   lacksCatalog: boolean;
@@ -75,8 +74,6 @@ export interface UserWatch {
   /** When a leader was last known, and when one was found after a long time without. */
   leaderAt: Millis;
   foundAt: Millis | null;
-  /** A replica may be this far behind, and this long without a leader. */
-  lagMsMax: number;
   /** The host reads this after each turn, and closes the connections of these certificates. */
   revoked: RevokedKeys;
 }
@@ -94,7 +91,6 @@ export const newUserWatch = (): UserWatch => ({
   hasJustLearnt: false,
   leaderAt: 0 as Millis,
   foundAt: null,
-  lagMsMax: USERS_LAG_MS,
   revoked: { revision: 0, digests: [] },
 });
 
@@ -104,7 +100,7 @@ const isGuarded = (watch: UserWatch): boolean => watch.exist || watch.hasRevocat
 const hasRecord = ({ userWatch, connections }: RoutingView): boolean =>
   (userWatch.exist ? connections.logins.users : userWatch.revoked).revision > 0;
 
-/** Rules 2 and 4. */
+/** Whether the node admits nobody, because its users or revocations may be outdated (rules 2 and 4). */
 const refusesAll = (watch: UserWatch): boolean =>
   watch.hasPendingChange || watch.lacksCatalog || watch.closingSince !== null;
 
@@ -136,7 +132,7 @@ export function areUsersSettled({
   return watch.isCaughtUp && !watch.hasJustLearnt && watch.closingSince === null;
 }
 
-/** After apply. */
+/** Puts changed users into effect. Call it after the stores have run. */
 export function followUsers(node: RoutingView): void {
   if (node.phase !== 'serving') return;
   const { userWatch: watch } = node;
@@ -193,10 +189,11 @@ function loadUsers(node: RoutingView, group: Group): void {
 
 /** Whether the node has gone without a leader for long, or has been suspended. */
 const wasAway = ({
-  userWatch: { leaderAt, foundAt, lagMsMax },
+  userWatch: { leaderAt, foundAt },
+  usersLagMsMax,
   now,
   awakeSince,
-}: RoutingView): boolean => now - leaderAt > lagMsMax || awakeSince > (foundAt ?? now);
+}: RoutingView): boolean => now - leaderAt > usersLagMsMax || awakeSince > (foundAt ?? now);
 
 function noteProgress(node: RoutingView, group: Group): void {
   const { userWatch: watch, now } = node;
@@ -226,7 +223,7 @@ function knowsUsers(node: RoutingView): boolean {
   if (group === null) return false;
   if (group.raft.leader === NOBODY) return hasRecord(node);
   const { index, since } = group.freshness.goal;
-  const lags = group.store.appliedIndex < index && now - (since ?? now) > watch.lagMsMax;
+  const lags = group.store.appliedIndex < index && now - (since ?? now) > node.usersLagMsMax;
   return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 

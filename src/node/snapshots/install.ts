@@ -13,8 +13,9 @@
  *    elected. It keeps its large state, and applies the entries instead.
  * 5. If the load fails, the state is lost, and the replica asks its leader for a snapshot.
  */
+
 import type { Failure } from '../../base/errors.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { termAt } from '../../core/raft/log.ts';
 import { isJoined } from '../../core/raft/quarantine.ts';
 import { isSnapshotUseful } from '../../core/raft/snapshot.ts';
@@ -32,7 +33,7 @@ import type { SnapshotsView } from './view.ts';
 export const mayKeepState = ({ config, groups }: SnapshotsView, { store }: Group): boolean =>
   store.vacated === null && storedBytes(store) * groups.length <= config.oldStateBytesMax;
 
-/** Rule 4. */
+/** Whether the replica's log has the snapshot's last entry, so that it can keep its state (rule 4). */
 export const canApplyInstead = ({ raft }: Group, { index, term }: SnapshotMeta): boolean =>
   !raft.isQuarantined && termAt(raft.log, index) === term;
 
@@ -60,7 +61,10 @@ export function freeState(node: SnapshotsView, group: Group): void {
   stepStore(node, group.store, { kind: 'vacate' });
 }
 
-/** Rule 5. Without a `failure`, the snapshot does not fit the log any more. */
+/**
+ * Ends the load, and asks for another snapshot if the state is lost (rule 5). Without a `failure`,
+ * the snapshot no longer fits the log.
+ */
 export function abortInstall(node: SnapshotsView, group: Group, failure: Failure | null): void {
   stepStore(node, group.store, { kind: 'load-abort' });
   if (!isCatchingUp(group)) return;

@@ -9,7 +9,7 @@ import type { Failure } from '../../base/errors.ts';
 import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import type { StoreState } from '../../core/engine/state.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
 import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';
@@ -22,10 +22,11 @@ import { failNode, findGroup, wake } from '../common.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
 import { awaitsConfirmation, type Group, type Incoming, isLeading } from '../group.ts';
 import { neededIndex } from '../repair/rebuild.ts';
-import { TOO_NEW } from '../replication/feature-level.ts';
+import { TOO_NEW, UNKNOWN_TYPE } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
+import type { LogSpaceView } from '../storage/view.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
 import {
   abortInstall,
@@ -124,6 +125,7 @@ function endLoad(node: SnapshotsView, state: StoreState): Failure | null {
   const fault = node.storeOut.failed;
   if (fault === null) return null;
   if (fault === 'TOO_NEW') return TOO_NEW;
+  if (fault === 'UNKNOWN_TYPE') return UNKNOWN_TYPE;
   // Only a file that has passed its CRC check gets here.
   const detail =
     `the snapshot of group ${state.config.group} is on disk as it was written, but does not load (${fault}). ` +
@@ -224,7 +226,7 @@ function finishInstall(node: SnapshotsView, group: Group, readFailure: Failure |
   if (!isUseful || failure !== null) {
     abortInstall(node, group, failure);
     stepFiles(node, group, { kind: 'rejected', index: meta.index });
-    if (failure === TOO_NEW) failNode(node, TOO_NEW);
+    if (failure?.code === TOO_NEW.code) failNode(node, failure);
     return;
   }
   endWaiting(node, group, meta);
@@ -278,7 +280,7 @@ export function takeSnapshots(node: SnapshotsView): void {
 }
 
 /** Whether `takeSnapshots` must visit the group in the next turn. */
-export function hasSnapshotWork(node: SnapshotsView, group: Group): boolean {
+export function hasSnapshotWork(node: LogSpaceView, group: Group): boolean {
   const { files, saving, install } = group;
   if (isSaving(files) || saving.releasable > 0 || saving.pinned !== null) return true;
   return install.targets.length + files.transfers.length > 0 || isDue(node, group);
@@ -295,14 +297,14 @@ function sendWanted(node: SnapshotsView, group: Group): void {
   }
 }
 
-function isDue(node: SnapshotsView, group: Group): boolean {
+function isDue(node: LogSpaceView, group: Group): boolean {
   const { store, saving } = group;
   if (store.paused !== null || node.now < saving.retryAt) return false;
   if (!isAskedFor(group) && !isLogLong(node, group)) return false;
   return maySnapshot(group) && (!saving.isOutOfSpace || hasSpaceAgain(node, group));
 }
 
-/** By a damaged file, a backup, an operator or the leader's cue (stagger.ts). */
+/** Whether a damaged file, a backup, an operator or the leader's cue (stagger.ts) asks for a snapshot. */
 function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }: Group): boolean {
   if (saving.isDamaged) return true;
   if (saving.backupIndex > snapshotIndex && saving.backupIndex <= appliedIndex) return true;
@@ -314,7 +316,7 @@ function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }
  * whose last is oldest goes first. All may go at once if writers wait for them.
  */
 function hasTurn(node: SnapshotsView, group: Group): boolean {
-  if (node.throttle.credit.isBehind) return true;
+  if (node.logCredit.isBehind) return true;
   const goesFirst = (other: Group): boolean => {
     if (isSaving(other.files)) return !awaitsConfirmation(other);
     const isOlder = other.saving.logBytesAtStart < group.saving.logBytesAtStart;
@@ -326,7 +328,7 @@ function hasTurn(node: SnapshotsView, group: Group): boolean {
 }
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
-const hasSpaceAgain = ({ space, config }: SnapshotsView, { store }: Group): boolean =>
+const hasSpaceAgain = ({ space, config }: LogSpaceView, { store }: Group): boolean =>
   space.freeBytes >= storedBytes(store) + config.segmentBytes;
 
 function beginSave(node: SnapshotsView, group: Group): void {

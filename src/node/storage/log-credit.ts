@@ -17,11 +17,13 @@
  * 5. Work that has not advanced for a request timeout is stuck, and limits nobody. The log then
  *    fills, and writers get OVERLOADED.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
-import { storedBytes } from '../../core/engine/state.ts';
+import { storedBytes } from '../../core/engine/totals.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
+import type { CommonView } from '../common.ts';
 import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';
-import type { StorageView } from './view.ts';
+import type { LogSpaceView } from './view.ts';
 
 const HELD_SHARE = 3 / 4;
 const BEHIND_SHARE = 1 / 8;
@@ -44,7 +46,7 @@ export interface LogCredit extends Credit {
   /** The credit limits writers (rule 2). */
   isLimiting: boolean;
   isBehind: boolean;
-  /** Rule 4. */
+  /** Writers have used two thirds of the room, so the next snapshot begins at once (rule 4). */
   isShort: boolean;
   roomBytes: number;
   /** When the snapshot fell behind or the one before it ended, and how long that one took. */
@@ -71,10 +73,12 @@ export const newLogCredit = (): LogCredit => ({
   advancedAt: millis(0),
 });
 
-/** Once a turn, after the throttle has measured the log. */
-export function updateLogCredit(node: StorageView, fullBytes: number): void {
-  const { now, config } = node;
-  const { credit, fillBytes } = node.throttle;
+/** Call it once a turn, after the throttle has measured the log. */
+export function updateLogCredit(
+  node: LogSpaceView,
+  { fullBytes, fillBytes }: { readonly fullBytes: number; readonly fillBytes: number },
+): void {
+  const { now, config, logCredit: credit } = node;
   const wholeBytes = Math.floor(fullBytes * (1 - MARGIN_SHARE));
   const leftBytes = Math.max(0, wholeBytes - fillBytes);
   const marginBytes = wholeBytes * MARGIN_SHARE;
@@ -98,20 +102,20 @@ export function updateLogCredit(node: StorageView, fullBytes: number): void {
   credit.spanMs = Math.ceil(Math.min(durationMs, config.requestTimeoutMs) / SPANS_PER_SNAPSHOT);
 }
 
-function isSavingAny({ awake }: StorageView): boolean {
+function isSavingAny({ awake }: LogSpaceView): boolean {
   for (const { files, saving } of awake) if (isSaving(files) && saving.pinned === null) return true;
   return false;
 }
 
 /** Once these have their replies, their writers probably send as much again. */
-export function uncommittedBytes({ awake }: StorageView): number {
+export function uncommittedBytes({ awake }: CommonView): number {
   let bytes = 0;
   for (const { raft } of awake) bytes += raft.leading?.uncommittedBytes ?? 0;
   return bytes;
 }
 
 /** The progress of the slowest running snapshot, from 0 to 1. */
-function progressOf({ awake }: StorageView): number {
+function progressOf({ awake }: LogSpaceView): number {
   let least = 1;
   for (const { files, store, saving } of awake) {
     const { tempFile } = files.own;
@@ -126,7 +130,7 @@ function progressOf({ awake }: StorageView): number {
   return least;
 }
 
-function noteProgress({ groups, now }: StorageView, credit: LogCredit, wasBehind: boolean): void {
+function noteProgress({ groups, now }: LogSpaceView, credit: LogCredit, wasBehind: boolean): void {
   let savedIndexes = 0;
   let doneBytes = 0;
   for (const { raft, files } of groups) {

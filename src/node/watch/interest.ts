@@ -1,7 +1,8 @@
 /** What the watchers of the same keys share: where their changes are, and the encoded events. */
+
+import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { COLLECTION_TYPES } from '../../core/commands/value-types.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import { CHANGE } from '../../core/engine/change-lane.ts';
 import { type HistoryReader, NO_VALUE_BYTES } from '../../core/engine/history.ts';
@@ -17,9 +18,10 @@ const BATCH_WORK_SHARE = 8;
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-/** By CHANGE, and by TYPE. */
+/** The start of an event's reply, by its CHANGE. */
 const HEADS = ['', 'put', 'delete', 'expire', 'flush'].map((kind) => `*5\r\n${bulk(kind)}`);
-const TYPES = COLLECTION_TYPES.map((type) => bulk(type?.name ?? 'string'));
+/** The name of each type as a reply, by its code. */
+const TYPES = STORED_TYPE_NAMES.map(bulk);
 
 /** The events of one group between two positions of the history. */
 export interface Batch {
@@ -27,10 +29,10 @@ export interface Batch {
   readonly to: number;
   readonly count: number;
   readonly bytes: Uint8Array;
-  /** Those of the last event. */
+  /** The group and the revision of the batch's last event. */
   readonly group: number;
   readonly revision: number;
-  /** False: the next batch has more of that revision. */
+  /** This is false if the next batch has more events of that revision. */
   readonly isWhole: boolean;
   readonly work: number;
   /** The number of changes that were read for it. */
@@ -61,7 +63,7 @@ export class Interest implements Named {
   readonly isPrefix: boolean;
   readonly database: number;
   readonly hasValues: boolean;
-  /** Its watchers, and those of them that have had every change. */
+  /** The number of its watchers. `idle` has those that have had every change. */
   count = 0;
   readonly idle = new Set<Watcher>();
   /** The last batch of this turn. */

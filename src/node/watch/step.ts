@@ -7,7 +7,6 @@
 
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget/budget.ts';
-import { isRestoring } from '../../core/features/follow/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import { followGroup } from '../feeds/entries.ts';
@@ -35,7 +34,7 @@ export const isWatchIdle = (node: WatchView): boolean =>
   node.phase === 'failed' ||
   node.phase === 'stopped';
 
-/** It runs after the replies. */
+/** Call it after the turn's replies were sent. */
 export function serveWatchers(node: WatchView): void {
   const { watch, connections } = node;
   node.usesWatch = !isWatchIdle(node);
@@ -65,7 +64,7 @@ function followReplicas(node: WatchView): void {
     const replica = reportingReplica(route);
     if (replica === null) continue;
     followGroup(node, replica);
-    node.watch.isRestoring ||= isRestoring(replica.store);
+    node.watch.isRestoring ||= replica.store.fence.isRestoring;
   }
 }
 
@@ -115,7 +114,10 @@ function stepWatchers(node: WatchView, fault: EndCode | null): void {
 
 const isEnding = ({ watch }: WatchView): boolean => watch.ending !== null || watch.broken.size > 0;
 
-/** Those that still wait for their start have missed nothing. */
+/**
+ * Ends the watchers of groups with a break in their history. A watcher that still waits for its
+ * start has missed nothing.
+ */
 function endBroken(node: WatchView, budget: Budget): void {
   const { watch } = node;
   const [any] = watch.broken.values();

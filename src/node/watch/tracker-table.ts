@@ -7,8 +7,9 @@
  * 3. A script's keys are registered with its reply. One that has changed since the script was sent
  *    is invalidated at once.
  */
-import { mayRead } from '../../core/access/check.ts';
+
 import { ACCESS } from '../../core/access/rights.ts';
+import { mayRead } from '../../core/apply/table.ts';
 import { type Budget, WORK } from '../../core/budget/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CHANGE } from '../../core/engine/change-lane.ts';
@@ -33,13 +34,13 @@ const bytesOf = (names: readonly { readonly length: number }[]): number =>
 
 export class Trackers {
   readonly byConnection = new Map<ConnectionId, Tracker>();
-  /** They have sent CLIENT TRACKING or a tracked request in this turn. */
+  /** The trackers that have sent CLIENT TRACKING or a tracked request in this turn. */
   readonly asking = new Set<Tracker>();
   /** The ids of new targets of REDIRECT, until all their open commands have slots. */
   readonly newTargets = new Set<number>();
   /** Every tracker with invalidations is here. */
   readonly due = new Set<Tracker>();
-  /** Oldest first. */
+  /** The trackers of each tracked name. The oldest name comes first. */
   names = new Map<string, Set<Tracker>>();
   /** When the caches are dropped next, if the node then still cannot follow the log. */
   dropAt = 0;
@@ -65,7 +66,7 @@ export class Trackers {
     this.#index = new NameIndex(seed);
   }
 
-  /** False: its prefixes do not fit. */
+  /** Applies the client's CLIENT TRACKING. Returns false if its prefixes do not fit. */
   update(observer: Observer): boolean {
     const { connection, tracking } = observer;
     if (tracking === null) {
@@ -116,7 +117,10 @@ export class Trackers {
     };
   }
 
-  /** Rule 3. */
+  /**
+   * Returns a function that registers a script's keys, and invalidates those that have changed
+   * meanwhile (rule 3).
+   */
   noteScripts(observer: Observer, slots: { readonly tail: number }) {
     const tracker = this.byConnection.get(observer.connection)!;
     this.asking.add(tracker);

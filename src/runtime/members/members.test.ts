@@ -5,14 +5,14 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { Daemon } from '../../daemon/daemon.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
-import type { MembersView } from '../api/membership/types.ts';
-import { Daemon } from '../daemon.ts';
+import type { MembersView } from '../../operator/membership/types.ts';
 import { openDataDirectory } from '../disk/data-directory.ts';
 import { DaemonLog } from '../log/log.ts';
 import { chooseNet, type Implementation } from '../native/choice.ts';
 import { loadAddonWithTls } from '../native/load.ts';
-import { openListenersFor } from '../net/open-listeners.ts';
+import { openListenersFor } from '../native/open.ts';
 import { inquiriesOf } from '../peers/inquiry.ts';
 import { TestAuthority } from '../testing/certificates.ts';
 import {

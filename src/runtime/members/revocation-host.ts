@@ -8,9 +8,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isKeyDigest } from '../../core/access/revoked-keys.ts';
 import { refusesPeer } from '../../node/membership/removed-peers.ts';
+import type { CallersView } from '../../node/membership/view.ts';
 import type { RevokedKeys } from '../../node/routing/users.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import type { PeerLinks } from '../peers/connections.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { saveJson } from './saved-file.ts';
@@ -21,7 +22,7 @@ const RETRY_MS = 5000;
 const CHECK_MS = 100;
 
 interface Parts {
-  readonly node: NodeState;
+  readonly node: CallersView & NodeFacts<'userWatch'>;
   readonly peers: Pick<PeerLinks, 'refuseRemoved'>;
   readonly tls: NodeTls;
   readonly directory: string;
@@ -76,8 +77,7 @@ export class RevocationHost {
       this.#saved = revoked;
     } catch (error) {
       this.#saveAt = now + RETRY_MS;
-      const line = { component: 'disk', event: 'node.warning', err: error } as const;
-      log.warn(line, `cannot write ${REVOKED_FILE}; after a restart, ${UNTIL_CAUGHT_UP}`);
+      log.warnOfFile(error, `cannot write ${REVOKED_FILE}; after a restart, ${UNTIL_CAUGHT_UP}`);
     }
     this.#saving = null;
   }
@@ -92,9 +92,8 @@ function loadRevoked(directory: string, log: DaemonLog): RevokedKeys {
     if (Number.isSafeInteger(revision) && digests.every(isKeyDigest)) return { revision, digests };
     throw new Error('it has no list of keys');
   } catch (error) {
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (!isMissing) log.warn(line, `ignored ${path}; ${UNTIL_CAUGHT_UP}`);
+    if (!isMissing) log.warnOfFile(error, `ignored ${path}; ${UNTIL_CAUGHT_UP}`);
     return { revision: 0, digests: [] };
   }
 }

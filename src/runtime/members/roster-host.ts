@@ -3,17 +3,20 @@
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { readAddress } from '../../core/roster/record.ts';
+import type { Roster, Standing } from '../../node/cluster/roster.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { isCallingSeeds } from '../../node/membership/messages.ts';
-import type { Roster, Standing } from '../../node/membership/roster.ts';
-import type { NodeState } from '../../node/state.ts';
-import { standingText } from '../health/membership.ts';
+import type { CallersView } from '../../node/membership/view.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import { gossipPortOf } from '../net/listeners.ts';
+import type { NodeFacts } from '../node-facts.ts';
+import type { PeerEndpoint } from '../peers/endpoints.ts';
 import { saveJson } from './saved-file.ts';
 import { ROSTER_FILE } from './saved-roster.ts';
+import { standingText } from './standing.ts';
+
+type Facts = CallersView & NodeFacts<'cluster'>;
 
 const RETRY_MS = 5000;
 
@@ -43,7 +46,7 @@ export function endpointsIn(
 }
 
 export class RosterHost {
-  readonly #node: NodeState;
+  readonly #node: Facts;
   readonly #net: DaemonNet;
   readonly #sources: RosterSources;
   #version: number;
@@ -53,7 +56,7 @@ export class RosterHost {
   #saving: Promise<void> | null = null;
   #saveAt = 0;
 
-  constructor(node: NodeState, net: DaemonNet, sources: RosterSources) {
+  constructor(node: Facts, net: DaemonNet, sources: RosterSources) {
     this.#node = node;
     this.#net = net;
     this.#sources = sources;
@@ -114,8 +117,7 @@ export class RosterHost {
       this.#savedRevision = revision;
     } catch (error) {
       this.#saveAt = now + RETRY_MS;
-      const line = { component: 'disk', event: 'node.warning', err: error } as const;
-      log.warn(line, `cannot write ${ROSTER_FILE}; a restart now may need --peers`);
+      log.warnOfFile(error, `cannot write ${ROSTER_FILE}; a restart now may need --peers`);
     }
     this.#saving = null;
   }

@@ -8,8 +8,8 @@ import { attempt } from '../../base/attempt.ts';
 import { IDENTITY_FILE } from '../../core/identity/state.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { saysLoadingWith } from '../../node/routing/outage.ts';
-import type { NodeState } from '../../node/state.ts';
 import type { DaemonLog } from '../log/log.ts';
+import type { NodeFacts } from '../node-facts.ts';
 import { saveJson } from './saved-file.ts';
 
 export const OUTAGE_FILE = 'outage.json';
@@ -32,16 +32,15 @@ export class SavedOutage {
   }
 
   /** Call it after a turn with housekeeping. */
-  look({ connections, userWatch }: NodeState): void {
+  look({ connections, userWatch }: NodeFacts<'connections' | 'userWatch'>): void {
     const { saysLoading } = connections.outage;
     if (saysLoading === this.#saved || !userWatch.isCaughtUp) return;
     this.#saved = saysLoading;
     this.#saving = this.#saving
       .then(() => saveJson(this.#directory, OUTAGE_FILE, { saysLoading }))
       .catch((error) => {
-        const line = { component: 'disk', event: 'node.warning', err: error } as const;
-        this.#log.warn(
-          line,
+        this.#log.warnOfFile(
+          error,
           `could not save ${OUTAGE_FILE}; the next start may use the old outage-reply`,
         );
       });

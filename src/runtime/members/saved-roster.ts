@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readRevised } from '../../core/roster/codec.ts';
-import type { SavedRoster } from '../../node/membership/roster.ts';
+import type { SavedRoster } from '../../node/cluster/roster.ts';
 import type { DaemonLog } from '../log/log.ts';
 
 export const ROSTER_FILE = 'members.json';
@@ -22,8 +22,7 @@ export function loadRoster(directory: string, log: DaemonLog): SavedRoster | nul
     throw new Error('it has no list of members');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    const line = { component: 'disk', event: 'node.warning', err: error } as const;
-    log.warn(line, `ignored ${path}; using --peers until a member calls`);
+    log.warnOfFile(error, `ignored ${path}; using --peers until a member calls`);
     return null;
   }
 }

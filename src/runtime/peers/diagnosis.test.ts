@@ -4,12 +4,11 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, expect, type TestContext, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { Daemon } from '../../daemon/daemon.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
-import { Daemon } from '../daemon.ts';
 import { DaemonLog } from '../log/log.ts';
 import { type NativeListeners, openNativeListeners } from '../native/listeners.ts';
 import { loadAddon } from '../native/load.ts';
-import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Listeners } from '../net/listeners.ts';
 import {
   good,
@@ -21,6 +20,7 @@ import {
 } from '../testing/cluster.ts';
 import { freePort } from '../testing/ports.ts';
 import { diagnosePeers, type PeerView } from './diagnosis.ts';
+import type { PeerEndpoint } from './endpoints.ts';
 
 type Opened = Listeners | NativeListeners;
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { Members } from '../api/members.ts';
+import { Members } from '../../operator/http/members.ts';
 import { listen } from '../net/listeners.ts';
 import { openTestTls, until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';
@@ -79,6 +79,7 @@ test('a node reaches a peer that requires client certificates, and is no user th
     ownPort: 0,
     peerPortOf: () => port,
     urlPattern: null,
+    isProven: () => true,
     tls: own,
   });
   onTestFinished(() => {

@@ -1,10 +1,14 @@
 /** etcd's keys in a cluster that copies an etcd, as FOLLOW ETCDCOPY and ETCDLIST change and show them. */
+
 import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { KeyValue } from '../../core/features/etcd/changes.ts';
+import type { CopyQuery, EtcdLease } from '../../core/features/etcd/copied.ts';
+import { STAMPS_MAX } from '../../core/features/etcd/copied.ts';
 import { NO_ROOM } from '../../core/features/etcd/restore.ts';
+import { stampsIn } from '../../core/features/etcd/standby.ts';
 import { isValidKey } from '../../core/features/follow/backup.ts';
-import { type CopyQuery, type EtcdLease, STAMPS_MAX } from '../../core/features/follow/etcd.ts';
+import type { Stamps } from '../../core/features/holding.ts';
 import type { Words } from '../../core/features/replayed/effects.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
@@ -14,7 +18,6 @@ import { Batcher, refusalIn } from '../batcher.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { failureOf } from '../follow/group-writer.ts';
-import { type Stamps, stampsIn } from '../follow/scan.ts';
 import type { Interval } from './keys.ts';
 
 const LIMITS = { commands: 2000, words: Infinity, bytes: 1024 * 1024 };

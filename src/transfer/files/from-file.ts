@@ -1,10 +1,10 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 
 import { Glob } from '../../base/glob.ts';
+import type { Declaration } from '../../core/features/search/declarations.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
 import { earlierOf, earliestEnd, type WrittenKeys } from '../safety/written-keys.ts';
-import type { Declaration } from '../search-indexes.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';

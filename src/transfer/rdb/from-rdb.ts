@@ -1,18 +1,16 @@
 /** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
 
-import { latin1 } from '../../core/commands/arguments.ts';
+import { lookalikeNamed, typeName, wholeTypeNamed } from '../../core/apply/data-types.ts';
+import { libraryNameIn } from '../../core/features/scripts/functions/holding.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
 import { TOO_LONG } from '../../core/rdb/input.ts';
-import { JSON_TYPE } from '../../core/rdb/parts.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Pass, RecordSource } from '../files/from-file.ts';
 import type { ReadRecord } from '../files/records.ts';
-import { FOREIGN_FILTER, isFilterType } from '../filters.ts';
 import { isModuleType } from '../follow/module-data.ts';
 import { isOneValue, type Part, whyTooLarge } from '../parts.ts';
 import { KeyPages } from './key-pages.ts';
@@ -86,7 +84,7 @@ export class RdbRecords implements RecordSource {
     for (const source of this.libraries) {
       const [reply] = await connection.send([['FUNCTION', 'LOAD', 'REPLACE', source]]);
       if (reply!.kind !== '-') loaded++;
-      else this.#list(nameOf(source), 'library', escapeControls(textOf(reply!)!));
+      else this.#list(libraryNameIn(source), 'library', escapeControls(textOf(reply!)!));
     }
     return loaded;
   }
@@ -121,7 +119,7 @@ export class RdbRecords implements RecordSource {
       this.#modules.add(event.name);
       this.skippedOfModules++;
     } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
-      this.#list(nameOf(event.source), 'library', 'source over 8 MiB');
+      this.#list(libraryNameIn(event.source), 'library', 'source over 8 MiB');
     } else this.libraries.push(new Uint8Array(event.source));
   }
 
@@ -142,13 +140,11 @@ export class RdbRecords implements RecordSource {
 }
 
 function whyNotTaken({ name, type, isUnread, database }: KeyStart): string | null {
-  if (isUnread && type === JSON_TYPE) return 'another format of the JSON module';
-  if (isFilterType(type)) return FOREIGN_FILTER;
+  const ofModule = isUnread
+    ? (wholeTypeNamed(type)?.inRedis?.otherVersion ?? lookalikeNamed(type)?.whyNotImported)
+    : undefined;
+  if (ofModule !== undefined) return ofModule;
   if (isUnread) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
   if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   return database < DATABASES ? null : 'database over 15';
 }
-
-/** Returns the name of a function library, from its source. */
-export const nameOf = (source: Uint8Array): string =>
-  /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';

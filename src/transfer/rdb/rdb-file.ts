@@ -1,5 +1,7 @@
 /** An RDB file, plain or gzipped, that can be read several times and by several readers at once. */
 import type { FileHandle } from 'node:fs/promises';
+import { TYPES_IN_REDIS } from '../../core/apply/data-types.ts';
+import { refusalIn } from '../../core/budget/refusal.ts';
 import {
   COMMANDS_FOLLOW,
   type FileEvent,
@@ -8,7 +10,6 @@ import {
   SLOT_WAS_MOVING,
   versionIn,
 } from '../../core/rdb/file.ts';
-import { damageIn } from '../../core/rdb/format.ts';
 import { RdbInput } from '../../core/rdb/input.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { Content } from '../files/content.ts';
@@ -18,6 +19,7 @@ import { Pauses } from './pauses.ts';
 /** A longer string is passed over. It is a container, or more than a cluster can hold. */
 const STRING_BYTES_MAX = 32 * 1024 * 1024;
 const NAME_BYTES_SHOWN = 60;
+const MODULE_READERS = new Map(TYPES_IN_REDIS.flatMap(({ readers }) => [...readers]));
 
 export interface Batch {
   readonly events: readonly FileEvent[];
@@ -68,7 +70,7 @@ export class RdbFile {
     const input = new RdbInput(pauses, STRING_BYTES_MAX);
     let events: FileEvent[] = [];
     let key: Uint8Array | null = null;
-    const job = damageIn(
+    const job = refusalIn(
       readFile(
         input,
         (event) => {
@@ -76,6 +78,7 @@ export class RdbFile {
             key = 'name' in event ? event.name : null;
           events.push(event);
         },
+        MODULE_READERS,
         this.#isPreamble,
       ),
     );

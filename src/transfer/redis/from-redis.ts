@@ -1,7 +1,7 @@
 /** Copies the keys of a running Redis into a cluster. */
 
 import { encodeUtf8 } from '../../base/text.ts';
-import { typeName } from '../../core/rdb/type-names.ts';
+import { typeName } from '../../core/apply/data-types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';

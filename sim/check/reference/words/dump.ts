@@ -3,16 +3,20 @@
  * servers. What is checked here is the way between a payload's parts and a key.
  */
 
+import { complete } from '../../../../src/core/budget/job.ts';
+import { UNMETERED } from '../../../../src/core/budget/meter.ts';
 import { SINCE } from '../../../../src/core/capabilities.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { spanOf, viewOf } from '../../../../src/core/commands/collection.ts';
+import { JSON_TYPE } from '../../../../src/core/features/json/document.ts';
 import { compactText } from '../../../../src/core/features/json/parse.ts';
-import { JSON_TYPE, type Part, type ValueType } from '../../../../src/core/rdb/parts.ts';
+import { moduleIdOf } from '../../../../src/core/rdb/modules.ts';
+import type { Part, ValueType } from '../../../../src/core/rdb/parts.ts';
 import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
-import { finish, partsOf, payloadOf, UNMETERED } from '../payloads.ts';
+import { partsOf, payloadOf } from '../payloads.ts';
 import { BLOOM_TYPE, chunksAt } from './bloom.ts';
 import { OpenHash } from './hash-value.ts';
 import { documentAt, storeDocument } from './json.ts';
@@ -91,9 +95,11 @@ function hashValueOf(draft: Draft, key: string): Value {
 
 function collectionAt(draft: Draft, key: string, type: string): Value {
   if (type === 'hash') return hashValueOf(draft, key);
-  if (type === BLOOM_TYPE) return { type, chunks: chunksAt(draft, key) };
+  if (type === BLOOM_TYPE)
+    return { type, id: moduleIdOf('apexbloom', 1), strings: chunksAt(draft, key) };
   if (type === 'stream') return streamValueOf(streamAt(draft, key)!);
-  if (type === JSON_TYPE) return { type, value: bytesOf(documentAt(draft, key)!) };
+  if (type === JSON_TYPE)
+    return { type, id: moduleIdOf(type, 3), strings: [bytesOf(documentAt(draft, key)!)] };
   if (type === 'set') return { type, ...counted(setAt(draft, key).keys.map(bytesOf)) };
   if (type === 'list') {
     return { type, ...counted((run(draft, 'LRANGE', key, '0', '-1') as string[]).map(bytesOf)) };
@@ -151,7 +157,7 @@ function wordOf(part: Part): string {
 }
 
 function compacted(json: string): string {
-  const text = finish(compactText(spanOf(bytesOf(json)), UNMETERED));
+  const text = complete(compactText(spanOf(bytesOf(json)), UNMETERED));
   return typeof text === 'string' ? fail(`${BAD_FORMAT}: ${text.slice(4)}`) : latin1(viewOf(text));
 }
 

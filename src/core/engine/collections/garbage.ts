@@ -7,10 +7,11 @@
  *    root pushes the next.
  *
  *   meta page   2 u16 ids on the stack · 4 u32 next id · 8 u32 root of the indexed names
- *               12 u32 root of the search indexes · 16 u32 first root of each database · 80 ids
+ *               12 u32 root of the derived data · 16 u32 first root of each database · 80 ids
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
+import type { Job } from '../../budget/job.ts';
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { compactSome } from '../table/reclaim.ts';
@@ -31,7 +32,7 @@ export const FREED_PER_ENTRY = 1024;
 const MOVES_PER_PAGE = 2;
 
 const NAMES_ROOT_AT = 8;
-const SEARCH_ROOT_AT = 12;
+const DERIVED_ROOT_AT = 12;
 export const ROOTS_AT = PAGE.BODY;
 const STACK_AT = ROOTS_AT + 4 * DATABASES;
 const STACK_IDS_MAX = Math.floor((PAGE_BYTES - STACK_AT) / 4);
@@ -46,7 +47,7 @@ function writeField(pages: Pages, address: number, offset: number, id: number): 
   putU32(pages.slab.bytesAt(address), at, id);
 }
 
-/** The root of indexes/name-tree.ts, which is in no list. 0: there is none yet. */
+/** The root of the tree of ordered names, which is in no list. 0: there is none yet. */
 export const namesRoot = (pages: Pages): number =>
   pages.isUnused ? 0 : readField(pages, pages.meta(), NAMES_ROOT_AT);
 
@@ -54,12 +55,12 @@ export function setNamesRoot(pages: Pages, root: number): void {
   writeField(pages, pages.meta(), NAMES_ROOT_AT, root);
 }
 
-/** The same for search/index-tree.ts. */
-export const searchRoot = (pages: Pages): number =>
-  pages.isUnused ? 0 : readField(pages, pages.meta(), SEARCH_ROOT_AT);
+/** The same for the tree of derived data (../roles.ts). */
+export const derivedRoot = (pages: Pages): number =>
+  pages.isUnused ? 0 : readField(pages, pages.meta(), DERIVED_ROOT_AT);
 
-export function setSearchRoot(pages: Pages, root: number): void {
-  writeField(pages, pages.meta(), SEARCH_ROOT_AT, root);
+export function setDerivedRoot(pages: Pages, root: number): void {
+  writeField(pages, pages.meta(), DERIVED_ROOT_AT, root);
 }
 
 export function linkRoot(pages: Pages, root: number, database: number): void {
@@ -171,7 +172,7 @@ function freeOne(pages: Pages): number {
 }
 
 /** What an entry does for the pages after its commands. It yields when the budget is spent. */
-export function* endEntry(state: StoreState): Generator<void, void, void> {
+export function* endEntry(state: StoreState): Job {
   const { pages, budget } = state;
   const isUntidy = hasPagesToTidy(state);
   let left = isUntidy ? FREED_PER_ENTRY + 2 * pages.added : 0;

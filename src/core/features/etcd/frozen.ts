@@ -8,17 +8,18 @@
  * 3. Leases have no history. A lease that ends before it is listed gets the shortest TTL, so that
  *    every listed key has its lease.
  */
-import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
+
+import type { Job } from '../../budget/job.ts';
+import { type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { addLease, addRow, type Listing, newListing } from '../../etcd/file/listing.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
-import { INCOMPLETE, type Incompleteness, incompletenessOf } from '../follow/completeness.ts';
 import { listCells, ttlOf } from './leases.ts';
 import { LIST } from './names.ts';
 import type { Records } from './records.ts';
 import { Reply } from './reply.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
-import { isDue, type Steps, walkKeys } from './walk.ts';
+import { isDue, walkKeys } from './walk.ts';
 
 const ALL_KEYS = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 const STARTS_MAX = 8;
@@ -31,21 +32,6 @@ const KEPT_OVERHEAD_BYTES = 256;
 export const OVERTAKEN: EtcdError = {
   code: GRPC.ABORTED,
   text: "apex-kv: a compaction or an import has removed keys of the snapshot's revision; save it again",
-};
-
-export const COPYING: EtcdError = {
-  code: GRPC.FAILED_PRECONDITION,
-  text: 'apex-kv: the first copy into this cluster is unfinished, so a snapshot would lack keys; let `kv import` or the standby finish it, or save the source',
-};
-
-const REFUSALS: Readonly<Record<Incompleteness, EtcdError>> = {
-  awaiting: ETCD_ERROR.RESTORING,
-  restoring: ETCD_ERROR.RESTORING,
-  copying: COPYING,
-  emptied: {
-    code: GRPC.FAILED_PRECONDITION,
-    text: `apex-kv: this cluster is ${INCOMPLETE.emptied}, so a snapshot would lack keys; save the active cluster`,
-  },
 };
 
 export class FrozenKeys {
@@ -66,11 +52,11 @@ export class FrozenKeys {
     this.#space = space;
   }
 
-  *list(): Steps<Listing | EtcdError> {
+  *list(): Job<Listing | EtcdError> {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
-      const incomplete = incompletenessOf(space.state, 'etcd');
-      if (incomplete !== null) return REFUSALS[incomplete];
+      const { snapshotRefusal } = space.share;
+      if (snapshotRefusal !== null) return snapshotRefusal;
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);
       const steps = fill(listing, space);
@@ -92,7 +78,7 @@ export class FrozenKeys {
   }
 
   /** `addresses` has pairs of a revision and a position. Returns their KeyValues, back to back. */
-  *fetch(addresses: readonly number[]): Steps<Uint8Array | EtcdError> {
+  *fetch(addresses: readonly number[]): Job<Uint8Array | EtcdError> {
     const space = this.#space;
     const { version, budget } = space;
     const values = this.#values.clear();
@@ -132,7 +118,7 @@ export class FrozenKeys {
   }
 }
 
-function* fill(listing: Listing, space: EtcdSpace): Steps<void> {
+function* fill(listing: Listing, space: EtcdSpace): Job {
   const present = listing.revision;
   const pauseBytes = Number.POSITIVE_INFINITY;
   const run = { space, reply: new Reply(space, pauseBytes), pauseBytes, present, oldest: present };

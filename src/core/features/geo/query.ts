@@ -1,5 +1,6 @@
 /** Reads the words of a search. The first fault counts, so they are checked in Redis' order. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
@@ -35,7 +36,7 @@ export class Query {
   hasDistances = false;
   hasHashes = false;
   hasPositions = false;
-  /** 0: no limit. */
+  /** The value of the option COUNT, or 0 for no limit. */
   count = 0;
   /** The first `count` members will do, in place of the nearest. */
   takesAny = false;
@@ -46,11 +47,11 @@ export class Query {
   #origin: Origin | null = null;
   #shape: Shape | null = null;
   #center = new Position();
-  /** In the unit. A circle has its radius here. */
+  /** The width of the box, or the radius of the circle, in the query's unit. */
   #width = 0;
   #height = 0;
   #polygon: Polygon | null = null;
-  /** The next one to read. */
+  /** The position of the next word to read. */
   #word: number;
   readonly #form: Form;
   readonly #args: Arguments;
@@ -74,7 +75,7 @@ export class Query {
     return this.#polygon ?? new Circle(this.#center, width);
   }
 
-  *read(): Generator<void, Fault, void> {
+  *read(): Job<Fault> {
     const args = this.#args;
     const { center } = this.#form;
     let fault: Fault = null;
@@ -163,7 +164,7 @@ export class Query {
     return unitMeters === null ? BAD_UNIT : null;
   }
 
-  *#readPolygon(): Generator<void, Fault, void> {
+  *#readPolygon(): Job<Fault> {
     const args = this.#args;
     const count = args.integer(this.#word++);
     if (count === null || count !== (count | 0)) return 'ERR invalid number of vertices';

@@ -1,8 +1,9 @@
 /** The commands that find the members in an area. They read a few tiles, and test each member there. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
-import type { Cells, Collection, Job } from '../../commands/collection.ts';
-import { EMPTY } from '../../commands/collection.ts';
+import { Sorter } from '../../commands/cells/sorter.ts';
+import { type Cells, type Collection, EMPTY } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -20,9 +21,7 @@ import {
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { Sorter } from '../collections/sorter.ts';
-import { scoreIn } from '../zsets/scores.ts';
-import { addMember, memberOf, orderedKey, orderedOf } from '../zsets/sorted-set.ts';
+import { addMember, memberOf, orderedKey, orderedOf, scoreIn } from '../zsets/public.ts';
 import { DISTANCE_WORK, OUTSIDE } from './areas.ts';
 import { Position } from './grid.ts';
 import { type Form, findStoring, Query } from './query.ts';
@@ -47,7 +46,7 @@ class Matches {
     this.#keys = keys;
   }
 
-  /** How many of them the result has. */
+  /** How many of the found members the result has. */
   get count(): number {
     return Math.min(this.sorter.count, this.#query.count || this.sorter.count);
   }

@@ -8,7 +8,7 @@
 import { asciiBytes } from '../../../base/text.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import type { Command } from '../../commands/row.ts';
-import { POLICIES } from '../streams/references.ts';
+import { POLICIES } from '../streams/public.ts';
 import { optionAt, wordsOf } from './stream-words.ts';
 
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
@@ -69,7 +69,7 @@ function limitAt(args: Arguments): number {
   return 0;
 }
 
-/** Of several times the last counts. A server makes only that one absolute, so they no longer match. */
+/** Finds a time option that a later one overrides, or returns 0. A server makes only the last one absolute. */
 function earlierTimeAt(args: Arguments, from: number): number {
   let earlier = 0;
   for (let word = Math.max(2, from); word < args.count && !args.is(word, 'FIELDS'); word++) {

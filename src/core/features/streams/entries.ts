@@ -1,11 +1,12 @@
 /** The commands that add, list and remove the entries of a stream. */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import { countOption, onKey } from '../../commands/cells/words.ts';
 import {
   CELL_PART_BYTES_MAX,
   type Collection,
-  type Job,
   type Span,
   spanOf,
 } from '../../commands/collection.ts';
@@ -25,7 +26,6 @@ import {
 } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { countOption, onKey } from '../collections/words.ts';
 import { isStorable, LONG_NAME, messageOf, skipIdempotence } from './idempotence.ts';
 import {
   copyId,

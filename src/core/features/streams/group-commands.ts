@@ -1,7 +1,10 @@
 /** XGROUP, which creates and removes groups and consumers. */
+
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import { ALL_CELLS_COSTLY } from '../../commands/cells/words.ts';
+import type { Collection } from '../../commands/collection.ts';
 import { emits, NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
@@ -18,14 +21,13 @@ import {
 } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { ALL_CELLS_COSTLY } from '../collections/words.ts';
 import { Group, UNKNOWN } from './groups.ts';
 import { INVALID_ID, idText, readAnyId, readId } from './ids.ts';
 import { lastIdOf } from './stream.ts';
 
 export const AFTER_SUBCOMMAND: KeyWords = [2, 2, 1];
 
-/** Errors repeat so much of a name. */
+/** An error repeats at most this many bytes of a name. */
 const NAME_BYTES_MAX = 1024;
 const NO_STREAM =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use ' +
@@ -37,7 +39,7 @@ export const quotedName = (args: Arguments, word: number): string =>
 export const noGroup = (args: Arguments, key: number, group: number): string =>
   `NOGROUP No such key '${quotedName(args, key)}' or consumer group '${quotedName(args, group)}'`;
 
-/** For a subcommand whose key exists. */
+/** The error of a subcommand whose key exists, but whose group does not. */
 export const noSuchGroup = (args: Arguments): string =>
   `NOGROUP No such consumer group '${quotedName(args, 3)}' for key name '${quotedName(args, 2)}'`;
 

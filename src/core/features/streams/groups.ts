@@ -15,7 +15,9 @@
 import { getU16BE, getU32BE, joinU64, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { I64_MAX } from '../../../base/text.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
+import { eachCell } from '../../commands/cells/words.ts';
 import {
   type Cells,
   type Collection,
@@ -24,7 +26,7 @@ import {
   spanOf,
 } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
-import { eachCell } from '../collections/words.ts';
+import { STREAM_SEQUENCE } from '../../commands/value-types.ts';
 import { getId, ID_BYTES, ID_MAX, type Id, idIn, putId } from './ids.ts';
 import { META } from './stream.ts';
 
@@ -102,9 +104,7 @@ export interface Delivery {
 export const oneMore = (count: bigint, { level }: KeySpace): bigint =>
   count === I64_MAX && level >= SINCE.redis8 ? count : count + 1n;
 
-export const SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
-
-export const groupsOf = (stream: Collection): Cells => stream.sequences[SEQUENCE.GROUPS]!;
+export const groupsOf = (stream: Collection): Cells => stream.sequences[STREAM_SEQUENCE.GROUPS]!;
 
 export class Group {
   readonly stream: Collection;
@@ -119,9 +119,9 @@ export class Group {
   private constructor(stream: Collection, name: Span, number: number) {
     this.stream = stream;
     this.name = name;
-    this.consumers = stream.sequences[SEQUENCE.CONSUMERS]!;
-    this.pending = stream.sequences[SEQUENCE.PENDING]!;
-    this.owned = stream.sequences[SEQUENCE.OWNED]!;
+    this.consumers = stream.sequences[STREAM_SEQUENCE.CONSUMERS]!;
+    this.pending = stream.sequences[STREAM_SEQUENCE.PENDING]!;
+    this.owned = stream.sequences[STREAM_SEQUENCE.OWNED]!;
     this.#number = number;
   }
 
@@ -150,7 +150,7 @@ export class Group {
     groupsOf(this.stream).put(this.name, value);
   }
 
-  /** Its cost is logarithmic. */
+  /** Removes the group with its consumers and pending entries, at a logarithmic cost. */
   destroy(): void {
     for (const cells of [this.consumers, this.pending, this.owned]) {
       const { from, to } = this.ranksIn(cells);
@@ -192,7 +192,7 @@ export class Group {
   }
 
   /** Its pending entries go with it. Returns their number. */
-  *removeConsumer(consumer: Consumer, keys: KeySpace): Generator<void, number, void> {
+  *removeConsumer(consumer: Consumer, keys: KeySpace): Job<number> {
     const { owned, pending, consumers } = this;
     const { from, to } = this.ownedRanks(consumer.number);
     yield* eachCell(owned, keys, { rank: from, count: to - from }, () => {
@@ -243,7 +243,7 @@ export class Group {
     return this.pending.find(keyOf([this.#number], id)) ? this.currentDelivery() : null;
   }
 
-  /** That of the current cell of `pending`. */
+  /** The delivery that the current cell of `pending` records. */
   currentDelivery(): Delivery {
     const { source, at } = this.pending.value;
     const count = getI64(source, at + 2 * U48);

@@ -3,15 +3,16 @@
  * clients for Redis 7 may refuse a field that they do not know.
  */
 
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Collection, Job } from '../../commands/collection.ts';
+import { eachCell } from '../../commands/cells/words.ts';
+import type { Collection } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, portion, READS, type Run } from '../../commands/row.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { eachCell } from '../collections/words.ts';
 import { AFTER_SUBCOMMAND, badSubcommand, noSuchGroup } from './group-commands.ts';
 import { type Consumer, Group, groupsOf, NEVER, type Ranks, UNKNOWN } from './groups.ts';
 import { findIdle } from './idle.ts';
@@ -78,7 +79,7 @@ function* eachGroup(
   }
 }
 
-/** Like `eachGroup`. */
+/** Like `eachGroup`, but it writes a map for each consumer of one group. */
 function* eachConsumer(
   { keys, out }: Report,
   group: Group,

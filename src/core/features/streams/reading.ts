@@ -2,9 +2,11 @@
 
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Cells, Collection, Job } from '../../commands/collection.ts';
+import { costly } from '../../commands/cells/words.ts';
+import type { Cells, Collection } from '../../commands/collection.ts';
 import { NO_EVENTS } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { LARGE_CONSUMER, refusesPair } from '../../commands/pairs.ts';
@@ -21,7 +23,6 @@ import {
 import { FIRST_ENTRY_SHARE, isFull } from '../../commands/shorter-replies.ts';
 import { STREAM } from '../../commands/value-types.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { costly } from '../collections/words.ts';
 import { noGroup } from './group-commands.ts';
 import { type Consumer, Group, oneMore } from './groups.ts';
 import { CLAIMED_MAX, findIdle } from './idle.ts';
@@ -43,7 +44,7 @@ export interface ReadRequest {
   blockMs: number;
   /** The idle time from which it claims pending entries. -1: no CLAIM. */
   claimMs: number;
-  /** 0: no limit. */
+  /** The value of the option COUNT, or 0 for no limit. */
   count: number;
   /** The word of the group's name, which the consumer's follows. 0: none. */
   group: number;
@@ -192,7 +193,7 @@ interface Part {
 }
 
 /** Writes as many as fit, and returns their number. If none does, the stream is left out. */
-function* writePart(reading: Reading, part: Part): Generator<void, number, void> {
+function* writePart(reading: Reading, part: Part): Job<number> {
   const { args, keys, out } = reading;
   const { cells, claimed } = part;
   const count = claimed.length + part.count;

@@ -7,17 +7,12 @@
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import {
-  type Cells,
-  type Collection,
-  type Job,
-  type Span,
-  spanOf,
-} from '../../commands/collection.ts';
+import { eachCell } from '../../commands/cells/words.ts';
+import { type Cells, type Collection, type Span, spanOf } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { eachCell } from '../collections/words.ts';
 import { ID_BYTES, ID_MAX, type Id, idIn, idInView, putId, writeIdIn } from './ids.ts';
 
 export const META = { LAST_ID: 0, DELETED_ID: 16, ADDED: 32, LAST_NUMBER: 40 } as const;
@@ -31,7 +26,7 @@ export const lastIdOf = ({ meta }: Collection): Id => idInView(meta, META.LAST_I
 export const deletedIdOf = ({ meta }: Collection): Id => idInView(meta, META.DELETED_ID);
 export const addedOf = ({ meta }: Collection): bigint => meta.getBigInt64(META.ADDED);
 
-/** 0 for an empty stream. */
+/** The id of the first entry, or 0 for an empty stream. */
 export const firstIdOf = ({ cells }: Collection): Id => (cells.seek(0) ? idIn(cells.key) : 0n);
 /** That of the last entry that is still there, or 0. */
 export const topIdOf = ({ cells }: Collection): Id =>

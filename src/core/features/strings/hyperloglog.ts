@@ -4,11 +4,12 @@
  * Redis' PFCOUNT stores its estimate in the value. Here it is a read, so it only uses one that it finds.
  */
 
+import { Murmur } from '../../../base/hashing/murmur.ts';
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Job } from '../../commands/collection.ts';
 import { emits } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import { WRONG_TYPE_TEXT } from '../../commands/replies.ts';
@@ -24,7 +25,6 @@ import {
   SHALLOW,
 } from '../../commands/row.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { Murmur } from './murmur.ts';
 import {
   denseRank,
   estimate,
@@ -122,7 +122,7 @@ class Union {
   }
 }
 
-/** Of `first` and the keys from word 2 on, or the text of an error. */
+/** The union of `first` and the keys from word 2 on, or the text of an error. */
 function* unionOf(args: Arguments, keys: KeySpace, first: Sketch) {
   const union = new Union();
   keys.spend(WORK.STEP * REGISTERS);

@@ -1,15 +1,16 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts with the score 1. */
 import { WORK } from '../../budget/budget.ts';
+import type { Job } from '../../budget/job.ts';
 import { SINCE } from '../../capabilities.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import { type Cells, type Job, type Span, TYPE } from '../../commands/collection.ts';
+import { Sorter } from '../../commands/cells/sorter.ts';
+import { ALL_CELLS_COSTLY, readAtLeast } from '../../commands/cells/words.ts';
+import { type Cells, type Span, TYPE } from '../../commands/collection.ts';
 import { emitsStored } from '../../commands/events.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../../commands/row.ts';
 import { SET, ZSET } from '../../commands/value-types.ts';
-import { Sorter } from '../collections/sorter.ts';
-import { ALL_CELLS_COSTLY, readAtLeast } from '../collections/words.ts';
 import { beginMembers, readingWork, readScore, scoreIn, writeMember } from './scores.ts';
 import { addMember } from './sorted-set.ts';
 
@@ -29,18 +30,16 @@ interface Request {
   readonly inputs: Input[];
   aggregate: Aggregate;
   hasScores: boolean;
-  /** 0: none. */
+  /** The value of the option LIMIT, or 0 for no limit. */
   limit: number;
 }
-
-type Reading = Generator<void, Request | string, void>;
 
 function* readRequest(
   args: Arguments,
   keys: KeySpace,
   operation: Operation,
   outcome: Outcome,
-): Reading {
+): Job<Request | string> {
   let word = outcome === 'store' ? 2 : 1;
   const count = args.integer(word++);
   if (count === null) return NOT_AN_INTEGER_TEXT;
@@ -97,7 +96,7 @@ function aggregated(aggregate: Aggregate, total: number, score: number): number 
 const bySize = (inputs: readonly Input[]): Input[] =>
   inputs.toSorted((left, right) => left.cells.count - right.cells.count);
 
-/** `take` returns whether it wants more. */
+/** Passes each member that all inputs have to `take`, which returns whether it wants more. */
 function* intersect(
   { inputs, aggregate }: Request,
   keys: KeySpace,

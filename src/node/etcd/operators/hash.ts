@@ -6,11 +6,11 @@
  */
 import { crc32c } from '../../../base/crc32c.ts';
 import { ACCESS } from '../../../core/access/rights.ts';
+import type { Job } from '../../../core/budget/job.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../core/etcd/errors.ts';
 import { Reply } from '../../../core/features/etcd/reply.ts';
 import type { EtcdSpace } from '../../../core/features/etcd/space.ts';
-import { type Steps, walkKeys } from '../../../core/features/etcd/walk.ts';
-import { isRestoring } from '../../../core/features/follow/restore.ts';
+import { walkKeys } from '../../../core/features/etcd/walk.ts';
 import { decodeMessage, encodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { deny } from '../logins.ts';
 import type { ReadJob } from '../reads.ts';
@@ -31,7 +31,7 @@ class KeyHash implements ReadJob {
   /** How often the hash may still start at the newest revision. A named revision never changes. */
   #startsLeft: number;
   #hash = 0;
-  #steps: Steps<boolean> | null = null;
+  #steps: Job<boolean> | null = null;
 
   constructor(space: EtcdSpace, named: number) {
     this.#space = space;
@@ -47,7 +47,7 @@ class KeyHash implements ReadJob {
       this.#hashed = revision;
       this.#steps = null;
     }
-    if (isRestoring(state)) this.error = ETCD_ERROR.RESTORING;
+    if (state.fence.isRestoring) this.error = ETCD_ERROR.RESTORING;
     else if (this.#hashed < oldest) this.error = ETCD_ERROR.COMPACTED;
     else if (this.#hashed > revision) this.error = ETCD_ERROR.FUTURE_REVISION;
     if (this.error !== null) return true;
@@ -61,7 +61,7 @@ class KeyHash implements ReadJob {
     return [encodeMessage('HashKVResponse', fields)];
   }
 
-  #walk(): Steps<boolean> {
+  #walk(): Job<boolean> {
     const space = this.#space;
     const present = this.#hashed;
     const pauseBytes = Number.POSITIVE_INFINITY;

@@ -1,15 +1,15 @@
 /** The commands that describe the libraries. */
 import { Glob } from '../../../../base/glob.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import type { Job } from '../../../commands/collection.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
 import type { Run } from '../../../commands/row.ts';
+import type { LibraryFunction } from '../../../commands/script-engine.ts';
+import { FLAG_BY_NAME } from '../../../commands/shebang.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { OPCODE, VERSION } from '../../../rdb/format.ts';
 import { replyWithPayload } from '../../../rdb/payload.ts';
-import type { LibraryFunction } from '../../../script-engine.ts';
-import { FLAG_BY_NAME } from '../../../shebang.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
 import { Libraries } from './libraries.ts';
 import { LIBRARIES_RECORD, type StoredLibrary, sourceIn } from './records.ts';

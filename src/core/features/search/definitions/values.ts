@@ -8,14 +8,20 @@
  * 3. A value of the wrong type keeps the whole key out of the index.
  */
 import { parseDouble } from '../../../../base/double.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
-import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/grid.ts';
-import { type JsonPath, parsePath } from '../../json/path.ts';
-import { selectNodes } from '../../json/select.ts';
-import { type JsonTree, NO_NODE, type Node } from '../../json/tree.ts';
-import { readingWork } from '../../zsets/scores.ts';
+import { LATITUDE_MAX, LONGITUDE_MAX, Position, scoreOf } from '../../geo/public.ts';
+import {
+  type JsonPath,
+  type JsonTree,
+  NO_NODE,
+  type Node,
+  parsePath,
+  selectNodes,
+} from '../../json/public.ts';
+import { readingWork } from '../../zsets/public.ts';
 import { withoutBlanks } from '../text/tags.ts';
 import { packNumbers, vectorBytes } from '../vectors/elements.ts';
 import type { Attribute } from './definition.ts';

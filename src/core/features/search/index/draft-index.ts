@@ -1,4 +1,5 @@
 /** One index as a running command reads it: the tree with the command's overlay. */
+
 import { assert } from '../../../../base/assert.ts';
 import { WORK } from '../../../budget/budget.ts';
 import type { StoreState } from '../../../engine/state.ts';
@@ -32,6 +33,7 @@ import { findKey, sourceOf } from './key-source.ts';
 import type { Lengths } from './lengths.ts';
 import { CellList, DocumentsByKey, TermList } from './lists.ts';
 import type { Overlay } from './overlay.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 
 /** The work of making a draft with its buffer. */
 const DRAFT_WORK = 32 * WORK.KEY;
@@ -43,6 +45,7 @@ export class DraftIndex implements IndexReader {
   readonly hidden: ReadonlySet<number>;
   readonly unstoredVectors: readonly Vectors[];
   readonly areSizesExact: boolean;
+  readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
   readonly #overlay: Overlay;
@@ -54,8 +57,9 @@ export class DraftIndex implements IndexReader {
   /** It has only the key that was peeked at last. */
   #peeking: Draft | null = null;
 
-  constructor(state: StoreState, draft: Draft, overlay: Overlay) {
-    this.#state = state;
+  constructor(search: SearchIndexes, draft: Draft, overlay: Overlay) {
+    this.#search = search;
+    this.#state = search.state;
     this.#draft = draft;
     this.#overlay = overlay;
     this.definition = overlay.definition;
@@ -126,7 +130,7 @@ export class DraftIndex implements IndexReader {
 
   lengthOf(document: number, kind: Length): number {
     if (document >= FIRST_UNSTORED) return this.document(document)[kind];
-    this.#lengths ??= this.#state.search.lengthsOf(this.definition);
+    this.#lengths ??= this.#search.lengthsOf(this.definition);
     this.#lengthsTree ??= new IndexTree(this.#state);
     return this.#lengths.of(document, kind, this.#lengthsTree);
   }

@@ -4,16 +4,18 @@
  * A request updates the tree once, between its last command and the check of the quota. A search inside
  * it changes no page (overlay.ts). So a follower that replays a script without its reads gets the same tree.
  */
+
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import { TYPE } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { readRecord } from '../../../engine/table/record.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../../engine/transactions/draft-key.ts';
 import { RUN } from '../../../engine/transactions/progress.ts';
-import type { Job } from '../../../rdb/format.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
 import { CATALOG } from '../../../types.ts';
+import { JSON_DOCUMENT } from '../../json/public.ts';
 import {
   isEmptyCatalog,
   NO_INDEXES,
@@ -24,15 +26,15 @@ import {
 } from '../definitions/catalog.ts';
 import type { Definition } from '../definitions/definition.ts';
 import type { IndexReader } from '../definitions/reader.ts';
-import type { IndexStatus, SearchSpace } from '../definitions/search-space.ts';
+import type { IndexStatus } from '../definitions/search-space.ts';
 import { analyze } from './analysis.ts';
 import { nameIn } from './cells.ts';
 import { DraftIndex } from './draft-index.ts';
 import { sourceOf } from './key-source.ts';
 import { Overlay } from './overlay.ts';
-import { covering } from './search-indexes.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 import { statusOf } from './status.ts';
-import { IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
+import { covering, IndexUpdate, REQUEST_WORK_MAX } from './update.ts';
 
 /** The work of writing one byte of the catalog's record. */
 const RECORD_BYTE_WORK = 2 * WORK.STEP;
@@ -40,7 +42,7 @@ const RECORD_BYTE_WORK = 2 * WORK.STEP;
 /** A request may delete so many documents for each key that an entry may expire. */
 const DELETED_SHARE = 400;
 
-const isIndexable = (type: number): boolean => type === TYPE.HASH || type === TYPE.JSON;
+const isIndexable = (type: number): boolean => type === TYPE.HASH || type === JSON_DOCUMENT.code;
 
 const byId = ({ indexes, dropping }: SearchCatalog): Map<number, Definition> =>
   new Map([...indexes, ...dropping].map((definition) => [definition.id, definition]));
@@ -58,43 +60,46 @@ function changedName({ slab, scratch }: StoreState, key: DraftKey, catalog: Sear
 }
 
 /** False: the draft can be committed without an update of the indexes. */
-export function concernsIndexes(state: StoreState, draft: Draft): boolean {
-  const { search } = state;
-  const { catalog } = search;
+export function concernsIndexes(search: SearchIndexes, draft: Draft): boolean {
+  const { catalog, request } = search;
   if (!draft.isChanged) return false;
-  if (draft.search !== null && draft.search.catalog !== catalog) return true;
+  if (request !== null && request.catalog !== catalog) return true;
   if (draft.changedCount !== 1) return search.isUsed;
-  const name = changedName(state, draft.changed[0]!, catalog);
+  const name = changedName(draft.store, draft.changed[0]!, catalog);
   if (name === null) return false;
   return catalog.dropping.length > 0 || covering(catalog.indexes, name, search).length > 0;
 }
 
-export class DraftSearch implements SearchSpace {
+export class DraftSearch {
   catalog: SearchCatalog;
+  readonly #search: SearchIndexes;
   readonly #state: StoreState;
   readonly #draft: Draft;
   #job: Job<boolean> | null = null;
   /** The update that waits for the commit. */
   #update: IndexUpdate | null = null;
 
-  constructor(state: StoreState, draft: Draft) {
-    this.#state = state;
+  constructor(search: SearchIndexes, draft: Draft) {
+    this.#search = search;
+    this.#state = search.state;
     this.#draft = draft;
-    this.catalog = state.search.catalog;
+    this.catalog = search.catalog;
   }
 
-  /** The cells of an index that the request has dropped are still in the tree. */
+  /** An id that no index has, or has had when the request began: a dropped one's cells are still in the tree. */
   get freeId(): number {
-    const used = [byId(this.catalog), byId(this.#state.search.catalog)];
+    const used = [byId(this.catalog), byId(this.#search.catalog)];
     let id = 0;
     while (used.some((ids) => ids.has(id))) id++;
     return id;
   }
 
+  /** FT.DROPINDEX DD deletes up to so many keys in its own request. Later entries delete a larger index. */
   get deletedAtOnceMax(): number {
     return DELETED_SHARE * this.#state.config.expiredPerEntryMax;
   }
 
+  /** False: the record would be too large, and nothing has changed. Dropping an index never fails. */
   change(catalog: SearchCatalog): boolean {
     const draft = this.#draft;
     const value = writeSearchCatalog(catalog);
@@ -114,19 +119,21 @@ export class DraftSearch implements SearchSpace {
     if (!isEmptyCatalog(this.catalog)) this.change(NO_INDEXES);
   }
 
+  /** A number is the `builtShare` of an index whose build is too far from its end. */
   *open(definition: Definition): Job<IndexReader | number> {
-    const overlay = new Overlay(this.#state, this.#draft, definition);
+    const overlay = new Overlay(this.#search, this.#draft, definition);
     if (!(yield* overlay.addUnbuilt())) return overlay.builtShare;
     yield* overlay.addChanges();
-    return new DraftIndex(this.#state, this.#draft, overlay);
+    return new DraftIndex(this.#search, this.#draft, overlay);
   }
 
   *status(definition: Definition): Job<IndexStatus> {
-    const overlay = new Overlay(this.#state, this.#draft, definition);
+    const overlay = new Overlay(this.#search, this.#draft, definition);
     yield* overlay.addChanges();
     return statusOf(this.#state, overlay);
   }
 
+  /** Only with USES_RIGHTS: whether the caller has this ACCESS to all keys with the prefix. */
   allows(access: number, prefix: string): boolean {
     return this.#state.scratch.transaction.list.rights.allowsKeys(access, 0, prefix);
   }
@@ -141,7 +148,7 @@ export class DraftSearch implements SearchSpace {
 
   /** Call it when the commit begins. */
   settle(): void {
-    if (this.#update !== null) this.#state.search.settle(this.#update);
+    if (this.#update !== null) this.#search.settle(this.#update);
     this.#update = null;
   }
 
@@ -152,9 +159,9 @@ export class DraftSearch implements SearchSpace {
   *#indexAll(): Job<boolean> {
     const state = this.#state;
     const draft = this.#draft;
-    const { search } = state;
+    const search = this.#search;
     const { indexes, dropping } = this.catalog;
-    const update = new IndexUpdate(state, this.catalog);
+    const update = new IndexUpdate(search, this.catalog);
     if (this.catalog !== search.catalog) yield* this.#followCatalog(update);
     let pageBytes = 0;
     for (let row = 0; row < draft.changedCount; row++) {
@@ -184,7 +191,8 @@ export class DraftSearch implements SearchSpace {
   /** Returns the bytes of the pages that it has saved or created. Null: the request's work is used up. */
   *#indexKey(update: IndexUpdate, indexes: readonly Definition[], key: DraftKey, name: string) {
     const draft = this.#draft;
-    const { search, budget } = this.#state;
+    const { budget } = this.#state;
+    const search = this.#search;
     const { spent } = budget;
     let pageBytes = 0;
     for (const definition of indexes) {
@@ -202,7 +210,7 @@ export class DraftSearch implements SearchSpace {
 
   /** Removes the cells of dropped indexes, and starts the build of new ones. */
   *#followCatalog(update: IndexUpdate): Job {
-    const { search } = this.#state;
+    const search = this.#search;
     const before = byId(search.catalog);
     const after = byId(this.catalog);
     const begun = new Set(this.catalog.dropping);

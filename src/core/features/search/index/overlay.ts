@@ -5,14 +5,16 @@
  * expired fields, and for those that the build has not reached. The overlay hides their stored documents,
  * and indexes their live content under new numbers. Usually it is empty.
  */
+
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import { TableIterator } from '../../../engine/table/iterator.ts';
 import type { Draft } from '../../../engine/transactions/draft.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
 import { TX_WORK_BYTES_MAX } from '../../../transaction.ts';
-import { COMPLETE } from '../../ranges/declared.ts';
+import { COMPLETE } from '../../ranges/public.ts';
 import { coversKey, type Definition } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type Vectors } from '../definitions/reader.ts';
 import { UNBUILT } from '../definitions/search-space.ts';
@@ -29,6 +31,7 @@ import {
 } from './cells.ts';
 import { IndexTree } from './index-tree.ts';
 import { findKey, sourceOf } from './key-source.ts';
+import type { SearchIndexes } from './search-indexes.ts';
 import { coveredName } from './stored-keys.ts';
 import { REQUEST_WORK_MAX } from './update.ts';
 
@@ -65,13 +68,14 @@ export class Overlay implements Meter {
   #bytes = 0;
   #work = 0;
 
-  constructor(state: StoreState, draft: Draft, definition: Definition) {
+  constructor(search: SearchIndexes, draft: Draft, definition: Definition) {
+    const { state } = search;
     this.#state = state;
     this.#draft = draft;
     this.definition = definition;
     this.head = headOf(definition);
     this.tree = new IndexTree(state);
-    this.#built = state.search.builtOf(definition);
+    this.#built = search.builtOf(definition);
     this.length = this.tree.totalsOf(definition).length;
     const start = this.head + KIND.DOCUMENT;
     const { from, to } = this.tree.ranksOf(start, start + AFTER_DOCUMENTS);

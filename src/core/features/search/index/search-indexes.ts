@@ -8,13 +8,22 @@
  *    cannot pause, so they only note the key. `catchUp` follows before the next command or read, and can pause.
  * 4. Between entries, the public fields except `meanWork`, `vectors` and `lengths` repeat replicated state. `load` reads them again.
  */
+
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
+import type { Meter } from '../../../budget/meter.ts';
+import type { KeySpace } from '../../../commands/key-space.ts';
 import { readCatalog } from '../../../engine/catalog.ts';
+import type { ChangedKey } from '../../../engine/change-lane.ts';
 import { tableOf } from '../../../engine/databases.ts';
+import { featureState, renewHooks } from '../../../engine/hooks.ts';
+import type { Derived } from '../../../engine/roles.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Job, Meter } from '../../../rdb/format.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
+import type { Draft } from '../../../engine/transactions/draft.ts';
+import { PHASE } from '../../../engine/transactions/progress.ts';
 import { PAGES } from '../../../types.ts';
-import { COMPLETE } from '../../ranges/declared.ts';
+import { COMPLETE } from '../../ranges/public.ts';
 import {
   isEmptyCatalog,
   NO_INDEXES,
@@ -22,24 +31,18 @@ import {
   SEARCH_RECORD,
   type SearchCatalog,
 } from '../definitions/catalog.ts';
-import { coversKey, type Definition } from '../definitions/definition.ts';
+import type { Definition } from '../definitions/definition.ts';
+import { nameIn } from './cells.ts';
+import { concernsIndexes, DraftSearch } from './draft-search.ts';
 import { IndexTree } from './index-tree.ts';
 import { Lengths } from './lengths.ts';
 import { analyzeStored } from './stored-keys.ts';
-import { IndexUpdate, STEP_WORK_MAX } from './update.ts';
+import { covering, IndexUpdate, STEP_WORK_MAX } from './update.ts';
 import { VectorStore } from './vectors/vector-store.ts';
 
 /** `meanWork` follows about so many of the last keys. */
 const MEAN_KEYS = 8;
 const NOTED_WORK_MAX = 2 ** 28;
-
-/** Those of the definitions whose prefixes cover the key. */
-export function covering(definitions: readonly Definition[], key: string, meter: Meter) {
-  return definitions.filter((definition) => {
-    meter.spend(WORK.STEP * definition.prefixes.length);
-    return coversKey(definition, key);
-  });
-}
 
 interface StaleKey {
   readonly name: string;
@@ -47,15 +50,7 @@ interface StaleKey {
   readonly hashHigh: number | null;
 }
 
-/** Runs a job to its end, where nothing can pause. */
-export function complete<Result>(job: Generator<void, Result, void>): Result {
-  for (;;) {
-    const step = job.next();
-    if (step.done === true) return step.value;
-  }
-}
-
-export class SearchIndexes implements Meter {
+export class SearchIndexes implements Derived, Meter {
   catalog: SearchCatalog = NO_INDEXES;
   isUsed = false;
   /** The indexes whose build has not ended, in the order of the catalog, and their `Totals.built`. */
@@ -72,28 +67,30 @@ export class SearchIndexes implements Meter {
   readonly vectors: VectorStore;
   /** This node's copies of the documents' lengths, for the indexes that a search has scored. */
   readonly lengths = new Map<Definition, Lengths>();
-  readonly #state: StoreState;
+  /** Null: the running request has not used the indexes. */
+  request: DraftSearch | null = null;
+  readonly state: StoreState;
   readonly #stale: StaleKey[] = [];
   #catchingUp: Job | null = null;
   #stepWork = 0;
 
   constructor(state: StoreState) {
-    this.#state = state;
+    this.state = state;
     this.vectors = new VectorStore(state);
   }
 
   /** As a meter, it counts only for the turn's budget. */
   spend(work: number): void {
-    this.#state.budget.spent += work;
+    this.state.budget.spent += work;
   }
 
   get isDue(): boolean {
-    return this.#state.budget.isSpent;
+    return this.state.budget.isSpent;
   }
 
   /** Call it after the tables were replaced. */
   load(): void {
-    const state = this.#state;
+    const state = this.state;
     this.#use(readSearchCatalog(readCatalog(state, SEARCH_RECORD)?.value));
     this.lengths.clear();
     this.vectors.reset(this.catalog.indexes);
@@ -112,7 +109,7 @@ export class SearchIndexes implements Meter {
   }
 
   lengthsOf(definition: Definition): Lengths {
-    const lengths = this.lengths.get(definition) ?? new Lengths(this.#state, definition);
+    const lengths = this.lengths.get(definition) ?? new Lengths(this.state, definition);
     // A definition that only the running request has may yet be undone.
     if (this.catalog.indexes.includes(definition)) this.lengths.set(definition, lengths);
     return lengths;
@@ -122,15 +119,49 @@ export class SearchIndexes implements Meter {
     this.meanWork += Math.ceil((Math.min(work, NOTED_WORK_MAX) - this.meanWork) / MEAN_KEYS);
   }
 
-  /** Rule 3. The key is being removed, or replaced by a string. */
-  noteRemoved(name: string): void {
-    this.#stale.push({ name, hashHigh: null });
-    this.isBehind = true;
+  /** The indexes as the running request sees them. */
+  ofRequest(): DraftSearch {
+    if (this.request !== null) return this.request;
+    this.request = new DraftSearch(this, this.state.scratch.transaction.draft);
+    if (!this.isUsed) renewHooks(this.state);
+    return this.request;
   }
 
-  /** Rule 3. The hash has lost expired fields, and has others left. */
-  noteExpiredFields(name: string, hashHigh: number): void {
-    this.#stale.push({ name, hashHigh });
+  concerns(draft: Draft): boolean {
+    return concernsIndexes(this, draft);
+  }
+
+  update(): number {
+    return this.ofRequest().index();
+  }
+
+  flush(): void {
+    this.ofRequest().dropAll();
+  }
+
+  commit({ changed, changedCount }: Draft): void {
+    this.request?.settle();
+    if (this.state.scratch.transaction.progress.phase === PHASE.COMMIT) return;
+    // Rule 3: a draft without a request removes the expired fields of a hash.
+    for (const key of changed.slice(0, changedCount)) {
+      this.#noteStale(key.database, key, key.exists ? key.hashHigh : null);
+    }
+  }
+
+  endDraft(draft: Draft): void {
+    if (this.request === null || draft !== this.state.scratch.transaction.draft) return;
+    this.request = null;
+    if (!this.isUsed) renewHooks(this.state);
+  }
+
+  /** Rule 3. The key is being removed, or replaced by a string. */
+  noteRemoved(database: number, key: ChangedKey): void {
+    this.#noteStale(database, key, null);
+  }
+
+  #noteStale(database: number, key: ChangedKey, hashHigh: number | null): void {
+    if (!this.isUsed || database !== 0) return;
+    this.#stale.push({ name: nameIn(key.key, key), hashHigh });
     this.isBehind = true;
   }
 
@@ -164,11 +195,11 @@ export class SearchIndexes implements Meter {
 
   /** Returns its work. A key that has only lost fields stays among those that a dropped index deletes. */
   *#follow({ name, hashHigh }: StaleKey): Job<number> {
-    const state = this.#state;
+    const state = this.state;
     const indexes = covering(this.catalog.indexes, name, this);
     const dropping = hashHigh === null ? covering(this.catalog.dropping, name, this) : [];
     if (indexes.length + dropping.length === 0) return 0;
-    const update = new IndexUpdate(state, this.catalog);
+    const update = new IndexUpdate(this, this.catalog);
     for (const definition of dropping) update.deleteName(definition, name);
     for (const definition of indexes) {
       if (hashHigh !== null && hashHigh >= this.builtOf(definition)) continue;
@@ -185,7 +216,7 @@ export class SearchIndexes implements Meter {
 
   /** Makes a finished update final. */
   settle(update: IndexUpdate): void {
-    this.#state.pages.commit();
+    this.state.pages.commit();
     this.#addBytes(update.addedBytes);
     this.vectors.follow(update);
     if (update.hasProgress || update.catalog !== this.catalog) this.#use(update.catalog);
@@ -194,16 +225,23 @@ export class SearchIndexes implements Meter {
   #addBytes(bytes: number): void {
     if (bytes === 0) return;
     this.bytes += bytes;
-    tableOf(this.#state, PAGES).addCellBytes(bytes);
+    tableOf(this.state, PAGES).addCellBytes(bytes);
   }
 
   #use(catalog: SearchCatalog): void {
     if (catalog !== this.catalog) this.lengths.clear();
+    const { isUsed, isBusy } = this;
     this.catalog = catalog;
     this.isUsed = !isEmptyCatalog(catalog);
-    const tree = this.isUsed ? new IndexTree(this.#state) : null;
+    const tree = this.isUsed ? new IndexTree(this.state) : null;
     const progress = catalog.indexes.map((index) => [index, tree!.totalsOf(index).built] as const);
     this.unbuilt = new Map(progress.filter(([, built]) => built < COMPLETE));
     this.isBusy = this.unbuilt.size > 0 || catalog.dropping.length > 0;
+    if (isUsed !== this.isUsed || isBusy !== this.isBusy) renewHooks(this.state);
   }
 }
+
+export const searchOf = featureState((state) => new SearchIndexes(state));
+
+/** The indexes as the running command sees them. */
+export const searchSpaceOf = (keys: KeySpace): DraftSearch => searchOf(storeOf(keys)).ofRequest();

@@ -6,12 +6,16 @@
  * 2. Documents are ordered by distance, and then by key. A distance of NaN comes last, and is in no radius.
  * 3. Documents that are hidden, or that the user may not read, take no place among the nearest.
  */
+
 import { Heap } from '../../../../base/heap.ts';
 import { WORK } from '../../../budget/budget.ts';
+import type { Job } from '../../../budget/job.ts';
 import type { KeySpace } from '../../../commands/key-space.ts';
+import { storeOf } from '../../../engine/transactions/call.ts';
 import type { Attribute } from '../definitions/definition.ts';
 import { FIRST_UNSTORED, type IndexReader } from '../definitions/reader.ts';
-import { LOOKUP_STEPS, type Meter } from '../query/meter.ts';
+import { searchOf } from '../index/search-indexes.ts';
+import { LOOKUP_STEPS, type SearchMeter } from '../query/meter.ts';
 import { Distances, vectorWork } from './distances.ts';
 
 export interface VectorQuery {
@@ -37,16 +41,6 @@ export interface Measured {
   readonly count: number;
 }
 
-export interface StoredVectors {
-  /** Measures the stored candidates. Without candidates, the result may include hidden documents. */
-  measure(
-    keys: KeySpace,
-    index: IndexReader,
-    attribute: Attribute,
-    query: VectorQuery,
-  ): Generator<void, Measured, void>;
-}
-
 /** A pass over the distances can pause after so many. */
 const BLOCK = 256;
 const COMPARE_WORK = 2;
@@ -61,14 +55,14 @@ const NEIGHBOUR_BYTES = 96;
  * must write no reply before this has returned.
  */
 export function* findNearest(
-  meter: Meter,
+  meter: SearchMeter,
   index: IndexReader,
   attribute: Attribute,
   query: VectorQuery,
-): Generator<void, Neighbour[], void> {
+): Job<Neighbour[]> {
   if (query.count === 0) return [];
   const { keys } = meter;
-  const stored = yield* keys.vectors.measure(keys, index, attribute, query);
+  const stored = yield* searchOf(storeOf(keys)).vectors.measure(keys, index, attribute, query);
   const unstored = yield* measureUnstored(keys, index, attribute, query);
   const selection = new Selection(meter, index, [stored, unstored], query.count);
   // Few documents are usually left out, so the first round is usually the only one.
@@ -89,7 +83,7 @@ function* measureUnstored(
   { unstoredVectors }: IndexReader,
   { position, vector: space }: Attribute,
   { vector: query, candidates }: VectorQuery,
-): Generator<void, Measured, void> {
+): Job<Measured> {
   const documents: number[] = [];
   const distances: number[] = [];
   if (unstoredVectors.length === 0) return { documents, distances, count: 0 };
@@ -121,14 +115,14 @@ type Entry = Omit<Neighbour, 'key'>;
 class Selection {
   readonly found: Neighbour[] = [];
   heldBytes = 0;
-  readonly #meter: Meter;
+  readonly #meter: SearchMeter;
   readonly #seen = new Set<number>();
   readonly #keys: KeySpace;
   readonly #index: IndexReader;
   readonly #parts: readonly Measured[];
   readonly #count: number;
 
-  constructor(meter: Meter, index: IndexReader, parts: readonly Measured[], count: number) {
+  constructor(meter: SearchMeter, index: IndexReader, parts: readonly Measured[], count: number) {
     this.#meter = meter;
     this.#keys = meter.keys;
     this.#index = index;
@@ -141,7 +135,7 @@ class Selection {
   }
 
   /** The least limit under which the band has `wanted` distances, or else its own limit. */
-  *limitOf(wanted: number, band: Band): Generator<void, number, void> {
+  *limitOf(wanted: number, band: Band): Job<number> {
     if (wanted >= this.#parts.reduce((sum, { count }) => sum + count, 0)) return band.upTo;
     const nearest = new Heap<number>((left, right) => (left > right ? -1 : 1));
     let limit = band.upTo;
@@ -159,7 +153,7 @@ class Selection {
   }
 
   /** Adds the documents of a band in their order, until there are enough. Null: those at NaN. */
-  *take(band: Band | null): Generator<void, void, void> {
+  *take(band: Band | null): Job {
     const entries = new Heap<Entry>((left, right) => (left.distance < right.distance ? -1 : 1));
     yield* this.#inBlocks(({ documents, distances }, from, to) => {
       for (let at = from; at < to; at++) {
@@ -174,7 +168,7 @@ class Selection {
   }
 
   /** Takes the entries with the least distance. */
-  *#takeTied(entries: Heap<Entry>): Generator<void, void, void> {
+  *#takeTied(entries: Heap<Entry>): Job {
     const keys = this.#keys;
     const tied = new Heap<Neighbour>((left, right) => (left.key < right.key ? -1 : 1));
     const { distance } = entries.peek()!;
@@ -202,9 +196,7 @@ class Selection {
     this.#meter.hold(bytes);
   }
 
-  *#inBlocks(
-    visit: (part: Measured, from: number, to: number) => void,
-  ): Generator<void, void, void> {
+  *#inBlocks(visit: (part: Measured, from: number, to: number) => void): Job {
     for (const part of this.#parts) {
       for (let from = 0; from < part.count; from += BLOCK) {
         const to = Math.min(part.count, from + BLOCK);

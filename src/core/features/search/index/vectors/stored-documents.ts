@@ -1,4 +1,5 @@
 /** Reads the vectors of stored documents from their keys. It counts its work, and may run inside a request. */
+
 import { assert } from '../../../../../base/assert.ts';
 import type { StoreState } from '../../../../engine/state.ts';
 import { Draft } from '../../../../engine/transactions/draft.ts';
@@ -40,7 +41,10 @@ export class StoredDocuments {
     draft.logTime = 0;
     const source = sourceOf(draft, findKey(draft, key), definition, 'stored');
     const attributes = definition.attributes.filter(({ vector }) => vector !== null);
-    const meter = { spend: (work: number) => state.search.spend(work), isDue: false };
+    const spend = (work: number): void => {
+      state.budget.spent += work;
+    };
+    const meter = { spend, isDue: false };
     const outcome = analyze({ ...definition, attributes }, source, meter).next().value;
     draft.endLookup();
     assert(

@@ -100,3 +100,9 @@ test.each([
     expect(counts.countOf(COUNTED.CHANNEL, 'news')).toBe(count);
   },
 );
+
+test('a computed PUBSUB gets its count also beside a PUBLISH whose reply is ignored', () => {
+  const source =
+    "redis.call('PUBLISH', 'room:1', 'a') return redis.call('PUB' .. 'SUB', 'NUMSUB', 'news')";
+  expect(startCounting(1000)(source, '0')!.countOf(COUNTED.CHANNEL, 'news')).toBe(2);
+});

@@ -75,28 +75,36 @@ function countsFor(
   request: RoutedRequest,
   all: readonly Topics[],
 ): SubscriberCounts | null {
-  let names: Set<string> | null = null;
-  // Another script's PUBLISH would fail without its count, so `few` is only for a lone script.
-  let few: SubscriberCounts | null = null;
-  let scripts = 0;
-  const words = (command: Command, args: Arguments): void => {
-    if (!hasFlag(command, COMMAND.SCRIPT) || args.count < 3) return;
-    const interest = node.pubsub.interests.of(store, command, args);
-    const isFirst = ++scripts === 1;
-    few = null;
-    if (interest.seesCounts || (interest.callsByName && namesCommand(args))) {
-      const channels = interest.channels === null ? null : joined(interest.channels, args);
-      names ??= new Set();
-      for (const name of channels ?? guessed(interest, args))
-        if (names.size < NAMES_MAX) names.add(name);
-      if (isFirst && channels !== null) few = countNamed(all, names);
-      if (few !== null && few.byKind[COUNTED.CHANNEL]!.size < names.size) few = null;
-    } else if (isFirst && interest.callsByName && !interest.namesCommand) {
-      few = countAll(all, FEW_BYTES) ?? new SubscriberCounts(false);
-    }
+  const forEachScript = (visit: (interest: Interest, args: Arguments) => void): void => {
+    const words = (command: Command, args: Arguments): void => {
+      if (hasFlag(command, COMMAND.SCRIPT) && args.count >= 3)
+        visit(node.pubsub.interests.of(store, command, args), args);
+    };
+    node.summary.visitRequest(request, { plain() {}, step() {}, words });
   };
-  node.summary.visitRequest(request, { plain() {}, step() {}, words });
-  return few ?? (names === null ? null : (countAll(all, KEY_BYTES_MAX) ?? countNamed(all, names)));
+  const found = { scripts: 0, seesCounts: false, computesName: false, namesCommand: false };
+  forEachScript((interest, args) => {
+    found.scripts++;
+    found.seesCounts ||= interest.seesCounts;
+    found.computesName ||= interest.callsByName;
+    found.namesCommand ||= interest.namesCommand || (interest.callsByName && namesCommand(args));
+  });
+  if (!found.seesCounts && !found.computesName) return null;
+  // An empty list would fail a PUBLISH, so only a request that names none may get it.
+  if (!found.namesCommand) return countAll(all, FEW_BYTES) ?? new SubscriberCounts(false);
+
+  const names = new Set<string>();
+  let isShown = found.scripts === 1;
+  forEachScript((interest, args) => {
+    if (!interest.namesCommand && !interest.callsByName) return;
+    const channels = interest.channels === null ? null : joined(interest.channels, args);
+    isShown &&= channels !== null;
+    for (const name of channels ?? guessed(interest, args))
+      if (names.size < NAMES_MAX) names.add(name);
+  });
+  const shown = isShown ? countNamed(all, names) : null;
+  if (shown !== null && shown.byKind[COUNTED.CHANNEL]!.size === names.size) return shown;
+  return countAll(all, KEY_BYTES_MAX) ?? countNamed(all, names);
 }
 
 /** The channels that these parts make with a script's words. Null: they are too many. */

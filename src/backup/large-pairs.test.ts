@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { headersOf } from '../client/http.ts';
 import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 import { CollectionCommands } from '../transfer/commands.ts';
@@ -57,6 +58,8 @@ test('a restore brings an older pair back if it fits a request, and else names i
 test('a standby names such a key, and gets its other fields', async () => {
   const source = await LoneNode.boot({ featureLevel: 5 });
   await source.run(['HSET', 'h', FIRST, FILLING], 'HSET h f v', ['RENAME', 'h', LONG_KEY]);
+  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":7}' };
+  expect((await fetch(source.url('/api/v1/config'), raise)).status).toBe(200);
   const { target, progress, follow, differences } = await start(source, 1);
   await follow();
   await progress.untilSaid(/more than 15 MiB/);

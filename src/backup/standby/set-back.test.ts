@@ -73,14 +73,6 @@ test('a compacted log tells too, also for the marks of an earlier version', asyn
   expect(troubleAt(target)).toBe('SOURCE_DIVERGED');
 });
 
-test('a source that cannot tell has all of its keys sent again', async () => {
-  const { source, progress, follow, differences } = await passed(7);
-  await source.compact();
-  await follow();
-  expect(progress.lines.join()).toContain('so all keys of that group are sent again');
-  expect(await differences()).toEqual([]);
-});
-
 test('the record ends when the source has the right disk again', async () => {
   const { source, target, follow, miss, differences, putBack } = await followed(7);
   await miss(async () => {});

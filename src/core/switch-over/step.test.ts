@@ -120,7 +120,7 @@ describe('a cut-over', () => {
   });
 
   test('reports no success for an open cluster that has copied nothing', () => {
-    const open = targetWith({ phase: 'ended', marks: new Map() });
+    const open = targetWith({ phase: 'ended', marks: new Map(), cluster: 'old' });
     expect(run(order, open).end).toBe('not-copied');
   });
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { LogIndex, NodeId, StoreId } from '../../base/units.ts';
 import type { Configuration, Member } from '../../core/types.ts';
 import { newMemberWatch } from '../../node/membership/state.ts';
+import { PeerLevels } from '../../node/replication/peer-levels.ts';
 import type { NodeState } from '../../node/state.ts';
 import { foreignText } from '../../runtime/members/foreign-peers.ts';
 import { checksOf, explainNoLeader, isReady, stateCheck } from './health.ts';
@@ -63,6 +64,8 @@ function nodeOf({
     memberWatch: newMemberWatch(),
     roster: { standing: 'member', mayForm: true, ids: [1, 2, 3], wishFor: () => null },
     foreign: new Map(),
+    levels: new PeerLevels(),
+    oldLevel: { refusesClients: false },
     placement: { record: null },
     repair: null,
     space: { level: 'ample', freeBytes: 1 },
@@ -326,4 +329,10 @@ test('a group whose state is being replaced makes a node unready, and says why',
   expect(stateCheck(node)).toMatchObject({ isGood: false, detail });
   Object.assign(node.groups[0]!, { rebuild: null, hashes: { tiedIndex: 9 } });
   expect(stateCheck(node).detail).toBe('STATE_DIVERGED: group 0: no majority at index 9');
+});
+
+test('a peer whose release is too old is given as the cause', () => {
+  const node = nodeOf({ cluster: null, heard: [] });
+  node.levels.note({ id: 2, store: 'old-2' } as Member, 6);
+  expect(explainNoLeader(node, [])).toMatch(/a release before 0.7.0 runs on node 2; upgrade it/);
 });

@@ -320,8 +320,8 @@ export const MIXED_FEATURE_MUTANTS = mutantsOf('cluster', [
     edits: [
       {
         file: 'src/core/features/etcd/share.ts',
-        find: 'return bytes - uncountedHistoryBytes(state) + reservedBytes;',
-        replace: 'return bytes + reservedBytes;',
+        find: 'this.unreservedQuotaBytes) - this.uncountedHistoryBytes;',
+        replace: 'this.unreservedQuotaBytes);',
       },
     ],
   },

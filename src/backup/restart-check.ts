@@ -9,8 +9,8 @@
  * 2. If a node has run since the last check, the cluster has not gone back, and no group is asked. So
  *    the restart of some nodes never makes a tool wait for a group without a leader.
  * 3. Otherwise every group must confirm the last entry that the tool has read of it.
- * 4. A tool that has just started, or that reads nodes of an earlier version, cannot tell whether they
- *    have restarted. It waits only for a while, and says so when it goes on.
+ * 4. A tool that has just started cannot tell whether the nodes have restarted.
+ *    It waits only for a while, and says so when it goes on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verdictOn } from '../core/lineage.ts';

@@ -16,15 +16,13 @@ import { HTTP_HINT, headersOf, httpAddressesIn, httpBegin } from '../client/http
 import { faultIn } from '../client/http-caller.ts';
 import { type HttpResponse, readWhole } from '../client/http-request.ts';
 import { reasonOf } from '../client/socket-error.ts';
-import { ENTRY_HEADER_BYTES, entryStamp, entryTerm } from '../core/entry.ts';
 import type { Incompleteness, KeysByApi } from '../core/features/follow/completeness.ts';
-import { boundsOf, type Evidence, verdictOn } from '../core/lineage.ts';
+import { verdictOn } from '../core/lineage.ts';
 import type { HistoryAnswer } from '../core/switch-over/history.ts';
 import {
   BACKUP_PATH,
   type BackupReader,
   type BackupSource,
-  CHUNK_HEAD_BYTES,
   type PositionAnswer,
   STAMP_CHECKED_HEADER,
 } from '../operator/backup/types.ts';
@@ -34,13 +32,12 @@ import { boundsOfMark, type Mark, type ReadEntry } from './manifest.ts';
 const SILENCE_MS_MAX = 10_000;
 const ASK_AGAIN_MS = 100;
 const DESCRIBE_WITHIN_MS = 1000;
-/** How many terms `#reread` tries. */
-const TERMS_TRIED_MAX = 16;
 
 /** If all nodes refuse, the first of these is reported. Any other code comes before them. */
 const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
 const PASSING: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'OVERLOADED', 'UNAVAILABLE'];
 const ABOUT_LOG: readonly ErrorCode[] = ['BACKUP_GAP', 'BACKUP_DIVERGED'];
+const TOO_OLD = 'it runs a release before 0.7.0. Use the `kv` of that release';
 const NO_ROUTE = 'it is no node, or runs a version without backups';
 
 interface Call {
@@ -119,28 +116,20 @@ export class Source {
     return { group, ...position };
   }
 
-  /** What the group knows of its entry at `index`. `term` is the one that the caller expects. */
+  /** What the group knows of its entry at `index`. */
   async historyAt(
-    { group, index, term }: Pick<Mark, 'group' | 'index'> & { readonly term?: number | undefined },
+    { group, index }: Pick<Mark, 'group' | 'index'>,
     signal?: AbortSignal,
   ): Promise<HistoryAnswer> {
-    const { entry, ...position } = await this.#position(group, index, signal);
-    const clockOffset = position.offset;
-    if (entry !== undefined || position.index < index)
-      return { evidence: entry ?? null, clockOffset };
-    const wanted = { group, index, term: term ?? position.term };
-    const nodes = await this.#followersFirst(group);
-    const evidence = await firstOf(nodes, (node) => this.#reread(node, wanted, signal));
-    return { evidence, clockOffset };
+    const { entry = null, offset } = await this.#position(group, index, signal);
+    return { evidence: entry, clockOffset: offset };
   }
 
-  /** Returns the id and the process of each node that serves a replica now, and whose version tells both. */
+  /** Returns the id and the process of each node that serves a replica now. */
   async processes(): Promise<[number, string][]> {
     const answers = await Promise.all((await this.#nodes()).map((it) => this.#describeSoon(it)));
     return answers.flatMap((it): [number, string][] =>
-      it?.cluster === this.cluster && it.process !== undefined && it.holds.includes(true)
-        ? [[it.node, it.process]]
-        : [],
+      it?.cluster === this.cluster && it.holds.includes(true) ? [[it.node, it.process]] : [],
     );
   }
 
@@ -189,41 +178,13 @@ export class Source {
    */
   async log(after: ReadEntry, signal: AbortSignal) {
     const kept = boundsOfMark(after);
-    const path = `${this.#logPathOf(after)}&earliest=${Math.floor(kept.earliest)}&latest=${Math.ceil(kept.latest)}`;
+    const path = `${this.#pathOf('log', after.group)}&after=${after.index}&term=${after.term}&earliest=${Math.floor(kept.earliest)}&latest=${Math.ceil(kept.latest)}`;
     return await firstOf(await this.#followersFirst(after.group), async (node) => {
       const response = await this.#request(node, { path, method: 'GET', signal });
-      try {
-        const isChecked = STAMP_CHECKED_HEADER in response.headers;
-        if (isChecked || verdictOn(kept, await this.#reread(node, after, signal)) !== 'other') {
-          return bodyOf(response, node);
-        }
-        throw new BackupError('BACKUP_DIVERGED', divergedText(after));
-      } catch (error) {
-        response.destroy();
-        throw error;
-      }
+      if (STAMP_CHECKED_HEADER in response.headers) return bodyOf(response, node);
+      response.destroy();
+      throw new NodeFault('refused', 'WRONG_VERSION', TOO_OLD);
     });
-  }
-
-  /**
-   * Reads an entry again, from a node of a version that tells no stamps. Such a node asks for the term of
-   * the entry before, so this tries `term` and some lower ones.
-   */
-  async #reread(node: Address, { group, index, term }: ReadEntry, signal?: AbortSignal) {
-    for (let before = term; before > Math.max(0, term - TERMS_TRIED_MAX); before--) {
-      const path = this.#logPathOf({ group, index: index - 1, term: before });
-      const response = await this.#request(node, { path, method: 'GET', signal }).catch((error) => {
-        if (error instanceof NodeFault && ABOUT_LOG.includes(error.code)) return error;
-        throw error;
-      });
-      if (!(response instanceof NodeFault)) return await firstEntryIn(bodyOf(response, node));
-      if (response.code === 'BACKUP_GAP') break;
-    }
-    return NO_EVIDENCE;
-  }
-
-  #logPathOf({ group, index, term }: ReadEntry): string {
-    return `${this.#pathOf('log', group)}&after=${index}&term=${term}`;
   }
 
   async #describeAny(giveUpAt: number): Promise<BackupSource> {
@@ -248,7 +209,8 @@ export class Source {
   async #describe(node: Address, signal?: AbortSignal): Promise<BackupSource> {
     const call = { path: BACKUP_PATH, method: 'GET', signal } as const;
     const source = await jsonOf<BackupSource>(await this.#request(node, call));
-    const named = httpAddressesIn({ addresses: source.members ?? source.addresses });
+    if (!('process' in source)) throw new NodeFault('refused', 'WRONG_VERSION', TOO_OLD);
+    const named = httpAddressesIn({ addresses: source.members });
     if (this.cluster !== '' && source.cluster !== this.cluster) return source;
     [this.#named, this.#hinted] = [[node, ...named], []];
     return source;
@@ -311,28 +273,8 @@ export class Source {
   }
 }
 
-const NO_EVIDENCE: Evidence = {
-  term: null,
-  earliest: 0,
-  latest: Number.MAX_SAFE_INTEGER,
-  isCertain: false,
-};
-
 export const divergedText = ({ group, index }: ReadEntry): string =>
   `entry ${index} of group ${group} is not the one that was read earlier`;
-
-/** A node that has not applied that entry yet begins with an empty chunk. */
-async function firstEntryIn(log: AsyncIterable<Buffer>): Promise<Evidence> {
-  let start = Buffer.alloc(0);
-  for await (const piece of log) {
-    start = Buffer.concat([start, piece]);
-    if (start.length >= CHUNK_HEAD_BYTES && start.readUInt32LE(0) === 0) break;
-    if (start.length < CHUNK_HEAD_BYTES + ENTRY_HEADER_BYTES) continue;
-    const entry = start.subarray(CHUNK_HEAD_BYTES);
-    return { ...boundsOf({ term: entryTerm(entry), stamp: entryStamp(entry) }), isCertain: true };
-  }
-  throw new NodeFault('unanswered', 'UNAVAILABLE', 'the node did not send the entry');
-}
 
 /** A body that breaks off counts as empty. */
 function pageOf(response: http.IncomingMessage): Promise<HttpResponse> {

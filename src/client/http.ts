@@ -179,7 +179,7 @@ export interface Readiness {
   readonly notes: readonly string[];
 }
 
-/** A node reports two checks under an alias too. Released nodes have only the alias. */
+/** A node reports two checks under an alias too. */
 export const withoutAlias = (note: string): string =>
   note.replace(/^seat:/, 'vote:').replace(/^room:/, 'space:');
 

@@ -85,7 +85,7 @@ async function obstacleAt(source: Source, standby: Fence) {
   if (source.incomplete.some(Boolean)) return 'source-incomplete';
   const marks = marksToCheck(await standby.statuses());
   for (const mark of marks.filter(({ history }) => history === source.cluster)) {
-    const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
+    const entry = { group: Number(mark.source), index: entryOf(mark) };
     if (verdictOnMark(mark, await source.historyAt(entry)) === 'other') return 'source-diverged';
   }
   return undefined;

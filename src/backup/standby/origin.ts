@@ -119,7 +119,7 @@ export class ClusterOrigin implements Origin {
     mark: Mark,
     patienceMs = this.#cluster.timeoutMs,
   ): Promise<HistoryAnswer> => {
-    const entry = { group: Number(mark.source), index: entryOf(mark), term: mark.facts?.term };
+    const entry = { group: Number(mark.source), index: entryOf(mark) };
     const ask = () => whileUnavailable(patienceMs, () => this.source.historyAt(entry));
     const answer = this.#asking.get(mark.source)?.then(ask) ?? ask();
     // A failure ends the questions that wait behind it, but not later ones.

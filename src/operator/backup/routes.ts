@@ -134,7 +134,6 @@ export class BackupRoutes {
       leads: replicas.map((group) => group !== null && isLeading(group)),
       holds: replicas.map((group) => group !== null),
       members,
-      addresses: replicas.length === 1 ? [] : members,
     } satisfies BackupSource);
   }
 

@@ -17,15 +17,13 @@ export const CHUNK_HEAD_BYTES = 4;
 export interface BackupSource {
   readonly cluster: string;
   readonly node: number;
-  /** A random id that changes with each start of the node. Earlier versions send none. */
-  readonly process?: string;
+  /** A random id that changes with each start of the node. */
+  readonly process: string;
   /** By group: whether this node leads it, and whether it can send its snapshot and log. */
   readonly leads: readonly boolean[];
   readonly holds: readonly boolean[];
   /** The client addresses of the other members. A node that does not serve names them too. */
   readonly members: readonly string[];
-  /** For released tools: the same with several groups, and empty with one. */
-  readonly addresses: readonly string[];
 }
 
 /** The log through `index` is committed, and has every entry from before `time`. */
@@ -40,9 +38,8 @@ export interface LogPosition {
 export interface PositionAnswer extends LogPosition {
   /** Why a copy of the group at this position would lack keys. Missing: it would not, or the node is older. */
   readonly incomplete?: Incompleteness | undefined;
-  /** Missing: the node is older. */
   readonly apis?: KeysByApi;
-  /** What the leader knows of the `entry` that was asked for. Null: its log ends before it. Missing: the node is older. */
+  /** What the leader knows of the `entry` that was asked for. Null: its log ends before it. */
   readonly entry?: Evidence | null;
 }
 

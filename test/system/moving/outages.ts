@@ -6,7 +6,7 @@ import { type Cluster, until } from '../harness/cluster.ts';
 import type { Fixture } from '../harness/fixture.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { ask, PATIENCE_MS } from '../harness/redis-server.ts';
-import { releaseOf, unpackRelease } from '../integration/released.ts';
+import { LATEST, unpackRelease } from '../integration/released.ts';
 import { demandEqual } from './contents.ts';
 import { untilTold, withServers } from './following.ts';
 import { LONE, Move } from './move.ts';
@@ -64,10 +64,10 @@ export const loseKeys = withTwoServers(async (first, second, cluster) => {
   assert.equal(await demandEqual([second], cluster.address(1)), 1);
 });
 
-/** The source runs a release of feature level 4, and is upgraded. Then the importer is gone at the cut-over. */
+/** The source runs the latest release at feature level 6, and is upgraded. Then the importer is gone at the cut-over. */
 export async function failCutOver(fixture: Fixture): Promise<void> {
-  const programs = [await unpackRelease(releaseOf('9fba6f63'), fixture.folder)];
-  const flags: string[] = [];
+  const programs = [await unpackRelease(LATEST, fixture.folder)];
+  let flags = ['--feature-level', '6'];
   const [source, target] = [
     await fixture.cluster({ ...LONE, programs, flags: () => flags }),
     await fixture.cluster(LONE),
@@ -81,7 +81,7 @@ export async function failCutOver(fixture: Fixture): Promise<void> {
   demandEnd(await move.try('--cut-over'), EXIT.ERROR, /--raise-level/);
   await source.end(1, 'SIGTERM');
   source.member(1).program = CURRENT;
-  flags.push('--raise-level');
+  flags = ['--raise-level'];
   await source.bringBack(1);
   await ask(from, 'SET', 'raised', '1');
   await untilHeld(to, 'raised');

@@ -78,7 +78,7 @@ export const absentNode = (release: Release, name: 'data' | 'groups'): Scenario 
     for (const id of cluster.ids) rmSync(cluster.directory(id), { recursive: true });
     await unpackReleasedData(release, cluster.folder, name);
     for (const id of [1, 2]) cluster.start(id);
-    await cluster.untilReady([1, 2]);
+    await cluster.untilReady([1, 2], WITHIN_MS);
     demand((await levelOf(cluster, 1)) === SERVED_LEVEL_MIN, 'two nodes have not raised the level');
     if (release.featureLevel >= SINCE.collections) await demandContents(stage, release, name, [1]);
     await cluster.bringBack(3);

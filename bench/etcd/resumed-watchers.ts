@@ -8,9 +8,9 @@
 import assert from 'node:assert';
 import { once } from 'node:events';
 import net from 'node:net';
+import { GrpcClient } from '../../sim/workloads/etcd/grpc-client.ts';
 import type { Address } from '../../src/client/address.ts';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { GrpcClient } from '../../src/core/protocol/grpc/client.ts';
 import { METHOD } from '../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../src/core/protocol/grpc/objects.ts';
 import { encodeCommands } from '../../src/core/protocol/resp/client.ts';

@@ -1,4 +1,4 @@
-/** One bug for each protocol of src/node that has a check.ts. That file catches it. */
+/** One bug for each protocol of src/node that has a file in sim/check/protocols. That file catches it. */
 import { mutantsOf } from './mutant.ts';
 
 export const PROTOCOL_MUTANTS = mutantsOf('cluster', [

@@ -1,10 +1,10 @@
 /** A scripted client of etcd's API: one gRPC connection to one node. */
 import type { NodeId } from '../../src/base/units.ts';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { GrpcClient } from '../../src/core/protocol/grpc/client.ts';
 import type { Draft, Message, MessageName } from '../../src/core/protocol/grpc/messages.ts';
 import { METHOD, type MethodName } from '../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../src/core/protocol/grpc/objects.ts';
+import { GrpcClient } from '../workloads/etcd/grpc-client.ts';
 import type { ClientConnection } from '../world/net-clients.ts';
 import type { Scenario } from './scenario.ts';
 

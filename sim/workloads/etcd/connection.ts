@@ -2,7 +2,6 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { GRPC } from '../../../src/core/etcd/errors.ts';
 import { KIND } from '../../../src/core/etcd/requests.ts';
-import { GrpcClient, type GrpcEvent } from '../../../src/core/protocol/grpc/client.ts';
 import type { Draft, Message } from '../../../src/core/protocol/grpc/messages.ts';
 import { METHOD } from '../../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../../src/core/protocol/grpc/objects.ts';
@@ -12,6 +11,7 @@ import { violate } from '../../check/online/violate.ts';
 import type { Scenario } from '../../scenarios/scenario.ts';
 import type { ClientConnection } from '../../world/net-clients.ts';
 import type { Stream } from '../../world/streams.ts';
+import { GrpcClient, type GrpcEvent } from './grpc-client.ts';
 import type { RandomRequests } from './random-requests.ts';
 
 /** By KIND, from 1. */

@@ -1,11 +1,11 @@
 /** Flow control, limits and closing of gRPC connections. */
 import { expect, test } from 'vitest';
+import { GrpcClient, type GrpcEvent, REFUSED } from '../../../sim/workloads/etcd/grpc-client.ts';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import { millis } from '../../base/units.ts';
 import { Arena } from '../../core/arena.ts';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
 import { type Call, type CallEvent, OK } from '../../core/protocol/grpc/call.ts';
-import { GrpcClient, type GrpcEvent, REFUSED } from '../../core/protocol/grpc/client.ts';
 import { METHOD, type Method } from '../../core/protocol/grpc/methods.ts';
 import { putBytes } from '../../core/protocol/http/bytes.ts';
 import { FAULT, FLAG, FRAME, kindOf, putHead } from '../../core/protocol/http/frames.ts';

@@ -4,12 +4,12 @@
  */
 import { expect, test } from 'vitest';
 import { Search } from '../../../sim/cli/testing/search.ts';
+import { GrpcClient } from '../../../sim/workloads/etcd/grpc-client.ts';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import { Mutator } from '../../base/testing/mutator.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { Arena } from '../../core/arena.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
-import { GrpcClient } from '../../core/protocol/grpc/client.ts';
 import { METHOD, METHODS } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { putBytes } from '../../core/protocol/http/bytes.ts';

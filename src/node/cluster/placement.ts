@@ -1,6 +1,6 @@
 /**
  * Where the groups live, as one node knows it. The folder `placement` maintains it, and earlier
- * folders consult it. placement/step.ts lists the files, and placement/check.ts the invariants.
+ * folders consult it. placement/step.ts lists the files, and sim/check/protocols the invariants.
  *
  * The catalog is the group that every node has. One record in it names each group's *homes*: the
  * nodes that should be its voters. Nobody sends orders. Each role compares the record with what is,

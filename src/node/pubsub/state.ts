@@ -1,5 +1,6 @@
 /**
- * Pub/sub. step.ts has its part of a turn, and check.ts the invariants.
+ * Pub/sub. step.ts has its part of a turn.
+ * sim/check/protocols/pubsub.ts has the invariants.
  *
  * PUBLISH is a write. So the log orders a group's messages, and every node gets each of them once.
  * A node hands them to its own subscribers, who are not replicated. Peers learn only how many there

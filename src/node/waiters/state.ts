@@ -1,5 +1,6 @@
 /**
- * Blocking commands, such as BLPOP. step.ts has their part of a turn, and check.ts the invariants.
+ * Blocking commands, such as BLPOP. step.ts has their part of a turn.
+ * sim/check/protocols/waiters.ts has the invariants.
  *
  * A store never waits. The client's own node keeps the command as a *waiter*, in a queue for each of
  * its keys. When a key changes, its oldest waiters make an *attempt*: an ordinary request to the

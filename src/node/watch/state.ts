@@ -1,5 +1,6 @@
 /**
- * Watches and client tracking. step.ts has their part of a turn, and check.ts the invariants.
+ * Watches and client tracking. step.ts has their part of a turn.
+ * sim/check/protocols/watch.ts has the invariants.
  *
  * A node keeps the latest changes of keys in one *history*, in the order of apply. A *watcher* is
  * only a position in it, so a slow client costs no memory. Its *cursor* names the same place by

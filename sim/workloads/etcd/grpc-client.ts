@@ -1,9 +1,9 @@
 /** A gRPC client without I/O, for tests and the simulator. It checks the server's flow control. */
-import { assert } from '../../../base/assert.ts';
-import { concatBytes, getU16BE, getU32BE } from '../../../base/bytes.ts';
-import { Arena } from '../../arena.ts';
-import { GRPC } from '../../etcd/errors.ts';
-import { ByteQueue, putBytes, putText } from '../http/bytes.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { concatBytes, getU16BE, getU32BE } from '../../../src/base/bytes.ts';
+import { Arena } from '../../../src/core/arena.ts';
+import { GRPC } from '../../../src/core/etcd/errors.ts';
+import { ByteQueue, putBytes, putText } from '../../../src/core/protocol/http/bytes.ts';
 import {
   FAULT,
   FLAG,
@@ -22,8 +22,12 @@ import {
   SETTING,
   WINDOW_BYTES_FIRST,
   WINDOW_BYTES_MAX,
-} from '../http/frames.ts';
-import { encodeHeaders, HeaderDecoder, type HeaderField } from '../http/hpack.ts';
+} from '../../../src/core/protocol/http/frames.ts';
+import {
+  encodeHeaders,
+  HeaderDecoder,
+  type HeaderField,
+} from '../../../src/core/protocol/http/hpack.ts';
 
 export type GrpcEvent =
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }

@@ -1,10 +1,10 @@
 /** Invariants of one node's waiters. They hold between the turns of a serving node. */
-import { assert } from '../../base/assert.ts';
-import { TYPE } from '../../core/commands/collection.ts';
-import type { Queue } from './queues.ts';
-import type { Waiters } from './state.ts';
-import type { WaitersView } from './view.ts';
-import type { Waiter } from './waiter.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { TYPE } from '../../../src/core/commands/collection.ts';
+import type { Queue } from '../../../src/node/waiters/queues.ts';
+import type { Waiters } from '../../../src/node/waiters/state.ts';
+import type { WaitersView } from '../../../src/node/waiters/view.ts';
+import type { Waiter } from '../../../src/node/waiters/waiter.ts';
 
 export function checkWaiters({ waiters, storeOut, now }: WaitersView): void {
   let [bytes, blocked] = [0, 0];

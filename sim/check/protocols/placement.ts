@@ -1,12 +1,12 @@
 /** Invariants of one node's placement. They hold between the turns of a serving node. */
-import { assert } from '../../base/assert.ts';
-import { NOBODY } from '../../base/units.ts';
-import { sameMember } from '../../core/members.ts';
-import type { Placement } from '../../core/placement/record.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
-import { hasSeveralGroups } from '../common.ts';
-import type { Route } from '../route.ts';
-import type { PlacementView } from './view.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { NOBODY } from '../../../src/base/units.ts';
+import { sameMember } from '../../../src/core/members.ts';
+import type { Placement } from '../../../src/core/placement/record.ts';
+import { CATALOG_GROUP } from '../../../src/core/types.ts';
+import { hasSeveralGroups } from '../../../src/node/common.ts';
+import type { PlacementView } from '../../../src/node/placement/view.ts';
+import type { Route } from '../../../src/node/route.ts';
 
 export function checkPlacement(node: PlacementView): void {
   if (!hasSeveralGroups(node)) return;

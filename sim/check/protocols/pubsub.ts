@@ -1,11 +1,11 @@
 /** Invariants of one node's pub/sub. They hold between the turns of a serving node. */
-import { assert } from '../../base/assert.ts';
-import { TOPIC_KINDS } from '../../core/protocol/resp/pubsub.ts';
-import { mayGetNotifications } from './keyspace.ts';
-import type { PubSubState } from './state.ts';
-import type { Subscriber } from './subscribers.ts';
-import { bytesOf } from './topics.ts';
-import type { PubsubView } from './view.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { TOPIC_KINDS } from '../../../src/core/protocol/resp/pubsub.ts';
+import { mayGetNotifications } from '../../../src/node/pubsub/keyspace.ts';
+import type { PubSubState } from '../../../src/node/pubsub/state.ts';
+import type { Subscriber } from '../../../src/node/pubsub/subscribers.ts';
+import { bytesOf } from '../../../src/node/pubsub/topics.ts';
+import type { PubsubView } from '../../../src/node/pubsub/view.ts';
 
 export function checkPubSub({ pubsub, config }: PubsubView): void {
   const { subscribers, outgoing, fanOut } = pubsub;

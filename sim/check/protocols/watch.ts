@@ -1,8 +1,8 @@
 /** Invariants of one node's watchers and trackers. They hold between the turns of a serving node. */
-import { assert } from '../../base/assert.ts';
-import type { WatchState } from './state.ts';
-import type { WatchView } from './view.ts';
-import { covers, type Watcher } from './watcher.ts';
+import { assert } from '../../../src/base/assert.ts';
+import type { WatchState } from '../../../src/node/watch/state.ts';
+import type { WatchView } from '../../../src/node/watch/view.ts';
+import { covers, type Watcher } from '../../../src/node/watch/watcher.ts';
 
 export function checkWatch({ watch, routes }: WatchView): void {
   const { watchers, trackers, history } = watch;

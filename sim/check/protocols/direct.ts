@@ -1,10 +1,10 @@
 /** Invariants of direct reads. They hold between turns. */
-import { assert } from '../../base/assert.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup } from '../common.ts';
-import { PERMIT_MS_MAX } from './permit.ts';
-import { isInsideEntry } from './state.ts';
-import type { DirectView } from './view.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { CATALOG_GROUP } from '../../../src/core/types.ts';
+import { findGroup } from '../../../src/node/common.ts';
+import { PERMIT_MS_MAX } from '../../../src/node/direct/permit.ts';
+import { isInsideEntry } from '../../../src/node/direct/state.ts';
+import type { DirectView } from '../../../src/node/direct/view.ts';
 
 export function checkDirectReads(node: DirectView): void {
   const { source, permit, isGateOpen, waits } = node.direct;

@@ -1,8 +1,8 @@
 /** Invariants of one node's feeds and journals. They hold between the turns of a serving node. */
-import { assert } from '../../base/assert.ts';
-import { CATALOG_GROUP } from '../../core/types.ts';
-import type { Route } from '../route.ts';
-import type { FeedsView } from './view.ts';
+import { assert } from '../../../src/base/assert.ts';
+import { CATALOG_GROUP } from '../../../src/core/types.ts';
+import type { FeedsView } from '../../../src/node/feeds/view.ts';
+import type { Route } from '../../../src/node/route.ts';
 
 export function checkFeeds(node: FeedsView): void {
   let bytes = 0;

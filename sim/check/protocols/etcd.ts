@@ -1,7 +1,7 @@
 /** Invariants of one node's etcd services. They hold between turns. */
-import { assert } from '../../base/assert.ts';
-import type { EtcdView } from './view.ts';
-import type { Outlet, Watchers } from './watchers.ts';
+import { assert } from '../../../src/base/assert.ts';
+import type { EtcdView } from '../../../src/node/etcd/view.ts';
+import type { Outlet, Watchers } from '../../../src/node/etcd/watchers.ts';
 
 export function checkEtcd({ etcd }: EtcdView): void {
   if (etcd === null) return;

@@ -6,8 +6,8 @@ import { nameOfType } from '../core/commands/value-types.ts';
 import { CHANGE, ChangeLane } from '../core/engine/change-lane.ts';
 import { countOfTyped, quotaOfTyped, TYPED } from '../core/engine/collections/typed-value.ts';
 import type { StoreState } from '../core/engine/state.ts';
-import { recordsOf } from '../core/engine/stored-records.ts';
-import { newRecordView, type RecordView, readRecord } from '../core/engine/table/record.ts';
+import { recordAt, recordsOf } from '../core/engine/stored-records.ts';
+import type { RecordView } from '../core/engine/table/record.ts';
 import { keyRing } from '../core/router/ring.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
@@ -150,11 +150,7 @@ const tableIn = ({ tables }: StoreState, database: number | null) =>
   tables.find((each) => each.database === database);
 
 function recordOf(state: StoreState, database: number | null, key: Uint8Array): RecordView | null {
-  const [table, { slab }] = [tableIn(state, database), state];
-  if (table?.locate(key, 0, key.length) !== true) return null;
-  const record = newRecordView();
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
-  return record;
+  return database === null ? null : recordAt(state, database, key);
 }
 
 function sizeOfTyped(bytes: Uint8Array, at: number): number {

@@ -37,3 +37,22 @@ export function remember<Key, Value>(
   map.delete(oldest);
   return dropped;
 }
+
+/** A binary search. `holds` is true for the first few of `count` places and for no others. Returns how many. */
+export function countWhile(count: number, holds: (place: number) => boolean): number {
+  let low = 0;
+  for (let high = count; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (holds(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The place of the first of the sorted items that is at least `wanted`. */
+export function placeOf<Item extends number | string>(
+  sorted: ArrayLike<Item>,
+  wanted: Item,
+): number {
+  return countWhile(sorted.length, (place) => sorted[place]! < wanted);
+}

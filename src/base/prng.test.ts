@@ -1,14 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  newPrng,
-  nextBelow,
-  nextBetween,
-  nextChance,
-  nextWord,
-  type Prng,
-  shuffle,
-} from './prng.ts';
+import { newPrng, nextBelow, nextBetween, nextWord, type Prng, shuffle } from './prng.ts';
+import { nextChance } from './testing/chance.ts';
 
 const MASK = 0xffff_ffffn;
 

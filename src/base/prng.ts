@@ -83,12 +83,6 @@ export function nextBetween(prng: Prng, low: number, high: number): number {
   return low + nextBelow(prng, high - low + 1);
 }
 
-/** True with probability numerator / denominator exactly. */
-export function nextChance(prng: Prng, numerator: number, denominator: number): boolean {
-  assert(numerator >= 0 && numerator <= denominator, 'internal', 'not a probability');
-  return nextBelow(prng, denominator) < numerator;
-}
-
 /** Puts `items` into one of its n! orders, in place (Fisher and Yates; Knuth 3.4.2, algorithm P). */
 export function shuffle<Item>(prng: Prng, items: Item[]): void {
   for (let last = items.length - 1; last > 0; last--) {

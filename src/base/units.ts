@@ -16,8 +16,6 @@ export type LogIndex = Unit<'LogIndex'>;
 export type NodeId = Unit<'NodeId'>;
 /** A Raft group, 0…G-1. */
 export type GroupId = Unit<'GroupId'>;
-/** A per-group counter that apply advances for every command that changed state. */
-export type Revision = Unit<'Revision'>;
 /** Numbers a node's disk writes. A completion covers its ticket and all earlier ones. */
 export type Ticket = Unit<'Ticket'>;
 

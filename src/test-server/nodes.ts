@@ -16,6 +16,7 @@ import { World } from '../../sim/world/world.ts';
 import { type NodeId, nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
 import { INITIAL_NAMED } from '../core/named-settings.ts';
+import type { Behalf } from '../core/protocol/authors.ts';
 import { lastIndex } from '../core/raft/log.ts';
 import { groupCountFor } from '../core/router/ring.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
@@ -52,12 +53,6 @@ export interface NodesOptions {
   readonly onTick: () => void;
   /** A node has stopped on an assertion. */
   readonly onFailure: (failure: Failure) => void;
-}
-
-export interface Caller {
-  /** What the node takes for the client's address. */
-  readonly address: string;
-  readonly user: string | null;
 }
 
 export interface NodeEnd {
@@ -135,7 +130,7 @@ export class Nodes {
   }
 
   /** Connects a client, which is `user` without a login. The node must run. */
-  connect(node: NodeId, sink: ClientSink, { address, user }: Caller): NodeEnd {
+  connect(node: NodeId, sink: ClientSink, { address, user }: Behalf): NodeEnd {
     const { net } = this.world;
     this.settle();
     const known = net.clients.connections(node).at(-1);

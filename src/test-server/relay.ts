@@ -7,20 +7,22 @@
  *    outlives every fault and reset.
  * 3. The simulator's events only collect output. `flush` writes it to the client.
  */
+
 import type { Duplex } from 'node:stream';
 import type { NodeId } from '../base/units.ts';
+import type { Behalf } from '../core/protocol/authors.ts';
 import type { Connection } from '../node/clients/connection.ts';
 import { Waiter } from '../node/waiters/waiter.ts';
 import { dialectOf } from './dialects/detect.ts';
 import type { Dialect, Request } from './dialects/dialect.ts';
-import type { Caller, NodeEnd, Nodes } from './nodes.ts';
+import type { NodeEnd, Nodes } from './nodes.ts';
 
 /** With this much input waiting for an earlier request, the stream is not read. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 /** A client that leaves this much unread is closed. */
 const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
-export interface RelayOptions extends Caller {
+export interface RelayOptions extends Behalf {
   readonly stream: Duplex;
   /** Null: the leader. */
   readonly node: NodeId | null;

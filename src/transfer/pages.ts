@@ -38,6 +38,19 @@ export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KE
 
 export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
 
+/** Yields the keys of each page of a SCAN with these options. A key may come twice. */
+export async function* scannedKeys(
+  ask: (commands: Commands) => Promise<RespReply[]>,
+  options: readonly Word[],
+): AsyncGenerator<Uint8Array[]> {
+  let cursor = '0';
+  do {
+    const [page] = await ask([['SCAN', cursor, ...options]]);
+    cursor = textOf(page!.items[0]!)!;
+    yield valuesOf(page!.items[1]!);
+  } while (cursor !== '0');
+}
+
 /** The types that can be read in pages. */
 export type PagedType = Exclude<Part, { value: Uint8Array }>['type'];
 

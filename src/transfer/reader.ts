@@ -20,6 +20,7 @@ import {
   type PagedType,
   Pages,
   type Server,
+  scannedKeys,
   valuesOf,
 } from './pages.ts';
 import { type HashPart, isOneValue, type KeyType, type Part, whyTooLarge } from './parts.ts';
@@ -148,14 +149,8 @@ export class KeyReader {
   }
 
   async *#names(pattern: Uint8Array, ...options: string[]): AsyncGenerator<Uint8Array[]> {
-    let cursor = '0';
-    do {
-      const [page] = await this.#ask([
-        ['SCAN', cursor, 'MATCH', pattern, 'COUNT', `${PAGE_KEYS}`, ...options],
-      ]);
-      cursor = textOf(page!.items[0]!)!;
-      yield valuesOf(page!.items[1]!);
-    } while (cursor !== '0');
+    const words = ['MATCH', pattern, 'COUNT', `${PAGE_KEYS}`, ...options];
+    yield* scannedKeys((commands) => this.#ask(commands), words);
   }
 
   /** Keys that are missing are left out. */

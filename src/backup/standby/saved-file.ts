@@ -1,7 +1,9 @@
 /** Tells whether the file of lost writes, as it is on disk, has a given line. It keeps 8 bytes for each. */
+
 import { createHash, type Hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { EXIT } from '../../base/exit.ts';
+import { placeOf } from '../../base/lists.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
 
@@ -16,7 +18,10 @@ export async function readSavedLines(path: string, progress: Progress) {
       `cannot read ${path} (${message}), so nothing was deleted.`,
     );
   });
-  return (line: string): boolean => includes(hashes, numberOf(newHash().update(line)));
+  return (line: string): boolean => {
+    const wanted = numberOf(newHash().update(line));
+    return hashes[placeOf(hashes, wanted)] === wanted;
+  };
 }
 
 async function hashesIn(path: string, progress: Progress): Promise<Float64Array> {
@@ -31,14 +36,4 @@ async function hashesIn(path: string, progress: Progress): Promise<Float64Array>
     progress.show(`reading ${path}: ${countText(hashes.length, 'line')}`, 0, 0);
   }
   return Float64Array.from(hashes).sort();
-}
-
-function includes(sorted: Float64Array, wanted: number): boolean {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! < wanted) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low] === wanted;
 }

@@ -1,4 +1,5 @@
 /** Reads a command's arguments. Every reader throws `BadArguments`, which the grammar catches. */
+import { I64_MAX, I64_MIN } from '../../base/text.ts';
 import { type ByteString, printable, toBytes } from '../../terminal/quoting.ts';
 import { ABSENT_TEXT } from './reply.ts';
 import type { Word, Words } from './words.ts';
@@ -10,8 +11,6 @@ export type ValueSource = (text: ByteString) => Uint8Array | null;
 
 export const TEXT_ONLY: ValueSource = () => null;
 
-export const I64_MAX = 2n ** 63n - 1n;
-const I64_MIN = -(2n ** 63n);
 export const INTEGER = /^-?\d{1,20}$/;
 const SHOWN_BYTES_MAX = 40;
 

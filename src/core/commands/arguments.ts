@@ -1,7 +1,9 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
+
 import { concatBytes } from '../../base/bytes.ts';
 import { equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
 import type { Span } from './collection.ts';
+import { spanOf } from './collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
 export const COMMAND_WORDS_MAX = 2 ** 20;
@@ -149,3 +151,6 @@ export function latin1Bytes(text: string): Uint8Array {
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
   return bytes;
 }
+
+/** `text` has one character for each byte. */
+export const spanOfText = (text: string): Span => spanOf(latin1Bytes(text));

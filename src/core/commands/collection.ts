@@ -123,3 +123,9 @@ export interface Collection {
   /** Adds a keyspace notification of a stream to those of the running command. */
   notify(event: string): void;
 }
+
+/** The ranks [from, to). */
+export interface Ranks {
+  readonly from: number;
+  readonly to: number;
+}

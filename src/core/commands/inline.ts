@@ -11,7 +11,7 @@ const SINGLE_QUOTE = 0x27;
 const BACKSLASH = 0x5c;
 const ESCAPES: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, b: 8, a: 7 };
 
-const isBlank = (byte: number): boolean => byte === 0x20 || (byte >= 9 && byte <= 13);
+export const isBlank = (byte: number): boolean => byte === 0x20 || (byte >= 9 && byte <= 13);
 /** A vertical tab or form feed is skipped before a word, but does not end one. */
 const endsWord = (byte: number): boolean => isBlank(byte) && byte !== 11 && byte !== 12;
 

@@ -30,7 +30,6 @@ export const wrongArity = (name: string): Reply =>
 
 export const OK: Reply = (out) => out.raw('+OK\r\n');
 export const NULL: Reply = (out) => out.null();
-export const EMPTY_ARRAY = literal('*0\r\n');
 export const SYNTAX_ERROR_TEXT = 'ERR syntax error';
 export const NOT_AN_INTEGER_TEXT = failureText('NOT_AN_INTEGER');
 export const WRONG_TYPE_TEXT = failureText('WRONG_TYPE');

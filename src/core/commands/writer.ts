@@ -140,6 +140,24 @@ export class RespWriter {
     this.raw(this.isResp3 ? '_\r\n' : '*-1\r\n');
   }
 
+  /** Makes a bulk string of all that was written since `mark`. */
+  endBulk(mark: number): void {
+    const end = this.mark;
+    this.raw(`$${end - mark}\r\n`);
+    this.moveBefore(mark, end);
+    this.raw('\r\n');
+  }
+
+  /** Writes a map of names and their texts or integers. */
+  fields(pairs: readonly (readonly [name: string, value: string | number])[]): void {
+    this.map(pairs.length);
+    for (const [name, value] of pairs) {
+      this.string(name);
+      if (typeof value === 'string') this.string(value);
+      else this.integer(value);
+    }
+  }
+
   /** The caller writes the elements after each of these four. */
   array(count: number): void {
     this.#header(0x2a, count, 0);

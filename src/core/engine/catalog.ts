@@ -2,7 +2,7 @@
 
 import { CATALOG } from '../types.ts';
 import type { StoreState } from './state.ts';
-import { newRecordView, readRecord } from './table/record.ts';
+import { recordAt } from './stored-records.ts';
 
 export interface CatalogRecord {
   /** Valid until the store's next step. */
@@ -10,11 +10,9 @@ export interface CatalogRecord {
   readonly revision: number;
 }
 
-export function readCatalog({ tables, slab }: StoreState, name: Uint8Array): CatalogRecord | null {
-  const table = tables.find(({ database }) => database === CATALOG);
-  if (table === undefined || !table.locate(name, 0, name.length)) return null;
-  const record = newRecordView();
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+export function readCatalog(state: StoreState, name: Uint8Array): CatalogRecord | null {
+  const record = recordAt(state, CATALOG, name);
+  if (record === null) return null;
   const { bytes, valueAt, valueBytes, revision } = record;
   return { value: bytes.subarray(valueAt, valueAt + valueBytes), revision };
 }

@@ -1,5 +1,7 @@
 /** What can be said about a request without the store: whether it is valid, and what it touches. */
+
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import { countWhile } from '../../base/lists.ts';
 import { SINCE } from '../capabilities.ts';
 import { type NamedSettings, USUAL_NAMED } from '../named-settings.ts';
 import { SETTING_ROWS } from '../setting-table.ts';
@@ -136,21 +138,11 @@ function hasDuplicate(operations: readonly Operation[]): boolean {
 }
 
 function deletesOneOf({ write, path }: Placed<DeleteRange>, puts: readonly Placed<Put>[]): boolean {
-  const from = countWhile(puts, (key) => compareBytes(key, write.key) < 0);
-  const to = countWhile(puts, (key) => compareBytes(key, write.key) < 0 || isInRange(key, write));
+  const isBefore = (at: number) => compareBytes(puts[at]!.write.key, write.key) < 0;
+  const from = countWhile(puts.length, isBefore);
+  const to = countWhile(puts.length, (at) => isBefore(at) || isInRange(puts[at]!.write.key, write));
   for (let at = from; at < to; at++) if (mayMeet(path, puts[at]!.path)) return true;
   return false;
-}
-
-/** A binary search: `holds` is true for some first keys, and for no others. */
-function countWhile(puts: readonly Placed<Put>[], holds: (key: Uint8Array) => boolean): number {
-  let low = 0;
-  for (let high = puts.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (holds(puts[middle]!.write.key)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Whether both writes may run. They cannot if their paths part into the two branches of one Txn. */

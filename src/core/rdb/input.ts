@@ -33,8 +33,6 @@ export class RdbInput {
   readonly meter: Meter;
   /** No string that is read from now on may be longer. */
   stringBytesMax: number;
-  /** The bytes of all strings so far, expanded. */
-  stringBytes = 0;
   isStarved = false;
   /** A stream then loses its producers, and its released entries go to a consumer without a name. */
   isBeforeRedis8 = false;
@@ -127,7 +125,6 @@ export class RdbInput {
     if (first >= PREFIX.I8) return asciiBytes(`${yield* this.#integer(first)}`);
     const length = first < 0x40 ? first : yield* this.#longLength(first);
     if (length > this.stringBytesMax) return yield* this.#skip(length);
-    this.stringBytes += length;
     return yield* this.bytes(length);
   }
 
@@ -152,7 +149,6 @@ export class RdbInput {
     const isPossible = length <= RATIO_MAX * packedBytes && packedBytes <= 2 * length;
     expect(length > 0 && isPossible, 'a compressed string has a false length');
     if (length > this.stringBytesMax) return yield* this.#skip(packedBytes);
-    this.stringBytes += length;
     return yield* expand(yield* this.bytes(packedBytes), length, this.meter);
   }
 

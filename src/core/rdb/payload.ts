@@ -51,8 +51,5 @@ export function* replyWithPayload(
   const output = new RdbOutput(meter, (source, at, count) => out.copy(source, at, count));
   output.u16(yield* writeBody(output));
   output.end();
-  const end = out.mark;
-  out.raw(`$${end - mark}\r\n`);
-  out.moveBefore(mark, end);
-  out.raw('\r\n');
+  out.endBulk(mark);
 }

@@ -3,7 +3,9 @@
  *
  * It holds one block of entries, and later the pending entries of one group: their owners come last.
  */
+
 import { getU32BE } from '../../base/bytes.ts';
+import { countWhile } from '../../base/lists.ts';
 import { WORK } from '../budget/budget.ts';
 import type { Job } from '../budget/job.ts';
 import type { Meter } from '../budget/meter.ts';
@@ -214,12 +216,7 @@ function* readPending(input: RdbInput): Job<Delivery[]> {
 
 /** Not a Map: V8 hashes only the low bits of a bigint, and most sequence numbers are 0. */
 function findIn(pending: readonly Delivery[], id: StreamId): Delivery | null {
-  let from = 0;
-  for (let to = pending.length; from < to; ) {
-    const middle = (from + to) >>> 1;
-    if (pending[middle]!.id < id) from = middle + 1;
-    else to = middle;
-  }
+  const from = countWhile(pending.length, (at) => pending[at]!.id < id);
   return pending[from]?.id === id ? pending[from]! : null;
 }
 

@@ -4,7 +4,8 @@
  * snapshot of the newest durable mark must load unchanged.
  */
 import { describe, expect, test } from 'vitest';
-import { newPrng, nextChance, type Prng } from '../../base/prng.ts';
+import { newPrng, type Prng } from '../../base/prng.ts';
+import { nextChance } from '../../base/testing/chance.ts';
 import { logIndex, term } from '../../base/units.ts';
 import { encodeChunk, MESSAGE_TYPE } from './message.ts';
 import { wantsBytes } from './state.ts';

@@ -3,14 +3,8 @@
  * snapshot stays loadable.
  */
 import { describe, expect, test } from 'vitest';
-import {
-  newPrng,
-  nextBelow,
-  nextBetween,
-  nextChance,
-  nextWord,
-  type Prng,
-} from '../../base/prng.ts';
+import { newPrng, nextBelow, nextBetween, nextWord, type Prng } from '../../base/prng.ts';
+import { nextChance } from '../../base/testing/chance.ts';
 import { logIndex, millis, term } from '../../base/units.ts';
 import { replay } from '../core.ts';
 import type { SnapshotsEvent } from './event.ts';

@@ -73,7 +73,6 @@ export interface LuaExports {
   luaV_execute(state: Pointer, frames: number): void;
 
   luaL_argerror(state: Pointer, index: number, text: Pointer): never;
-  luaL_checkany(state: Pointer, index: number): void;
   luaL_checkinteger(state: Pointer, index: number): number;
   luaL_checklstring(state: Pointer, index: number, length: Pointer): Pointer;
   luaL_checknumber(state: Pointer, index: number): number;

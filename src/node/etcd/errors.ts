@@ -1,8 +1,7 @@
 /** The errors that only the services give, and the node's refusals as etcd's errors. */
-import type { ErrorCode } from '../../base/errors.ts';
-import { ETCD_ERROR, type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 
-const ours = (code: number, text: string): EtcdError => ({ code, text: `apex-kv: ${text}` });
+import type { ErrorCode } from '../../base/errors.ts';
+import { ETCD_ERROR, type EtcdError, GRPC, ours } from '../../core/etcd/errors.ts';
 
 export const NOT_READY = ours(
   GRPC.UNAVAILABLE,

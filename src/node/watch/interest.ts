@@ -1,5 +1,6 @@
 /** What the watchers of the same keys share: where their changes are, and the encoded events. */
 
+import { placeOf } from '../../base/lists.ts';
 import { STORED_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { WORK } from '../../core/budget/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
@@ -99,7 +100,9 @@ export class Interest implements Named {
 
   /** Moves a position past the changes of other keys, as far as that needs no search. */
   skip(position: number, end: number): number {
-    return this.knows(position) ? (this.#matches[this.#rankOf(position)] ?? end) : position;
+    return this.knows(position)
+      ? (this.#matches[placeOf(this.#matches, position)] ?? end)
+      : position;
   }
 
   /** Leaves out the changes through the revisions in `after`. */
@@ -107,7 +110,7 @@ export class Interest implements Named {
     const { record, end, through, trail, out, turnWorkMax } = source;
     const [bytesMax, workMax] = [turnWorkMax / BATCH_BYTES_SHARE, turnWorkMax / BATCH_WORK_SHARE];
     const isKnown = this.knows(from);
-    let rank = isKnown ? this.#rankOf(from) : 0;
+    let rank = isKnown ? placeOf(this.#matches, from) : 0;
     let [to, count, group, revision, reads, isWhole] = [from, 0, 0, 0, 0, true];
     while (to < end) {
       record.read(to);
@@ -150,16 +153,5 @@ export class Interest implements Named {
     out.raw(kind === CHANGE.SET ? TYPES[record.type]! : '_\r\n');
     if (valueBytes === NO_VALUE_BYTES || !this.hasValues) out.raw('_\r\n');
     else out.bulk(bytes, keyAt + keyBytes, valueBytes);
-  }
-
-  /** The number of matches before the position. */
-  #rankOf(position: number): number {
-    let low = 0;
-    for (let high = this.#matches.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (this.#matches[middle]! < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }

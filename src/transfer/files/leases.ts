@@ -1,10 +1,12 @@
 /** A key does not know its lease. So an export first asks every lease that its user may read. */
+
 import { escapePattern } from '../../core/access/rights.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import type { RespReply } from '../../core/protocol/resp/client.ts';
+import type { ReadGrant } from '../../ports/reader.ts';
 import type { ClusterConnection, Commands } from '../connection.ts';
-import { hasChanged, isKeyRefused, valuesOf } from '../pages.ts';
-import { type Readable, Scope } from './scopes.ts';
+import { hasChanged, isKeyRefused, scannedKeys, valuesOf } from '../pages.ts';
+import { Scope } from './scopes.ts';
 
 const SCAN_OPTIONS = ['COUNT', '5000', 'TYPE', 'lease'];
 /** Each reply has up to 256 KiB. */
@@ -12,7 +14,7 @@ const LEASES_AT_ONCE = 100;
 
 export interface Search {
   readonly connection: ClusterConnection;
-  readonly readable: readonly Readable[];
+  readonly readable: readonly ReadGrant[];
   /** The keys to export from the connection's database. */
   readonly scope: Scope;
   readonly refusalOf: (command: string, reply: RespReply) => Error;
@@ -37,12 +39,7 @@ async function* leasesIn(search: Search): AsyncGenerator<Uint8Array[]> {
   const all = new Scope(search.readable, search.connection.database, latin1Bytes('*'));
   for (const prefix of all.prefixes) {
     const pattern = latin1Bytes(`${escapePattern(prefix)}*`);
-    let cursor = '0';
-    do {
-      const [page] = await ask(search, [['SCAN', cursor, 'MATCH', pattern, ...SCAN_OPTIONS]]);
-      cursor = textOf(page!.items[0]!)!;
-      yield valuesOf(page!.items[1]!);
-    } while (cursor !== '0');
+    yield* scannedKeys((commands) => ask(search, commands), ['MATCH', pattern, ...SCAN_OPTIONS]);
   }
 }
 

@@ -4,22 +4,16 @@ import { Glob } from '../../base/glob.ts';
 import { EVERY_DATABASE, escapePattern, splitPattern } from '../../core/access/rights.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import type { ReadGrant } from '../../ports/reader.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { Batch, KeyReader } from '../reader.ts';
-
-export interface Readable {
-  /** The key or prefix, with one character for each byte. */
-  readonly name: string;
-  readonly isPrefix: boolean;
-  readonly database: number;
-}
 
 /**
  * Asks what the user may read. If a node lacks ACL READABLE, all keys are assumed, and the node may
  * refuse the scan.
  */
-export async function readableOf(connection: ClusterConnection): Promise<Readable[]> {
+export async function readableOf(connection: ClusterConnection): Promise<ReadGrant[]> {
   const [reply] = await connection.send([['ACL', 'READABLE']]);
   if (reply!.kind === '-') return [{ name: '', isPrefix: true, database: EVERY_DATABASE }];
   return reply!.items.map(({ items: [kind, name, database] }) => ({
@@ -34,16 +28,16 @@ export class Scope {
   /** Whether the user may read every key that matches the pattern. */
   readonly isWhole: boolean;
   readonly #pattern: Uint8Array;
-  readonly #open: readonly Readable[];
+  readonly #open: readonly ReadGrant[];
 
-  constructor(readable: readonly Readable[], db: number, pattern: Uint8Array) {
+  constructor(readable: readonly ReadGrant[], db: number, pattern: Uint8Array) {
     const { start } = splitPattern(latin1(pattern));
     const own = readable.filter(({ database }) => database === EVERY_DATABASE || database === db);
-    const covers = (outer: Readable, inner: Omit<Readable, 'database'>): boolean =>
+    const covers = (outer: ReadGrant, inner: Omit<ReadGrant, 'database'>): boolean =>
       outer.isPrefix
         ? inner.name.startsWith(outer.name)
         : !inner.isPrefix && inner.name === outer.name;
-    const open: Readable[] = [];
+    const open: ReadGrant[] = [];
     const widestFirst = own.toSorted(
       (left, right) => left.name.length - right.name.length || +right.isPrefix - +left.isPrefix,
     );

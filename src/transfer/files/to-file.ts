@@ -10,6 +10,7 @@ import { latin1 } from '../../core/commands/arguments.ts';
 import type { Addition, KeyName, LinesPath } from '../../core/features/holding.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
+import type { ReadGrant } from '../../ports/reader.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { Additions, partsAround } from '../additions.ts';
@@ -34,7 +35,7 @@ import { jsonLine, wordsLine } from './json-writer.ts';
 import { attachedKeys } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
-import { type Readable, readableOf, Scope } from './scopes.ts';
+import { readableOf, Scope } from './scopes.ts';
 
 const SKIPPED_SHOWN_MAX = 20;
 const NAME_BYTES_SHOWN = 100;
@@ -167,7 +168,7 @@ export class FileExport {
     return this.exported + this.skipped + this.leased;
   }
 
-  async #scopes({ db, pattern }: Selection, readable: readonly Readable[]) {
+  async #scopes({ db, pattern }: Selection, readable: readonly ReadGrant[]) {
     const connection = this.#connection;
     const wanted = db === null ? Array.from({ length: DATABASES }, (_, at) => at) : [db];
     const all = wanted.map((each) => [each, new Scope(readable, each, pattern)] as const);

@@ -1,9 +1,10 @@
 /** Lists what a cluster holds, page by page. */
+
 import { EXIT } from '../../base/exit.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { ClusterConnection, Commands } from '../connection.ts';
 import { TransferFailure } from '../failure.ts';
-import { valuesOf } from '../pages.ts';
+import { scannedKeys } from '../pages.ts';
 
 const PAGE_KEYS = 1000;
 /** Most keys are no leases, so the pages stay small. */
@@ -29,10 +30,5 @@ export async function* keysOf(
   which: 'all' | 'leases',
 ): AsyncGenerator<Uint8Array[]> {
   const options = which === 'all' ? ['COUNT', `${PAGE_KEYS}`] : LEASE_PAGE;
-  let cursor = '0';
-  do {
-    const [page] = await demand(connection, [['SCAN', cursor, ...options]]);
-    cursor = textOf(page!.items[0]!)!;
-    yield valuesOf(page!.items[1]!);
-  } while (cursor !== '0');
+  yield* scannedKeys((commands) => demand(connection, commands), options);
 }

@@ -1,7 +1,7 @@
 /** The integer counters. They have a frame of their own. */
 
+import { I64_MAX } from '../../../base/text.ts';
 import { toBytes } from '../../../terminal/quoting.ts';
-import { I64_MAX } from '../arguments.ts';
 import { type Command, type Steps, single } from './command.ts';
 
 export const COUNTER_COMMANDS: readonly Command[] = [

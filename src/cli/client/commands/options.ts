@@ -1,6 +1,8 @@
 /** The conditions and times that several commands take. */
+
+import { I64_MAX } from '../../../base/text.ts';
 import { DATABASES } from '../../../core/types.ts';
-import { type Arguments, I64_MAX } from '../arguments.ts';
+import type { Arguments } from '../arguments.ts';
 import type { Condition, PutExpiry, RawReply, Step, Word } from '../connect.ts';
 import { conditionFailed, type Reply, replyOf, replyOfCall } from '../reply.ts';
 import { type Call, call, type Steps, step } from './command.ts';

@@ -1,5 +1,6 @@
 /** Makes a command of the prompt from any row of the server's table. */
 
+import { I64_MAX } from '../../../base/text.ts';
 import { storeCommand } from '../../../core/apply/table.ts';
 import { clampSafe, Arguments as RowArguments } from '../../../core/commands/arguments.ts';
 import { hasArity } from '../../../core/commands/lookup.ts';
@@ -7,7 +8,7 @@ import { COMMAND, hasFlag, LOCAL, READS } from '../../../core/commands/row.ts';
 import type { AnyCommand } from '../../../core/protocol/resp/local.ts';
 import { waitOf } from '../../../core/protocol/resp/waits.ts';
 import { toBytes } from '../../../terminal/quoting.ts';
-import { type Arguments, BadArguments, I64_MAX, INTEGER } from '../arguments.ts';
+import { type Arguments, BadArguments, INTEGER } from '../arguments.ts';
 import { replyOfCall, replyOfJson } from '../reply.ts';
 import { ANSWERS } from './answers.ts';
 import { type Action, type Command, call, steps } from './command.ts';

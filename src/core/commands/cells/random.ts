@@ -1,5 +1,7 @@
 /** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. Every cell is equally likely. */
+
 import { Heap } from '../../../base/heap.ts';
+import { countWhile } from '../../../base/lists.ts';
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
@@ -35,15 +37,7 @@ function* ranksWithout(fields: ExpiringFields, keys: KeySpace) {
     keys.spend(WORK.CELL);
     if (keys.isDue) yield;
   }
-  return (place: number): number => {
-    let low = 0;
-    for (let high = before.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (before[middle]! <= place) low = middle + 1;
-      else high = middle;
-    }
-    return place + low;
-  };
+  return (place: number): number => place + countWhile(before.length, (at) => before[at]! <= place);
 }
 
 /** `key [count [option]]`, on the type's first sequence. */

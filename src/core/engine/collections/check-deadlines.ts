@@ -1,11 +1,12 @@
 /** The invariants of hashes whose fields have deadlines, for `checkWholeStore`. */
+
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64BE } from '../../../base/bytes.ts';
 import { NO_DEADLINE } from '../../commands/cells/expiring-fields.ts';
 import { HASH } from '../../commands/value-types.ts';
 import type { StoreState } from '../state.ts';
-import { TableIterator } from '../table/iterator.ts';
-import { newRecordView, type RecordView, readRecord } from '../table/record.ts';
+import { recordsOf } from '../stored-records.ts';
+import type { RecordView } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { Draft } from '../transactions/draft.ts';
 import { DraftCollections } from './draft-collections.ts';
@@ -18,11 +19,8 @@ export function checkFieldDeadlines(state: StoreState): void {
 }
 
 function checkTable(state: StoreState, table: Table): void {
-  const record = newRecordView();
-  const walk = new TableIterator(table);
   let [hashes, lasting, expired] = [0, 0, 0];
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(table.slab.bytesAt(walk.address), table.slab.offsetAt(walk.address), record);
+  for (const record of recordsOf(table)) {
     const { bytes, valueAt, isTyped } = record;
     if (!isTyped || bytes[valueAt + TYPED.TREES]! < HAS_FIELD_DEADLINES) continue;
     checkHash(state, record);

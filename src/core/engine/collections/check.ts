@@ -1,10 +1,11 @@
 /** The invariants of all trees, for `checkWholeStore`. */
+
 import { assert } from '../../../base/assert.ts';
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { DATABASES, PAGES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
+import { recordsOf } from '../stored-records.ts';
 import { TableIterator } from '../table/iterator.ts';
-import { newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { addOwned, derivedRoot, namesRoot, ROOTS_AT, stackIn } from './garbage.ts';
 import {
@@ -59,10 +60,7 @@ export function checkTrees({ pages, tables, hooks }: StoreState): void {
 function rootsIn(table: Table | undefined): Set<number> {
   const roots = new Set<number>();
   if (table === undefined) return roots;
-  const record = newRecordView();
-  const walk = new TableIterator(table);
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(table.slab.bytesAt(walk.address), table.slab.offsetAt(walk.address), record);
+  for (const record of recordsOf(table)) {
     if (!record.isTyped) continue;
     for (const root of rootsOfTyped(record.bytes, record.valueAt)) roots.add(root);
   }

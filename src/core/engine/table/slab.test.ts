@@ -1,7 +1,8 @@
 /** Tests the slab against a shadow copy of its allocations. */
 import { expect, test } from 'vitest';
 import { putU32 } from '../../../base/bytes.ts';
-import { newPrng, nextBelow, nextChance } from '../../../base/prng.ts';
+import { newPrng, nextBelow } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import { Slab } from './slab.ts';
 
 /** Allocates and frees at random. Fills each slot with its own byte and checks it when freed. */

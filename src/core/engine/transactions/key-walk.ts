@@ -16,7 +16,7 @@ const NONE = new Uint8Array(0);
 export const compareHashes = (left: Hashed, right: Hashed): number =>
   left.hashHigh - right.hashHigh || left.hashLow - right.hashLow;
 
-const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
+export const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
   key.subarray(keyAt, keyAt + keyBytes);
 
 const compareKeys = (left: DraftKey, right: DraftKey): number =>

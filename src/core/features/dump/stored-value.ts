@@ -2,7 +2,13 @@
 
 import type { Job } from '../../budget/job.ts';
 import type { Meter } from '../../budget/meter.ts';
-import { type Cells, type Collection, TYPE, viewOf } from '../../commands/collection.ts';
+import {
+  type Cells,
+  type Collection,
+  type Ranks,
+  TYPE,
+  viewOf,
+} from '../../commands/collection.ts';
 import type { Counted, Idempotence, Value, WholeGroup } from '../../rdb/writer.ts';
 import { type DataType, piecesOf } from '../data-type.ts';
 import {
@@ -15,7 +21,6 @@ import {
   lastIdOf,
   NEVER,
   Producers,
-  type Ranks,
   wordsOfEntry,
 } from '../streams/public.ts';
 import { memberOf, orderedOf, scoreIn } from '../zsets/public.ts';

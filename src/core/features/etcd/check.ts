@@ -3,8 +3,7 @@
 import { assert } from '../../../base/assert.ts';
 import { getU64 } from '../../../base/bytes.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { TableIterator } from '../../engine/table/iterator.ts';
-import { newRecordView, readRecord } from '../../engine/table/record.ts';
+import { recordsOf } from '../../engine/stored-records.ts';
 import { ETCD } from '../../types.ts';
 import { type Cell, LIST } from './names.ts';
 import { headBytesOf, RECORD } from './records.ts';
@@ -40,10 +39,7 @@ export function checkEtcd(state: StoreState): void {
     historyBytes: 0,
     leaseDeadline: Number.POSITIVE_INFINITY,
   };
-  const record = newRecordView();
-  const walk = new TableIterator(table);
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(table.slab.bytesAt(walk.address), table.slab.offsetAt(walk.address), record);
+  for (const record of recordsOf(table)) {
     const { bytes, keyAt, keyBytes, valueAt } = record;
     const key = bytes.slice(keyAt + 1, keyAt + keyBytes);
     if (bytes[keyAt] === RECORD.VERSION) totals.stored++;

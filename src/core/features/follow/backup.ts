@@ -56,12 +56,7 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
     ]);
   }
   if (keys.level >= SINCE.levelInBackupStatus) fields.push(['level', keys.level]);
-  out.map(fields.length);
-  for (const [name, value] of fields) {
-    out.string(name);
-    if (typeof value === 'string') out.string(value);
-    else out.integer(value);
-  }
+  out.fields(fields);
 }
 
 const begin: Run = (args, keys, out) => {

@@ -130,12 +130,7 @@ const status: Run = (_, keys, out) => {
       etcdEmpty: Number(isEmptyIn(keys, 'etcd')),
     }),
   });
-  out.map(fields.length);
-  for (const [name, value] of fields) {
-    out.string(name);
-    if (typeof value === 'string') out.string(value);
-    else out.integer(value);
-  }
+  out.fields(fields);
 };
 
 /** A new attempt keeps the keys and the position of the one before, and locks that one out. */

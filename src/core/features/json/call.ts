@@ -76,15 +76,6 @@ export class JsonCall {
   *apply(document: Collection, edits: Edits): Job {
     if (!edits.isEmpty) storeText(document, yield* edits.result(), this.keys);
   }
-
-  /** Makes a bulk string of all that was written since `mark`. */
-  endBulk(mark: number): void {
-    const { out } = this;
-    const end = out.mark;
-    out.raw(`$${end - mark}\r\n`);
-    out.moveBefore(mark, end);
-    out.raw('\r\n');
-  }
 }
 
 /** Makes a row's function of `run`. A refusal replaces whatever `run` has replied so far. */

@@ -7,11 +7,11 @@
  */
 import { encodeUtf8 } from '../../../base/text.ts';
 import { refusalOf, refuse } from '../../budget/refusal.ts';
-import { latin1 } from '../../commands/arguments.ts';
+import { latin1, spanOfText } from '../../commands/arguments.ts';
 import { copyOf, type Span, viewOf } from '../../commands/collection.ts';
 import { NESTING_MAX, PATH_BYTES_MAX } from './limits.ts';
 import { parseShort } from './parse.ts';
-import { quoted, spanOfText, UNESCAPED } from './text.ts';
+import { quoted, UNESCAPED } from './text.ts';
 
 export type Selector =
   /** `name` is the compact text of a string. */

@@ -2,6 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refuse } from '../../budget/refusal.ts';
+import { spanOfText } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
 import type { Run } from '../../commands/row.ts';
 import { type JsonCall, jsonCommand, noSuchPath, OTHER_TYPE } from './call.ts';
@@ -9,7 +10,7 @@ import { JSON_DOCUMENT, textOf } from './document.ts';
 import { COMPACT, Layout } from './layout.ts';
 import { type JsonPath, LEGACY_ROOT, rootPathOf } from './path.ts';
 import { select } from './select.ts';
-import { quoted, spanOfText } from './text.ts';
+import { quoted } from './text.ts';
 import type { JsonTree, Node } from './tree.ts';
 
 /** All paths of one JSON.GET are parsed first, so they take memory at the same time. */
@@ -76,7 +77,7 @@ const getPaths = jsonCommand(function* (call) {
     else yield* writeArray(layout, tree, nodes);
   }
   if (paths.length > 1) yield* layout.write(CLOSE_OBJECT);
-  call.endBulk(mark);
+  call.out.endBulk(mark);
 });
 
 function* writeArray(layout: Layout, tree: JsonTree, nodes: readonly Node[]): Job {
@@ -107,7 +108,7 @@ export const mget = jsonCommand(function* (call) {
       const { mark } = out;
       if (!isLegacy) {
         yield* writeArray(layout, tree, nodes);
-        call.endBulk(mark);
+        call.out.endBulk(mark);
       } else if (nodes.length > 0) out.span(tree.text(nodes[0]!));
       else out.null();
     }

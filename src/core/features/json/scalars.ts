@@ -2,6 +2,7 @@
 import { formatDouble } from '../../../base/double.ts';
 import { I64_MAX } from '../../../base/text.ts';
 import { refuse } from '../../budget/refusal.ts';
+import { spanOfText } from '../../commands/arguments.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { jsonCommand, NO_SUCH_KEY } from './call.ts';
 import { Edits } from './edits.ts';
@@ -14,7 +15,7 @@ import {
   readNumber,
 } from './numbers.ts';
 import { select } from './select.ts';
-import { QUOTE, spanOfText, unquoted } from './text.ts';
+import { QUOTE, unquoted } from './text.ts';
 import { ROOT, treeOf } from './tree.ts';
 
 /** `formatDouble` computes with big integers. */

@@ -2,6 +2,7 @@
 import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import { refusalOf, refuse } from '../../budget/refusal.ts';
+import { spanOfText } from '../../commands/arguments.ts';
 import type { Collection, Span } from '../../commands/collection.ts';
 import { keyEvent } from '../../commands/events.ts';
 import { SYNTAX_ERROR_TEXT } from '../../commands/replies.ts';
@@ -13,7 +14,7 @@ import { mergeInto, withoutNulls } from './merge.ts';
 import { type Parsed, parseShort, SHORT_INPUT_BYTES } from './parse.ts';
 import { isSingular, type JsonPath, rootPathOf } from './path.ts';
 import { select } from './select.ts';
-import { COLON, spanOfText, TextBuffer } from './text.ts';
+import { COLON, TextBuffer } from './text.ts';
 import { type JsonTree, NO_NODE, ROOT, treeOf } from './tree.ts';
 
 const NOT_AT_ROOT = 'ERR new objects must be created at the root';

@@ -11,7 +11,6 @@ import { WORK } from '../../budget/budget.ts';
 import type { Job } from '../../budget/job.ts';
 import type { Meter } from '../../budget/meter.ts';
 import { refuse } from '../../budget/refusal.ts';
-import { latin1Bytes } from '../../commands/arguments.ts';
 import { type Span, spanOf } from '../../commands/collection.ts';
 import { DOCUMENT_BYTES_MAX, TOO_LARGE } from './limits.ts';
 
@@ -42,9 +41,6 @@ export const SPELLINGS: readonly string[] = Array.from({ length: 0x80 }, (_, cod
   if (short >= 0 && character !== '/') return `\\${ESCAPE_LETTERS[short]}`;
   return code < 0x20 ? `\\u${code.toString(16).padStart(4, '0')}` : character;
 });
-
-/** `text` has one character for each byte. */
-export const spanOfText = (text: string): Span => spanOf(latin1Bytes(text));
 
 /** Returns the text of a short string. Both have one character for each byte. */
 export function quoted(content: string): string {

@@ -13,13 +13,11 @@ import { draftOf, storeOf } from '../../engine/transactions/call.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { lengthOf, readRange } from '../../engine/transactions/draft-values.ts';
+import { nameOf } from '../../engine/transactions/key-walk.ts';
 import { CATALOG, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { type Declared, INDEXES_RECORD, readDeclared } from './declared.ts';
 import { indexesOf } from './key-indexes.ts';
 import { type Bounds, isWithin, type OrderedKey } from './ordered-keys.ts';
-
-const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
-  key.subarray(keyAt, keyAt + keyBytes);
 
 const fromDraft = (key: DraftKey): OrderedKey => ({
   name: spanOf(nameOf(key)),

@@ -2,9 +2,10 @@
  * One tree holds the names of all indexed keys. A cell's key is the id of its index, and then the
  * name without the index's prefix.
  */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { type Span, spanOf } from '../../commands/collection.ts';
+import { type Ranks, type Span, spanOf } from '../../commands/collection.ts';
 import { newPart, type Part, type Workspace } from '../../engine/collections/cursor.ts';
 import { namesRoot, setNamesRoot } from '../../engine/collections/garbage.ts';
 import { cutRange } from '../../engine/collections/reshape.ts';
@@ -12,12 +13,6 @@ import { StoredTree } from '../../engine/collections/stored-tree.ts';
 import { STORED_KEY_BYTES_MAX } from '../../types.ts';
 import { type Declared, INDEX_PREFIX_BYTES_MAX, startsWith } from './declared.ts';
 import type { Bounds } from './ordered-keys.ts';
-
-/** The ranks [from, to). */
-export interface Ranks {
-  readonly from: number;
-  readonly to: number;
-}
 
 /** A bound may be one byte longer than a key. */
 const BUFFER_BYTES = STORED_KEY_BYTES_MAX + INDEX_PREFIX_BYTES_MAX;

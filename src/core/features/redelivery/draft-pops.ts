@@ -30,8 +30,8 @@ import { tableOf } from '../../engine/databases.ts';
 import { featureState } from '../../engine/hooks.ts';
 import type { Pops } from '../../engine/roles.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { TableIterator } from '../../engine/table/iterator.ts';
-import { NO_DEADLINE, newRecordView, readRecord } from '../../engine/table/record.ts';
+import { recordsOf } from '../../engine/stored-records.ts';
+import { NO_DEADLINE } from '../../engine/table/record.ts';
 import type { TxContext } from '../../engine/transactions/context.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import {
@@ -86,10 +86,7 @@ export function forEachHeld(
   visit: (ticket: Uint8Array, revision: number, database: number) => void,
 ): void {
   if (heldElements(state) === 0) return;
-  const { slab } = state;
-  const [record, walk] = [newRecordView(), new TableIterator(tableOf(state, CATALOG))];
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+  for (const record of recordsOf(tableOf(state, CATALOG))) {
     const ticket = ticketIn({ source: record.bytes, at: record.keyAt, bytes: record.keyBytes });
     if (ticket !== null)
       visit(ticket, record.revision, record.bytes[record.valueAt + DATABASE_AT]!);

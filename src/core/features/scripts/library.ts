@@ -15,7 +15,7 @@ import { WORK } from '../../budget/budget.ts';
 import { SINCE } from '../../capabilities.ts';
 import { isClosed } from '../../engine/fence.ts';
 import type { StoreState } from '../../engine/state.ts';
-import { newRecordView, readRecord } from '../../engine/table/record.ts';
+import { recordAt } from '../../engine/stored-records.ts';
 import type { Draft } from '../../engine/transactions/draft.ts';
 import type { DraftKey } from '../../engine/transactions/draft-key.ts';
 import { SCRIPTS } from '../../types.ts';
@@ -49,11 +49,9 @@ const placeOf = ({ value, valueAt }: DraftKey): number => getU64BE(value, valueA
 const sizeOf = ({ valueBytes }: DraftKey): number => valueBytes - PLACE_BYTES + OVERHEAD_BYTES;
 
 /** A script's source outside any request, or null. It is valid until the store's next step. */
-export function loadedSource({ tables, slab }: StoreState, sha: Uint8Array): Uint8Array | null {
-  const table = tables.find(({ database }) => database === SCRIPTS);
-  if (table === undefined || !table.locate(sha, 0, SHA_BYTES)) return null;
-  const record = newRecordView();
-  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+export function loadedSource(state: StoreState, sha: Uint8Array): Uint8Array | null {
+  const record = recordAt(state, SCRIPTS, sha.subarray(0, SHA_BYTES));
+  if (record === null) return null;
   return record.bytes.subarray(record.valueAt + PLACE_BYTES, record.valueAt + record.valueBytes);
 }
 

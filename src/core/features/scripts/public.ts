@@ -1,5 +1,4 @@
 /** What the rest of the core may use of scripts and functions. */
 
-export { flushFault } from './functions/changes.ts';
 export { scriptsOf } from './runner.ts';
 export { type ScriptServices, scriptingOf } from './services.ts';

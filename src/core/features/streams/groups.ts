@@ -22,6 +22,7 @@ import {
   type Cells,
   type Collection,
   EMPTY,
+  type Ranks,
   type Span,
   spanOf,
 } from '../../commands/collection.ts';
@@ -76,12 +77,6 @@ function nextNumber({ meta }: Collection): number {
   const number = meta.getBigUint64(META.LAST_NUMBER) + 1n;
   meta.setBigUint64(META.LAST_NUMBER, number);
   return Number(number);
-}
-
-/** The ranks [from, to). */
-export interface Ranks {
-  readonly from: number;
-  readonly to: number;
 }
 
 export interface Consumer {

@@ -13,6 +13,7 @@
  * newer ones of its producer displace it, or when a later XADD finds that all of them have expired.
  */
 import { concatBytes, getU16BE } from '../../../base/bytes.ts';
+import type { Ranks } from '../../commands/collection.ts';
 import {
   type Cells,
   type Collection,
@@ -22,7 +23,6 @@ import {
   viewOf,
 } from '../../commands/collection.ts';
 import { DEFAULT_WINDOW, type Produced, type Window } from '../../rdb/parts.ts';
-import type { Ranks } from './groups.ts';
 import { getId, ID_BYTES, type Id, idIn } from './ids.ts';
 import { entryKey } from './stream.ts';
 

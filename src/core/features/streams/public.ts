@@ -1,5 +1,5 @@
 /** What other features and the protocol may use of streams. */
-export { Group, groupsOf, NEVER, type Ranks } from './groups.ts';
+export { Group, groupsOf, NEVER } from './groups.ts';
 export { MESSAGE_WORK } from './idempotence.ts';
 export { idIn, putIdInView } from './ids.ts';
 export { PENDING_WORK } from './pending.ts';

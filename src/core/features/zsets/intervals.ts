@@ -1,19 +1,16 @@
 /** The two words that select a part of a sorted set: by rank, by score or by member. */
+
+import { countWhile } from '../../../base/lists.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { compareSpans } from '../../commands/cells/sorter.ts';
 import { rankRange } from '../../commands/cells/words.ts';
-import { type Cells, EMPTY, type Span } from '../../commands/collection.ts';
+import { type Cells, EMPTY, type Ranks, type Span } from '../../commands/collection.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import { NOT_AN_INTEGER_TEXT } from '../../commands/replies.ts';
 import { readingWork, readLoosely, scoreIn } from './scores.ts';
 import { keyAbove, memberOf, orderedKey } from './sorted-set.ts';
 
 export type By = 'RANK' | 'BYSCORE' | 'BYLEX';
-
-export interface Ranks {
-  readonly from: number;
-  readonly to: number;
-}
 
 /** Finds its ranks in the ordered sequence. */
 export type Interval = (ordered: Cells, keys: KeySpace) => Ranks;
@@ -54,15 +51,11 @@ function countBelow(ordered: Cells, member: Span, orEqual: boolean, keys: KeySpa
     const isEqual = rank < ordered.count && compareSpans(memberOf(ordered), member) === 0;
     return isEqual && orEqual ? rank + 1 : rank;
   }
-  let low = 0;
-  for (let high = ordered.count; low < high; ) {
-    const middle = (low + high) >>> 1;
-    ordered.seek(middle);
+  return countWhile(ordered.count, (rank) => {
+    ordered.seek(rank);
     keys.spend(Math.min(member.bytes, ordered.key.bytes));
-    if (compareSpans(memberOf(ordered), member) < Number(orEqual)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+    return compareSpans(memberOf(ordered), member) < Number(orEqual);
+  });
 }
 
 /** Reads this word and the next, or returns an error's text. Reversed ones start at the top. */

@@ -10,6 +10,7 @@ import {
   RANGE_OF_CELLS,
   rankRange,
 } from '../../commands/cells/words.ts';
+import type { Ranks } from '../../commands/collection.ts';
 import { emits, emitsStored } from '../../commands/events.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../../commands/replies.ts';
 import {
@@ -27,7 +28,7 @@ import {
   TWO_KEYS,
 } from '../../commands/row.ts';
 import { ZSET } from '../../commands/value-types.ts';
-import { type By, type Ranks, readInterval } from './intervals.ts';
+import { type By, readInterval } from './intervals.ts';
 import { beginMembers, scoreIn, writeMember } from './scores.ts';
 import { addMember, memberOf, orderedOf, removeRanks } from './sorted-set.ts';
 

@@ -1,10 +1,12 @@
 /** Scores in words, in replies and in cells. */
+
 import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { formatDouble, parseDouble } from '../../../base/double.ts';
 import { TEXT_BYTES_MAX } from '../../../base/long-double.ts';
 import { WORK } from '../../budget/budget.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { Span } from '../../commands/collection.ts';
+import { isBlank } from '../../commands/inline.ts';
 import type { KeySpace } from '../../commands/key-space.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 
@@ -43,8 +45,6 @@ export function readScore(args: Arguments, word: number): number {
 export const readingWork = (bytes: number): number =>
   WORK.KEY / 2 + DIGIT_WORK * Math.min(bytes, TEXT_BYTES_MAX);
 
-const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 9 && byte <= 13);
-
 /** As `strtod` reads a C string: it may start with spaces, a zero byte ends it, and nothing is 0. */
 export function readLoosely({ source, at, bytes }: Span, outOfRange: 'refuse' | 'round'): number {
   const limit = at + Math.min(bytes, TEXT_BYTES_MAX + 1);
@@ -52,7 +52,7 @@ export function readLoosely({ source, at, bytes }: Span, outOfRange: 'refuse' | 
   while (end < limit && source[end] !== 0) end++;
   if (end - at > TEXT_BYTES_MAX) return Number.NaN;
   let from = at;
-  while (from < end && isSpace(source[from]!)) from++;
+  while (from < end && isBlank(source[from]!)) from++;
   return end === at ? 0 : parseDouble(source, from, end, outOfRange);
 }
 

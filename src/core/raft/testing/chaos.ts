@@ -8,7 +8,8 @@
  * 3. Faults are survivable: a store is wiped only if a quorum remains, and is replaced before the
  *    next wipe.
  */
-import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import { isVoter, sameMember } from '../../members.ts';
 import type { Member } from '../../types.ts';
 import { configurationIndex, currentConfiguration } from '../state.ts';

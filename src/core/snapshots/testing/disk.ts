@@ -4,7 +4,8 @@
  * Nothing happens until `complete`. A crash keeps or loses each unsynced write and name
  * independently, and may tear a write. Operations in flight may or may not take effect.
  */
-import { newPrng, nextBelow, nextChance, type Prng } from '../../../base/prng.ts';
+import { newPrng, nextBelow, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import type { DiskCode, DiskCompletion, DiskOperation, DiskSubmission } from '../../disk.ts';
 
 export type CrashMode = 'keep' | 'lose' | 'mix';

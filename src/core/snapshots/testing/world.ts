@@ -1,7 +1,8 @@
 /** Several test nodes, a clock, and a network that loses, duplicates and reorders messages. */
 
 import { concatBytes } from '../../../base/bytes.ts';
-import { newPrng, nextBelow, nextChance, type Prng } from '../../../base/prng.ts';
+import { newPrng, nextBelow, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import { type LogIndex, logIndex, millis, term } from '../../../base/units.ts';
 import type { Member } from '../../types.ts';
 import type { SnapshotsEvent } from '../event.ts';

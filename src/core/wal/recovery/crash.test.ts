@@ -1,7 +1,8 @@
 /** The log recovers a prefix, no matter which unsynced sectors and names survive a crash. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../../types.ts';
 import { defaultWalConfig } from '../state.ts';
 import {

@@ -1,7 +1,8 @@
 /** Damage that one start has found is found by every later one, until it is repaired. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import { segmentFile } from '../state.ts';
 import { Bench, describe as describeGroups, entry, tinyConfig } from '../testing/bench.ts';
 import { DROP_ALL, SECTOR_BYTES } from '../testing/crash-disk.ts';

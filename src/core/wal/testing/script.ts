@@ -1,5 +1,6 @@
 /** A caller of the log that does only what Raft may do, driven by a random stream. */
-import { nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
+import { nextChance } from '../../../base/testing/chance.ts';
 import type { WalRecord } from '../../types.ts';
 import type { Bench } from './bench.ts';
 import { entry, hardState, snapshot, truncate } from './bench.ts';

@@ -70,7 +70,7 @@ export function* remove(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 /** The error for the words of FUNCTION FLUSH, or null. */
-export function flushFault(args: Arguments): string | null {
+function flushFault(args: Arguments): string | null {
   if (hasFlushSyntax(args, 2)) return null;
   return args.count > 3 ? tooManyWords(args) : 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option';
 }

@@ -5,6 +5,7 @@
  * request's changes are undone.
  */
 import { getU16 } from '../../../../base/bytes.ts';
+import type { Ranks } from '../../../commands/collection.ts';
 import { CELL_OVERHEAD_BYTES, type Span } from '../../../commands/collection.ts';
 import { newPart, type Part } from '../../../engine/collections/cursor.ts';
 import { derivedRoot, setDerivedRoot } from '../../../engine/collections/garbage.ts';
@@ -13,7 +14,6 @@ import { cutRange, insertIntoLeaf } from '../../../engine/collections/reshape.ts
 import { storedSpace } from '../../../engine/collections/stored-space.ts';
 import { StoredTree } from '../../../engine/collections/stored-tree.ts';
 import type { StoreState } from '../../../engine/state.ts';
-import type { Ranks } from '../../ranges/public.ts';
 import type { Definition } from '../definitions/definition.ts';
 import { headOf, KIND, type Totals, totalsIn } from './cells.ts';
 

@@ -1,7 +1,9 @@
 /** Cursors that merge a range of the tree with the same range of an overlay. */
+
+import { placeOf } from '../../../../base/lists.ts';
 import { WORK } from '../../../budget/budget.ts';
-import { latin1Bytes } from '../../../commands/arguments.ts';
-import { type Span, spanOf } from '../../../commands/collection.ts';
+import { spanOfText } from '../../../commands/arguments.ts';
+import type { Span } from '../../../commands/collection.ts';
 import type { StoreState } from '../../../engine/state.ts';
 import {
   type Entries,
@@ -32,19 +34,6 @@ import type { Overlay } from './overlay.ts';
 const NOWHERE = -2;
 /** Passing so many cells costs less than a search of the tree. */
 const NEAR_CELLS = 12;
-
-/** The place of the first of the sorted keys that is at least `key`. */
-function placeOf(keys: readonly string[], key: string): number {
-  let low = 0;
-  for (let high = keys.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-const spanOfText = (text: string): Span => spanOf(latin1Bytes(text));
 
 /** The keys from `low` on, and before `high`. */
 export interface KeyRange {

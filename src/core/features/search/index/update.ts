@@ -6,6 +6,7 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
+import { countWhile } from '../../../../base/lists.ts';
 import { type Budget, WORK } from '../../../budget/budget.ts';
 import type { Job } from '../../../budget/job.ts';
 import type { Meter } from '../../../budget/meter.ts';
@@ -198,15 +199,10 @@ export class IndexUpdate implements Meter {
     const { from, to } = tree.ranksOf(start, start + AFTER_DOCUMENTS);
     const isInPlace = (rank: number): boolean =>
       tree.seek(from + rank) && documentIn(tree.key) === rank;
-    let high = to - from;
+    const high = to - from;
     assert(high < FIRST_UNSTORED, 'internal', 'an index has too many documents');
     if (high === 0 || isInPlace(high - 1)) return high;
-    for (let low = 0; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (isInPlace(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return high;
+    return countWhile(high, isInPlace);
   }
 }
 

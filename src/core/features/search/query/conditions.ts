@@ -1,8 +1,8 @@
 /** Parses the parts of a query that stand in brackets or braces. Each function starts after the opening one. */
 
 import { refuse } from '../../../budget/refusal.ts';
+import { isBlank } from '../../../commands/inline.ts';
 import { LATITUDE_MAX, LONGITUDE_MAX } from '../../geo/public.ts';
-import { isBlank } from '../text/tags.ts';
 import { isWordByte, unescaped } from '../text/words.ts';
 import { RESULTS_MAX, shown, unsupported } from './limits.ts';
 import { ANY_RUN } from './patterns.ts';

@@ -1,8 +1,9 @@
 /** Reads the fields of a matching document, as RETURN, SORTBY and LOAD name them. */
+
 import { formatDouble, parseDouble } from '../../../../base/double.ts';
 import type { Job } from '../../../budget/job.ts';
 import { refuse } from '../../../budget/refusal.ts';
-import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { latin1, spanOfText } from '../../../commands/arguments.ts';
 import { type Span, spanOf, viewOf } from '../../../commands/collection.ts';
 import {
   type JsonPath,
@@ -36,8 +37,6 @@ const MISSING: Value = { kind: 'missing' };
 const NULL: Value = { kind: 'null' };
 /** A longer value is returned as it is. */
 const NUMBER_BYTES_MAX = 64;
-
-const spanOfText = (text: string): Span => spanOf(latin1Bytes(text));
 
 /** A whole number keeps its digits, which may be more than a double holds. */
 function numberValue(text: Span): Value {

@@ -1,6 +1,6 @@
 /** The options that FT.SEARCH and FT.AGGREGATE share. They decide which documents match, and their scores. */
 
-import { refusalOf, refuse } from '../../../budget/refusal.ts';
+import { refuse } from '../../../budget/refusal.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
 import { LIST_ITEMS_MAX, NAME_BYTES_MAX, unsupported } from './limits.ts';
 import type { Dialect } from './parser.ts';
@@ -132,19 +132,4 @@ export function takeQueryOption(reader: OptionReader, options: QueryOptions): bo
     options.slop = slop < 0 ? null : slop;
   } else return false;
   return true;
-}
-
-/** Reads the shared option at `word`, if there is one. Returns the next word, or the text of an error. */
-export function readQueryOption(
-  args: Arguments,
-  word: number,
-  options: QueryOptions,
-): number | string {
-  const reader = new OptionReader(args, word);
-  try {
-    takeQueryOption(reader, options);
-    return reader.word;
-  } catch (error) {
-    return refusalOf(error);
-  }
 }

@@ -2,7 +2,7 @@
 import { parseDouble } from '../../../../base/double.ts';
 import { refuse } from '../../../budget/refusal.ts';
 import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import { isBlank } from '../text/tags.ts';
+import { isBlank } from '../../../commands/inline.ts';
 import { isWordByte, unescaped, wordEnd } from '../text/words.ts';
 import { PATTERN_BYTES_MAX, QUERY_BYTES_MAX, QUERY_TERMS_MAX, shown } from './limits.ts';
 import { ANY_CHARACTER, ANY_RUN } from './patterns.ts';

@@ -2,9 +2,8 @@
  * Splits a field's value into tags, and gives a tag the form in which an index stores it. Strings have
  * one character for each byte. Stored indexes depend on these rules, so they never change.
  */
+import { isBlank } from '../../../commands/inline.ts';
 import { foldCase } from './folding.ts';
-
-export const isBlank = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 
 /** Unlike `trim`, this keeps the byte 0xa0, which is part of many UTF-8 characters. */
 export function withoutBlanks(text: string): string {

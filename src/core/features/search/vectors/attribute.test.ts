@@ -1,11 +1,6 @@
 import { expect, test } from 'vitest';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
-import {
-  readVectorOptions,
-  type VectorOptions,
-  vectorInfo,
-  vectorOptionWords,
-} from './attribute.ts';
+import { readVectorOptions, type VectorOptions, vectorInfo } from './attribute.ts';
 
 const read = (text: string) => readVectorOptions(Arguments.of(text.split(' ').map(latin1Bytes)), 0);
 const optionsOf = (text: string) => (read(text) as { options: VectorOptions }).options;
@@ -49,3 +44,14 @@ test.each([
 ])('%s is refused', (text, error) => {
   expect(read(text)).toContain(error);
 });
+
+/** The words after VECTOR that give these options. */
+function vectorOptionWords(options: VectorOptions): string[] {
+  const { algorithm, type, dimensions, metric, m, efConstruction, efRuntime, epsilon } = options;
+  const pairs = ['TYPE', type, 'DIM', dimensions, 'DISTANCE_METRIC', metric];
+  if (algorithm === 'HNSW') {
+    pairs.push('M', m, 'EF_CONSTRUCTION', efConstruction, 'EF_RUNTIME', efRuntime);
+    pairs.push('EPSILON', epsilon);
+  }
+  return [algorithm, pairs.length, ...pairs].map(String);
+}

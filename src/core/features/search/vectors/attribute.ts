@@ -100,17 +100,6 @@ function optionsOf(
   };
 }
 
-/** The words after VECTOR that give these options. */
-export function vectorOptionWords(options: VectorOptions): string[] {
-  const { algorithm, type, dimensions, metric, m, efConstruction, efRuntime, epsilon } = options;
-  const pairs = ['TYPE', type, 'DIM', dimensions, 'DISTANCE_METRIC', metric];
-  if (algorithm === 'HNSW') {
-    pairs.push('M', m, 'EF_CONSTRUCTION', efConstruction, 'EF_RUNTIME', efRuntime);
-    pairs.push('EPSILON', epsilon);
-  }
-  return [algorithm, pairs.length, ...pairs].map(String);
-}
-
 /** What FT.INFO reports of the attribute after its type. */
 export function vectorInfo(options: VectorOptions): [name: string, value: string | number][] {
   const info: [string, string | number][] = [

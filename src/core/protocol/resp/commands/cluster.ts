@@ -67,12 +67,7 @@ const shards = describing((out, { replicas }, master) => {
       'replication-offset': place.offset,
       health: place.isUp ? 'online' : 'fail',
     });
-    out.map(fields.length);
-    for (const [name, value] of fields) {
-      out.string(name);
-      if (typeof value === 'number') out.integer(value);
-      else out.string(value);
-    }
+    out.fields(fields);
   }
 });
 

@@ -82,12 +82,7 @@ type Spec = Readonly<Record<string, number | string>>;
 function writeSearch(out: RespWriter, type: string, spec: Spec): void {
   out.map(2);
   for (const text of ['type', type, 'spec']) out.string(text);
-  out.map(Object.keys(spec).length);
-  for (const [name, value] of Object.entries(spec)) {
-    out.string(name);
-    if (typeof value === 'number') out.integer(value);
-    else out.string(value);
-  }
+  out.fields(Object.entries(spec));
 }
 
 function writeKeySpecifications(out: RespWriter, command: Described): void {

@@ -29,11 +29,7 @@ const USUAL_NAME = 'mymaster';
 const NO_LEADER = { code: 'NO_LEADER', text: null } as const;
 
 function writeFields(out: RespWriter, fields: Fields): void {
-  out.map(Object.keys(fields).length);
-  for (const [name, value] of Object.entries(fields)) {
-    out.string(name);
-    out.string(`${value}`);
-  }
+  out.fields(Object.entries(fields).map(([name, value]) => [name, `${value}`]));
 }
 
 function writeList(out: RespWriter, list: readonly Fields[]): void {

@@ -57,11 +57,7 @@ const memoryStats: Answer =
       'keys.bytes-per-key': keys === 0 ? 0 : Math.floor(storeBytes / keys),
       'dataset.bytes': storeBytes,
     });
-    out.map(fields.length);
-    for (const [name, value] of fields) {
-      out.string(name);
-      out.integer(value);
-    }
+    out.fields(fields);
   };
 
 const NOT_BUSY = error('NOTBUSY No scripts in execution right now.');

@@ -1,6 +1,12 @@
 /** An entry's requests as a person or a program reads them. Session ids are secrets, and stay out. */
+
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
-import { commandsOf, type EntryRequest, type Word } from '../../core/apply/entry-summary.ts';
+import {
+  type CommandSummary,
+  commandsOf,
+  type EntryRequest,
+  type Word,
+} from '../../core/apply/entry-summary.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 
@@ -15,11 +21,7 @@ export interface ListedWord {
   readonly shown: Uint8Array | null;
 }
 
-export interface ListedCommand {
-  readonly name: string;
-  readonly database: number;
-  readonly isSecret: boolean;
-  readonly wordCount: number;
+export interface ListedCommand extends Omit<CommandSummary, 'words'> {
   readonly words: readonly ListedWord[];
 }
 

@@ -49,11 +49,6 @@ export const MEMBERSHIP = {
     'The two ends of the connection have no protocol version in common.',
     'Upgrade the older node or client, one release at a time.',
   ),
-  STORE_IN_USE: notApplied(
-    EXIT.ERROR,
-    'A node with the same id and another data directory was active recently, so this node cannot replace it.',
-    'Stop the old node permanently, or give the new one its own id.',
-  ),
   FORMATION_LISTS_DIFFER: notApplied(
     EXIT.USAGE,
     'The empty nodes were not all started with the same set of ids in `--peers`.',

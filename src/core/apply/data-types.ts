@@ -10,6 +10,12 @@ const BY_GROUP = new Map<string, DataType>(DATA_TYPES.map((type) => [type.group,
 /** What TYPE replies for each type, by its code. */
 export const STORED_TYPE_NAMES = COLLECTION_TYPES.map((_, code) => nameOfType(code));
 
+/** What TYPE replies for the keys that hold data, which leases do not. */
+export const KEY_TYPE_NAMES = [
+  ...(['string', 'hash', 'list', 'set', 'zset', 'stream'] as const),
+  ...DATA_TYPES.map(({ shape }) => shape.name),
+];
+
 /** `name` is a reply of TYPE. */
 export const dataTypeNamed = (name: string): DataType | null => BY_NAME.get(name) ?? null;
 

@@ -130,13 +130,6 @@ export class Rows {
     return this.status;
   }
 
-  /** The offset after the next `count` rows of a transaction. */
-  after(count: number): number {
-    let { at } = this;
-    for (let row = 0; row < count; row++) at += TX_ROW_BYTES + getU32BE(this.source, at + 12);
-    return at;
-  }
-
   /** The row's value as a length or a time, which are at most 2^53 − 1. A `-1` stays -1. */
   number(): number {
     const { source, valueAt } = this;

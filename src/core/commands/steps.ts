@@ -6,7 +6,6 @@
  */
 import { putU32BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
-import { copyBytes } from '../../base/copy.ts';
 import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES } from '../transaction.ts';
 import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
@@ -101,15 +100,6 @@ export class Payload {
 
   expected(args: Arguments, word: number): this {
     return this.#putString(4, args.source, args.at[word]!, args.bytes[word]!);
-  }
-
-  /** Adds all commands of `other`. */
-  append(other: Payload): void {
-    const size = other.used - TX_HEAD_BYTES;
-    const at = this.#reserve(size);
-    copyBytes(this.bytes, at, other.bytes, TX_HEAD_BYTES, size);
-    this.count += other.count;
-    this.writes ||= other.writes;
   }
 
   /** Writes the head. The first `conditions` of the added commands are the conditions. */

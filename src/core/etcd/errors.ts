@@ -54,7 +54,6 @@ export const ETCD_ERROR = {
   INVALID_AUTH_TOKEN: etcd(GRPC.UNAUTHENTICATED, 'invalid auth token'),
   PERMISSION_DENIED: etcd(GRPC.PERMISSION_DENIED, 'permission denied'),
   NO_LEADER: etcd(GRPC.UNAVAILABLE, 'no leader'),
-  LEADER_CHANGED: etcd(GRPC.UNAVAILABLE, 'leader changed'),
   NOT_CAPABLE: etcd(GRPC.FAILED_PRECONDITION, 'not capable'),
   STOPPED: etcd(GRPC.UNAVAILABLE, 'server stopped'),
   TIMEOUT: etcd(GRPC.UNAVAILABLE, 'request timed out'),

@@ -99,10 +99,6 @@ export class PeerFrameWriter {
     return this.#arena.pendingBytes + size > PEER_FRAME_BYTES_MAX;
   }
 
-  get count(): number {
-    return this.#count;
-  }
-
   /** Begins a frame. The one before must have been finished. */
   begin(address: PeerAddress, flags = 0): void {
     assert(this.#arena.pendingBytes === 0, 'internal', 'a peer frame is open');

@@ -25,10 +25,6 @@ export class DiskRouter {
     this.#disk = disk;
   }
 
-  get inFlight(): number {
-    return this.#users.size;
-  }
-
   submit(user: DiskUser, group: number, submissions: readonly DiskSubmission[]): void {
     for (const { ticket, operation } of submissions) {
       const number = this.#next++;

@@ -19,6 +19,7 @@ import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
 import type { Rights } from '../../core/access/rights.ts';
+import { KEY_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import {
@@ -35,7 +36,7 @@ import {
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
 import type { Exchange } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
-import { SCANNED_TYPES, scanType } from './typed-scan.ts';
+import { scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
 /** The requests for keys in progress. Each may hold a value of 8 MiB. */
@@ -118,8 +119,8 @@ export async function listKeys(
   const pattern = bytesParameter(search, 'pattern') ?? undefined;
   const count = Number(query.get('count') ?? VISITS_DEFAULT);
   const type = query.get('type');
-  if (type !== null && !SCANNED_TYPES.includes(type)) {
-    return malformed(`type is one of ${SCANNED_TYPES.join(', ')}`);
+  if (type !== null && !KEY_TYPE_NAMES.some((name) => name === type)) {
+    return malformed(`type is one of ${KEY_TYPE_NAMES.join(', ')}`);
   }
   const filter = { prefix, pattern, count, db };
   const page = await (type === null

@@ -3,17 +3,6 @@
 import { Glob } from '../../base/glob.ts';
 import type { Connector } from '../../client/connector.ts';
 import { escapePattern, splitPattern } from '../../core/access/rights.ts';
-import { DATA_TYPES } from '../../core/apply/features.ts';
-
-export const SCANNED_TYPES: readonly string[] = [
-  'string',
-  'hash',
-  'list',
-  'set',
-  'zset',
-  'stream',
-  ...DATA_TYPES.map(({ shape }) => shape.name),
-];
 
 interface Filter {
   readonly db: number;

@@ -43,11 +43,6 @@ export class Passwords {
     this.#options = options;
   }
 
-  /** How many passwords wait for scrypt. */
-  get waiting(): number {
-    return this.#queue.length;
-  }
-
   close(): void {
     this.#queue.clear();
   }

@@ -28,10 +28,6 @@ export class FileHandles {
     this.#handlesMax = handlesMax;
   }
 
-  get count(): number {
-    return this.#handles.size;
-  }
-
   pathOf(name: string): string {
     return join(this.#directory, name);
   }

@@ -1,6 +1,6 @@
 /** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
 
-import { dataTypeNamed, typeName } from '../../core/apply/data-types.ts';
+import { dataTypeNamed, KEY_TYPE_NAMES, typeName } from '../../core/apply/data-types.ts';
 import { DATA_TYPES } from '../../core/apply/features.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { DataType } from '../../core/features/data-type.ts';
@@ -33,15 +33,6 @@ import type { TextFile } from './text-file.ts';
 
 /** An exported line has at most 15 MiB of data, each byte in up to six characters. */
 const LINE_LENGTH_MAX = 128 * 1024 * 1024;
-const TYPES: readonly KeyType[] = [
-  'string',
-  'hash',
-  'list',
-  'set',
-  'zset',
-  'stream',
-  ...DATA_TYPES.map(({ shape }) => shape.name),
-];
 const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** The lines of `kv standby go-back` that hold no key to import. */
 const LOST =
@@ -216,9 +207,9 @@ function jsonOf(text: string): Json {
 function typeOf(text: string): KeyType {
   const name = text.trim().toLowerCase() || 'string';
   const aliased = DATA_TYPES.find((each) => each.form === 'whole' && each.asText?.alias === name);
-  const type = aliased?.shape.name ?? TYPES.find((each) => each.toLowerCase() === name);
+  const type = aliased?.shape.name ?? KEY_TYPE_NAMES.find((each) => each.toLowerCase() === name);
   if (type !== undefined) return type;
-  throw new FileFault(`the type ${shown(text)} is not one of ${TYPES.join(', ')}`);
+  throw new FileFault(`the type ${shown(text)} is not one of ${KEY_TYPE_NAMES.join(', ')}`);
 }
 
 function stringOf(value: Json): Uint8Array {

@@ -96,10 +96,6 @@ export class ListReader {
     return this.keyBytes <= spare && (isOther || this.kind === CONDITION_KIND.REVISION);
   }
 
-  get isAtEnd(): boolean {
-    return this.#at === this.#end;
-  }
-
   /** The number of words of the next command. */
   get nextWords(): number {
     return Math.min(getU32BE(this.bytes, this.#at + 4), this.#end - this.#at);

@@ -1,4 +1,5 @@
 /** How the tools carry loaded scripts. Every group of a copy gets every script, because keys change their groups. */
+
 import { getU64BE } from '../../../base/bytes.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
 import type { StoreState } from '../../engine/state.ts';
@@ -15,9 +16,7 @@ import {
 } from '../holding.ts';
 import type { Talk } from '../talk.ts';
 import { SHA_BYTES } from './forms.ts';
-
-/** A script's record starts with its place in the queue. */
-const PLACE_BYTES = 8;
+import { PLACE_BYTES } from './library.ts';
 
 interface LoadedScript {
   readonly source: Uint8Array;

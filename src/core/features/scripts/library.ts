@@ -31,7 +31,7 @@ export const QUEUE_PLACES = 10_000;
 /** What a script counts towards those limits, besides its source. */
 const OVERHEAD_BYTES = 256;
 
-const PLACE_BYTES = 8;
+export const PLACE_BYTES = 8;
 const PINNED = 0;
 const QUEUE_KEY = asciiBytes('queue');
 

@@ -2,7 +2,9 @@
  * The filters of CLIENT LIST and CLIENT KILL, as Valkey has them. They test the fields of a client's
  * line, so they work on the lists of other nodes too.
  */
+
 import type { Arguments } from '../../../commands/arguments.ts';
+import { SYNTAX_ERROR_TEXT } from '../../../commands/replies.ts';
 import { DATABASES } from '../../../types.ts';
 import type { Call } from '../state.ts';
 import { NAME_BYTES_MAX } from './connection.ts';
@@ -21,7 +23,6 @@ export interface Filters {
 /** Makes a test from the value in `word`. A string is an error. */
 type Filter = (call: Call, word: number) => Test | string;
 
-const SYNTAX = 'ERR syntax error';
 const FLAGS = /^[OSMPxbtRBdcuAUreTIiEN]*$/;
 
 /** The result is longer than any field if the word is. */
@@ -143,16 +144,16 @@ export function readFilters(
   let skipsCaller = isKill;
   for (let word = from; word < args.count; ) {
     const name = args.quoted(word++).toUpperCase();
-    if (word === args.count) return SYNTAX;
+    if (word === args.count) return SYNTAX_ERROR_TEXT;
     if (name.replace(/^NOT-/, '') === 'ID') {
       const next = readIds(args, word, name.startsWith('NOT-') ? otherIds : ids, isKill);
       if (typeof next === 'string') return next;
       word = next;
     } else if (args.is(word - 1, 'SKIPME')) {
-      if (args.oneOf(word, ['YES', 'NO']) === null) return SYNTAX;
+      if (args.oneOf(word, ['YES', 'NO']) === null) return SYNTAX_ERROR_TEXT;
       skipsCaller = args.is(word++, 'YES');
     } else {
-      const test = FILTERS.get(name)?.(call, word++) ?? SYNTAX;
+      const test = FILTERS.get(name)?.(call, word++) ?? SYNTAX_ERROR_TEXT;
       if (typeof test === 'string') return test;
       tests.set(name, test);
     }

@@ -5,7 +5,7 @@
 
 import { Glob } from '../../../../base/glob.ts';
 import { parseLargeSize } from '../../../../base/quantities.ts';
-import { encodeUtf8 } from '../../../../base/text.ts';
+import { encodeUtf8, I64_MAX } from '../../../../base/text.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { spanOf } from '../../../commands/collection.ts';
 import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
@@ -37,7 +37,6 @@ interface NodeSetting {
 /** A reply with more settings counts as a report, so that a pipeline of them cannot fill a turn. */
 const FEW_SETTINGS = 4;
 const ERROR_MARK = 0x2d;
-const I64_MAX = 2n ** 63n - 1n;
 const I32_MAX = 2n ** 31n - 1n;
 
 /** It accepts only the value that it has. */

@@ -20,12 +20,7 @@ import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.t
 import { ringOf } from '../core/router/ring.ts';
 import { luaEngine } from '../lua/index.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
-import {
-  isTooNew,
-  TOO_NEW,
-  takeUnknownCommand,
-  UNKNOWN_TYPE,
-} from '../node/replication/feature-level.ts';
+import { isTooNew, TOO_NEW, UNKNOWN_TYPE } from '../node/replication/feature-level.ts';
 import { openMemory } from '../runtime/memory/open.ts';
 import { bestImplementation } from '../runtime/native/choice.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
@@ -111,8 +106,6 @@ export class Replica {
     clearStoreOut(this.out, event.kind === 'resume');
     this.state.budget.spent = 0;
     store.step(this.state, event, 0 as Millis, this.out);
-    const lack = this.state.unknownCommand === null ? null : takeUnknownCommand(this.state);
-    if (lack !== null) throw new BackupError(lack.code, lack.detail);
   }
 
   /** Throws BACKUP_DAMAGED unless the entry is the next one of this log. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CollectionType } from '../core/commands/collection.ts';
 import { COLLECTION_TYPES } from '../core/commands/value-types.ts';
+import { clientKeys } from '../core/engine/totals.ts';
 import { JSON_DOCUMENT } from '../core/features/json/public.ts';
 import { replicaAt } from './replica.ts';
 import { nextEntry } from './restore/settling.ts';
@@ -20,11 +21,10 @@ test('a backup with a type that the build lacks is refused, and nothing is resto
   expect(await target.run('DBSIZE')).toBe(0);
 });
 
-test('a logged command of a type that the build lacks ends a replay, and other unknown words do not', async () => {
+test('a replay refuses a logged command of a later version as the nodes did, and goes on', async () => {
   const plan = await (await LoneNode.boot()).backUp();
   const replica = await replicaAt(plan.archive, plan.groups[0]!, new Transcript());
-  const apply = (...words: string[]) => replica.apply(nextEntry(replica.state, words));
-  apply('NOTHING', 'k');
-  apply('JSON.SET', 'k');
-  expect(() => apply('GAUGE.SET', 'k', '1')).toThrow(/the command GAUGE.SET, of a data type/);
+  replica.apply(nextEntry(replica.state, ['GAUGE.SET', 'gauge', '1']));
+  replica.apply(nextEntry(replica.state, ['SET', 'k', 'v']));
+  expect(clientKeys(replica.state)).toBe(1);
 });

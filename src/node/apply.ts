@@ -37,7 +37,7 @@ import {
 } from './reads/leader-reads.ts';
 import { noteApplied } from './repair/hash-checks.ts';
 import { rebuildIfQuarantined } from './repair/rebuild.ts';
-import { isTooNew, TOO_NEW, takeUnknownCommand } from './replication/feature-level.ts';
+import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
 import type { Answering } from './requests/replies.ts';
 import { answerAll, refuse } from './requests/replies.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
@@ -176,8 +176,6 @@ function endEntry(node: NodeState, applying: Applying): void {
   const { running } = node;
   running.group = null;
   running.entry = null;
-  const lack = group.store.unknownCommand === null ? null : takeUnknownCommand(group.store);
-  if (lack !== null) failNode(node, lack);
   const paidWork = node.config.paidWorkPerByte * entry.length;
   if (running.work > paidWork || group.saving.unpaidWork > 0) countWork(node, applying, paidWork);
   node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);

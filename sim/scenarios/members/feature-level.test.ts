@@ -1,7 +1,10 @@
 /** A node stops if the cluster uses a feature level that its version does not know. */
 import { expect, test } from 'vitest';
 import { FEATURE_LEVEL_MAX } from '../../../src/core/capabilities.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
+import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../../src/core/entry.ts';
+import { OPERATION } from '../../../src/core/types.ts';
 import { stepRaft } from '../../../src/node/replication/step-raft.ts';
 import { encodeSetting } from '../../workloads/entries/raw-commands.ts';
 import { startScenario } from '../directed.ts';
@@ -65,4 +68,13 @@ test('a snapshot of an unknown level is loaded neither from a leader nor at star
   scenario.kill(leader);
   scenario.start(leader);
   scenario.until(() => isTooNew(scenario, leader));
+});
+
+test('a command of a later version, which a newer follower may forward, stops no node', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'v'));
+  const value = encodeCommandList([{ words: ['GAUGE.SET', 'gauge', '1'] }]);
+  scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.COMMANDS, value })]);
+  scenario.request((client) => client.put('k', 'w'));
+  scenario.finish();
 });

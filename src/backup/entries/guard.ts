@@ -29,7 +29,6 @@ export function replayEntry(
   try {
     return apply(edited);
   } catch (error) {
-    if (error instanceof BackupError && error.code === 'DATA_DIR_TOO_NEW') throw error;
     const running = runningIn(state, edited);
     const isSkipped = skipped.some(({ ordinal }) => ordinal === running?.ordinal);
     const suspect = isSkipped ? null : running;

@@ -160,8 +160,6 @@ export interface StoreState {
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
   paused: Paused | null;
-  /** The name of the last logged command that was refused as unknown, or null. The store's owner resets it. */
-  unknownCommand: string | null;
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
@@ -317,7 +315,6 @@ export function newStoreState(config: EngineConfig, budget: Budget): StoreState 
     fence: { isRestoring: false, refusesWrites: false, holdsExpiry: false },
     budget,
     paused: null,
-    unknownCommand: null,
     retired: [],
     snapshot: null,
     changes: null,

@@ -6,16 +6,16 @@
  *    The disk stays unchanged, so a later version can continue.
  * 2. The catalog's leader proposes a level only if every node has named it. Other groups copy it.
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
- * 4. A command of a higher level is unknown, as it is to a version without it.
+ * 4. A command of a higher level is unknown, as it is to a version without it. A newer follower may
+ *    still forward one to an older leader, which logs it. So apply refuses it, and no node stops.
  * 5. A group below the lowest served level takes no request (lifecycle/old-level.ts).
  */
 
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import { ALL_COMMANDS_LEVEL, STORE_COMMANDS } from '../../core/apply/table.ts';
+import { ALL_COMMANDS_LEVEL } from '../../core/apply/table.ts';
 import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
-import type { StoreState } from '../../core/engine/state.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -49,20 +49,6 @@ export const UNKNOWN_TYPE: Failure = {
   code: 'DATA_DIR_TOO_NEW',
   detail: 'a snapshot has a value of a data type that this build lacks',
 };
-
-/**
- * Call it after an entry that has set `unknownCommand`. A node refuses unknown commands before it logs
- * them. So one with the prefix of no known type, as in `GROUP.VERB`, comes from a build with more types,
- * and going on would drop its write. Returns that failure, or null.
- */
-export function takeUnknownCommand(store: StoreState): Failure | null {
-  const name = store.unknownCommand!;
-  store.unknownCommand = null;
-  const prefix = /^([a-z]+\.)[a-z]+$/.exec(name.toLowerCase())?.[1];
-  if (prefix === undefined || STORE_COMMANDS.some((it) => it.name.startsWith(prefix))) return null;
-  const detail = `the log has the command ${name}, of a data type that this build lacks`;
-  return { code: 'DATA_DIR_TOO_NEW', detail };
-}
 
 export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;
 

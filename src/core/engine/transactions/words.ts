@@ -50,10 +50,9 @@ export function runWords(
   const { operation, valueAt, valueBytes } = view;
   const isRead = operation === OPERATION.READ_COMMANDS;
   const { featureLevel } = state.settings!;
-  const fault = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel);
+  const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
   state.budget.spent += valueBytes;
-  if (fault !== null || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
-    if (fault === 'UNKNOWN_COMMAND' && !isRead) state.unknownCommand = list.args.quoted(0);
+  if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;
   }

@@ -29,14 +29,19 @@ export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null 
   const catalog = catalogOf(node);
   const records = fenced.map(({ store }) => followRecordOf(store));
   if (records.some(({ phase }) => phase === 'sealed'))
-    return { phase: 'sealed', hasDiverged: false, ...UNREPORTED };
+    return { phase: 'sealed', takesReports: true, hasDiverged: false, ...UNREPORTED };
   const hasCopy = records.every(({ position }) => position !== '');
   const phase = hasCopy ? 'following' : 'copying';
   const record = catalog && readCatalog(catalog.store, REPORT_RECORD);
   const report = record && readFollowReport(record.value);
   // Every group stores the same API, and the same verdict on the source's history.
   const { api, position } = records[0]!;
-  const head = { phase, ...(api !== 'all' && { api }), hasDiverged: isDiverged(position) } as const;
+  const head = {
+    phase,
+    ...(api !== 'all' && { api }),
+    takesReports: true,
+    hasDiverged: isDiverged(position),
+  } as const;
   if (report === null) return { ...head, ...UNREPORTED };
   return {
     ...head,

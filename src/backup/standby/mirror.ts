@@ -68,12 +68,7 @@ export interface Mirroring {
   readonly notes: KeyNotes;
 }
 
-/**
- * copy       the target is empty
- * resume     the target has the replica's state, so the writes are not sent
- * catch-up   rule 4
- * round      rule 1, with the changed names by table, and the tables that were flushed
- */
+/** The `MirrorStep` of the holdings, with what the keys need for rules 1 and 4. */
 export type Step =
   | { readonly kind: 'copy' | 'resume' }
   | { readonly kind: 'catch-up'; readonly since: number; readonly leftovers: readonly Leftovers[] }

@@ -22,7 +22,6 @@ import {
   cannotHoldText,
   commandsBetween,
   type Declaration,
-  declarationsIn,
   declarationText,
   fitsRing,
   groupOfIndex,
@@ -227,12 +226,8 @@ export const SEARCH_DECLARATIONS: Holding = {
     form: 'listed',
     // Aliases are items too. A cluster that lacks the command has none.
     *list({ ask }) {
-      const reply = yield* ask(['FT._DEFINITIONS']);
-      if (reply.kind !== '-') {
-        return new Map(declarationsIn(reply).map((it) => [it[1]!, JSON.stringify(it)]));
-      }
-      const known = yield* ask(['COMMAND', 'INFO', 'FT._DEFINITIONS']);
-      return known.items[0]?.items.length === 0 ? new Map() : null;
+      const all = yield* listDeclarations(ask);
+      return all && new Map(all.map((it) => [it[1]!, JSON.stringify(it)]));
     },
   },
   lostWrites: {

@@ -59,7 +59,7 @@ export class DoctorRoutes {
 
   async #examine(member: Member): Promise<ExaminedMember> {
     const { node, address } = member;
-    const nothing = { node, address, examination: null, clock: null };
+    const nothing = { node, address, examination: null, clock: null, olderVersion: null };
     if (node === this.#sources.node.config.id) {
       return { ...nothing, examination: await this.#own(), clock: { aheadMs: 0, errorMs: 0 } };
     }

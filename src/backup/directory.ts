@@ -6,6 +6,7 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../base/attempt.ts';
 import { logIndex, type Millis } from '../base/units.ts';
 import { SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
@@ -19,6 +20,7 @@ import type { GroupLedger } from '../core/wal/ledger.ts';
 import { defaultWalConfig, newWalOut } from '../core/wal/state.ts';
 import { wal } from '../core/wal/step.ts';
 import { levelSetBy } from '../node/replication/feature-level.ts';
+import { useOf } from '../runtime/disk/data-directory.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { replayEntry } from './entries/guard.ts';
 import type { Omissions } from './entries/omissions.ts';
@@ -89,10 +91,19 @@ function recoverLog(
 }
 
 /**
+ * The feature level of a node's stored data, if no node serves at it. Call it before the node starts, whose
+ * recovery would change files first. Null also if the directory is in use or unreadable, which the node reports.
+ */
+export function oldLevelOf(walDirectory: string, id: number): number | null {
+  const path = join(walDirectory, `apex-${id}`);
+  return attempt(() => (useOf(path) === null ? oldLevelIn(path) : null)) ?? null;
+}
+
+/**
  * The highest feature level in the directory's snapshots and log, if a node does not serve at it.
  * Null also if the directory is empty or damaged. It reads no further than to the first served level.
  */
-export function oldLevelIn(path: string): number | null {
+function oldLevelIn(path: string): number | null {
   let level = 0;
   const isServed = (): boolean => level >= SERVED_LEVEL_MIN;
   for (const name of fs.readdirSync(path).filter(isSnapshotFile)) {

@@ -13,8 +13,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve as resolvePath } from 'node:path';
 import type { Command } from 'commander';
-import { oldLevelIn } from '../backup/directory.ts';
-import { attempt } from '../base/attempt.ts';
+import { oldLevelOf } from '../backup/directory.ts';
 import { errorRow, type Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
@@ -23,7 +22,7 @@ import { stretched } from '../node/replicas/timeouts.ts';
 import { tooOld } from '../node/replication/feature-level.ts';
 import { violationRemedy } from '../runtime/apply/report.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
-import { type DataDirectory, openDataDirectory, useOf } from '../runtime/disk/data-directory.ts';
+import { type DataDirectory, openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
 import { REQUIRED_FILE } from '../runtime/members/secret-files.ts';
@@ -90,15 +89,6 @@ async function serve(flags: ServeFlags): Promise<number> {
   }
 }
 
-/**
- * The node would find an old level too, but only after its recovery has cleaned up the directory.
- * It also reports whatever makes the directory unreadable here.
- */
-function oldLevelOf({ walDir, id }: ServeFlags): number | null {
-  const path = join(walDir, `apex-${id}`);
-  return attempt(() => (useOf(path) === null ? oldLevelIn(path) : null)) ?? null;
-}
-
 async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Promise<number> {
   const chosen = chooseImplementations(flags);
   if ('code' in chosen) return logFailure(log, chosen);
@@ -106,7 +96,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   const passwords = new PasswordFindings();
   const firstUsers = await firstUsersOf(flags, process.env, passwords);
   if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
-  const oldLevel = flags.raiseLevel ? null : oldLevelOf(flags);
+  const oldLevel = flags.raiseLevel ? null : oldLevelOf(flags.walDir, flags.id);
   if (oldLevel !== null) return logFailure(log, tooOld(oldLevel));
   const directory = openDataDirectory(flags.walDir, flags.id);
   if ('code' in directory) return logFailure(log, directory);

@@ -1,6 +1,14 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { putAndGet } from '../runtime/testing/cluster.ts';
+import { DEFAULT_SETTINGS } from '../core/settings.ts';
+import {
+  bootCluster,
+  closeCluster,
+  isSettled,
+  putAndGet,
+  until,
+} from '../runtime/testing/cluster.ts';
 import { folderOfTest } from '../runtime/testing/folders.ts';
 import { markSetBack } from '../runtime/testing/set-back.ts';
 import { startNode } from './node.ts';
@@ -43,4 +51,33 @@ test('a folder that is marked as an older copy is refused', async () => {
   await node.stop();
   markSetBack(node.dataDir);
   await expect(startNode({ walDir })).rejects.toMatchObject({ code: 'STORE_SET_BACK' });
+});
+
+/** Returns a folder with three keys at feature level 6, and the node's directory in it. */
+async function oldData() {
+  const walDir = folderOfTest();
+  const knobs = { settings: { ...DEFAULT_SETTINGS, featureLevel: 6 } };
+  const members = await bootCluster(walDir, 1, { knobs });
+  await until(() => isSettled(members));
+  await putAndGet(members[0]!.listeners.ports.port, 3);
+  await closeCluster(members);
+  return { walDir, path: members[0]!.directory.path };
+}
+
+test('old data is refused unchanged, and the error names the option', async () => {
+  const { walDir, path } = await oldData();
+  writeFileSync(join(path, 'owner'), 'an earlier process');
+  const files = () => readdirSync(path).map((name) => [name, statSync(join(path, name)).mtimeMs]);
+  const before = files();
+  const error = await startNode({ walDir }).catch((thrown) => thrown);
+  expect(files()).toEqual(before);
+  expect(error.message).toMatch(/^DATA_DIR_TOO_OLD.*raiseLevel: true/);
+});
+
+test('with raiseLevel, a node is returned only after the raise, which its log tells', async () => {
+  const { walDir } = await oldData();
+  const lines: string[] = [];
+  await using node = await startNode({ walDir, raiseLevel: true, log: (it) => lines.push(it) });
+  expect(lines.join()).toContain('the feature level has risen from 6 to 7');
+  expect(await putAndGet(node.port, 1)).toEqual(['OK', 'VALUE value 0']);
 });

@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { oldLevelOf } from '../backup/directory.ts';
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
@@ -19,6 +20,7 @@ import { initialSettings } from '../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import { Daemon, type DaemonEnd } from '../daemon/daemon.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
+import { tooOld } from '../node/replication/feature-level.ts';
 import { settingsOf } from '../runtime/catalog.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { openDataDirectory } from '../runtime/disk/data-directory.ts';
@@ -66,6 +68,8 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   }
   await using cleanup = new AsyncDisposableStack();
   const walDir = options.walDir ?? cleanup.adopt(mkdtempSync(join(tmpdir(), 'apex-kv-')), remove);
+  const oldLevel = options.raiseLevel === true ? null : oldLevelOf(walDir, ID);
+  if (oldLevel !== null) throw errorOf(tooOld(oldLevel));
   const directory = orThrow(openDataDirectory(walDir, ID));
   cleanup.defer(() => directory.release());
   const wanted = { port: options.port ?? 0, peerPort: null, gossipPort: 0, httpPort: 0 };
@@ -138,6 +142,7 @@ async function untilReady(daemon: Daemon): Promise<void> {
 }
 
 const isLeading = ({ node: { state } }: Daemon): boolean =>
+  !state.oldLevel.refusesClients &&
   state.groups.length === settingsOf(state)?.groupCount &&
   state.groups.every(
     ({ raft, store }) =>
@@ -157,7 +162,8 @@ function orThrow<Value extends object>(value: Value | Failure): Value {
 const isFailure = (value: object): value is Failure => 'code' in value;
 
 function errorOf({ code, detail }: Failure): Error {
-  return Object.assign(new Error(`${code}: ${detail}. ${errorRow(code).remedy}`), { code });
+  const remedy = errorRow(code).remedy.replace('--raise-level', 'raiseLevel: true');
+  return Object.assign(new Error(`${code}: ${detail}. ${remedy}`), { code });
 }
 
 const remove = (path: string): void => rmSync(path, { recursive: true, force: true });

@@ -4,6 +4,7 @@
  */
 
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import type { Policy, Settings } from '../../core/types.ts';
 import type { Phase } from '../../node/charts/lifecycle.ts';
 import { storesOf } from '../../node/directory/topology.ts';
@@ -233,6 +234,11 @@ export class Watch {
 
   #noteSettings(settings: Settings): void {
     const { record } = this.#node.placement;
+    const [before, level] = [this.#settings?.featureLevel, settings.featureLevel];
+    if (before !== undefined && before < SERVED_LEVEL_MIN && level >= SERVED_LEVEL_MIN) {
+      const line = { component: 'node', event: 'node.state' } as const;
+      this.#log.info(line, `the feature level has risen from ${before} to ${level}`);
+    }
     this.#settings = settings;
     this.#policy = record;
     this.#catalogChanges = catalogOf(this.#node)!.store.catalogChanges;

@@ -139,6 +139,7 @@ test('a client port whose HTTP port is out of range is refused', async () => {
 
 test('only a cluster below the newest feature level gets advice', () => {
   expect(levelNote([{ ...UP, featureLevel: 7 }, DOWN])).toMatch(/is 7\..*set feature-level \d/);
+  expect(levelNote([{ ...UP, featureLevel: 6 }])).toMatch(/is 6,.*upgrades.md#older-clusters/);
   expect([levelNote([UP, { ...UP, featureLevel: 7 }]), levelNote([DOWN])]).toEqual([null, null]);
 });
 

@@ -20,10 +20,10 @@ import {
   withoutAlias,
 } from '../client/http.ts';
 import type { HttpResponse } from '../client/http-request.ts';
-import { FEATURE_LEVEL_MAX } from '../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../core/capabilities.ts';
 import { fillText } from '../operator/health/fill-texts.ts';
 import { newestView, type StandbyView, standbyText } from '../operator/standby/view.ts';
-import { withTarget } from '../terminal/advice.ts';
+import { OLDER_CLUSTERS, withTarget } from '../terminal/advice.ts';
 import {
   type Column,
   column,
@@ -228,6 +228,8 @@ export function releasesNote(nodes: readonly NodeStatus[]): string | null {
 export function levelNote(nodes: readonly NodeStatus[]): string | null {
   const level = Math.max(0, ...nodes.map(({ featureLevel }) => featureLevel ?? 0));
   if (level === 0 || level >= FEATURE_LEVEL_MAX) return null;
+  if (level < SERVED_LEVEL_MIN)
+    return `the feature level is ${level}, at which this version does not serve. ${OLDER_CLUSTERS}`;
   const raise = `kv config set feature-level ${FEATURE_LEVEL_MAX}`;
   return `the feature level is ${level}. When all nodes run this version, raise it: ${raise}`;
 }

@@ -8,6 +8,9 @@
 
 import { shellWord } from './quoting.ts';
 
+/** For a cluster below the lowest served feature level, which cannot upgrade node by node. */
+export const OLDER_CLUSTERS = 'Before you upgrade, read docs/operate/upgrades.md#older-clusters';
+
 export interface AdviceTarget {
   /** The values of --to and --http. Null: the user has not given that flag. */
   readonly to: string | null;

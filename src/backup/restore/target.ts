@@ -72,7 +72,7 @@ export class Target {
     const status = Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
     // The releases up to level 5 tell no level.
     if (status.level >= SERVED_LEVEL_MIN) return status;
-    const detail = `the cluster is below feature level ${SERVED_LEVEL_MIN}`;
+    const detail = `the cluster is below feature level ${SERVED_LEVEL_MIN}, so its nodes need --raise-level when you upgrade them`;
     throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
   }
 

@@ -3,7 +3,7 @@ import { type Address, addressText } from '../../client/address.ts';
 import type { Outgoing } from '../../client/http-request.ts';
 import { readWhole, sendRequest } from '../../client/http-request.ts';
 import { expecting } from '../../client/trust.ts';
-import { FEATURE_LEVEL_MAX } from '../../core/capabilities.ts';
+import { FEATURE_LEVEL_MAX, SERVED_LEVEL_MIN } from '../../core/capabilities.ts';
 import { allMembers } from '../../core/members.ts';
 import type { Configuration } from '../../core/types.ts';
 import { clockOffset, closedPorts } from '../../operator/doctor/probes.ts';
@@ -11,6 +11,7 @@ import type { ClockOffset } from '../../operator/doctor/types.ts';
 import { httpPortOf } from '../../runtime/net/listeners.ts';
 import { identitiesOf, identitiesText } from '../../runtime/tls/identity.ts';
 import { type NodeTls, PEER_SERVER_NAME } from '../../runtime/tls/node-tls.ts';
+import { OLDER_CLUSTERS } from '../../terminal/advice.ts';
 import { VERSION } from '../version.ts';
 import type { Diagnosis } from './findings.ts';
 import { judgeClock } from './rules.ts';
@@ -57,7 +58,10 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<Visited
   }
   const teller = answered.find(({ settings }) => settings);
   const { featureLevel, quota, groups = 1, replicas = 1 } = teller?.settings ?? {};
-  if (typeof featureLevel === 'number' && featureLevel < FEATURE_LEVEL_MAX) {
+  if (typeof featureLevel === 'number' && featureLevel < SERVED_LEVEL_MIN) {
+    const detail = `the feature level is ${featureLevel}, at which this version does not serve`;
+    to.find('LEVEL_LOW', null, detail, { severity: 'error', remedy: `${OLDER_CLUSTERS}.` });
+  } else if (typeof featureLevel === 'number' && featureLevel < FEATURE_LEVEL_MAX) {
     to.find(
       'LEVEL_LOW',
       null,

@@ -78,7 +78,7 @@ function serving(node: HealthFacts): Check {
   const outside = phase === 'serving' ? standingText(node) : null;
   const isGood = phase === 'serving' && !isStopping && outside === null;
   if (isGood && node.oldLevel.refusesClients) {
-    const detail = `admits nobody until a quorum has raised the feature level to ${SERVED_LEVEL_MIN}`;
+    const detail = `admits nobody until a leader with --raise-level has raised the feature level to ${SERVED_LEVEL_MIN}`;
     return { name: 'serving', isGood: false, detail };
   }
   // Without a group, the other checks say what the node waits for.

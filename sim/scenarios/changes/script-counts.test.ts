@@ -56,7 +56,7 @@ test('below level 8 a script sees no subscriber', () => {
 });
 
 /** The counts that a script's request gets. The reference store has no Lua, so the script does not run. */
-function startCounting(rooms: number) {
+function startCounting(rooms: number, before: readonly string[][] = []) {
   const { scenario } = start();
   const leader = scenario.awaitLeader();
   const names = Array.from({ length: rooms }, (_, room) => `room:${room}`);
@@ -64,7 +64,7 @@ function startCounting(rooms: number) {
   const node = scenario.state(leader);
   return (...script: string[]) => {
     const operation = OPERATION.COMMANDS;
-    const value = encodeCommandList([{ words: ['EVAL', ...script] }]);
+    const value = encodeCommandList([...before, script].map((it) => ({ words: ['EVAL', ...it] })));
     const source = encodeCommand({ operation, value });
     const { requester } = [...node.connections.all()][0]!;
     const request = { requester, slot: 0, operation, source, at: 0, bytes: source.length };
@@ -105,4 +105,10 @@ test('a computed PUBSUB gets its count also beside a PUBLISH whose reply is igno
   const source =
     "redis.call('PUBLISH', 'room:1', 'a') return redis.call('PUB' .. 'SUB', 'NUMSUB', 'news')";
   expect(startCounting(1000)(source, '0')!.countOf(COUNTED.CHANNEL, 'news')).toBe(2);
+});
+
+test('among too many channels, a PUBLISH whose reply is ignored gets its count beside another script', () => {
+  const countsOf = startCounting(6000, [["return redis.call(ARGV[1], 'a')", '0', 'GET']]);
+  const counts = countsOf("redis.call('PUBLISH', 'news', 'a')", '0')!;
+  expect(counts.countOf(COUNTED.CHANNEL, 'news')).toBe(2);
 });

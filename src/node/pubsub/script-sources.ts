@@ -63,7 +63,7 @@ export function interestOf(source: string): Interest {
     byName.some(
       ({ index }) => !isStatement(`${source.slice(Math.max(0, index - CONTEXT_BYTES), index)}call`),
     );
-  const found = seesCounts || callsByName ? [...source.matchAll(LITERALS)] : [];
+  const found = commands.length > 0 || callsByName ? [...source.matchAll(LITERALS)] : [];
   const strings = (isPrefix: boolean): string[] => {
     const wanted = found.filter((match) => (match[3] !== undefined) === isPrefix);
     return [...new Set(wanted.map((match) => match[2]!))].slice(0, LITERALS_MAX);

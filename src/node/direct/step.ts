@@ -1,3 +1,4 @@
+/** The turn's steps for direct reads. state.ts has the theory of operation. */
 import type { StoreState } from '../../core/engine/state.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Permit } from '../../ports/reader.ts';

@@ -1,3 +1,12 @@
+/**
+ * A leader sends the records of its entries, and tells its followers when some are still to come.
+ *
+ * 1. Neither message causes a frame. A follower needs them only with the commit index, which comes in one.
+ * 2. The followers can commit an entry before the leader's own sync has ended. They then learn of the
+ *    commit before its record exists. So a leader that has just sent records reports how far it has applied.
+ * 3. A follower gets no records while it is silent or catches up, or beyond a limit for each round trip.
+ *    So records never fill a link that entries need.
+ */
 import { entryIndex, entryTerm } from '../../core/entry.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';

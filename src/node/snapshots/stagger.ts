@@ -1,3 +1,10 @@
+/**
+ * Keeps the replicas of a group from taking their snapshots at the same time, when no quorum would
+ * be fast. They apply the same entries, so their snapshots would fall due together.
+ *
+ * The leader divides the span between its own snapshots among the voters, and cues each follower
+ * when its part begins. A cue only makes a snapshot early, so the limits of the log hold without it.
+ */
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';

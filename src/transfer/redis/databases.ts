@@ -1,3 +1,4 @@
+/** Decides which of Redis' databases an import copies, and names what it leaves. */
 import { DATABASES } from '../../core/types.ts';
 
 export interface Database {

@@ -80,6 +80,8 @@ export const increx: Run = (draft, key, ...words) => {
     ? (draft.find(key)?.deadline ?? NEVER) !== NEVER
     : !unit && !options.has('PERSIST');
   if (keeps) draft.rewrite(key, text(value));
+  // Unlike SET, it does not create a missing key whose time has passed, so no WATCH fails.
+  else if (deadline <= draft.time) draft.remove(key);
   else draft.putUntil(key, text(value), deadline);
   return [value, added].map(reply);
 };

@@ -16,7 +16,7 @@ import { clusterHistory, History } from './dashboard/history.ts';
 import { clusterLogs, logPage } from './dashboard/logs.ts';
 import { Page } from './dashboard/page.ts';
 import { RecentSyncs } from './doctor/machine.ts';
-import { DoctorRoutes } from './doctor/routes.ts';
+import { doctorRoutes } from './doctor/routes.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { groupsView } from './groups/view.ts';
 import type { Host } from './host.ts';
@@ -29,7 +29,7 @@ import { Members } from './http/members.ts';
 import { type AnonymousFrom, isMemberOrigin } from './http/origins.ts';
 import type { Exchange, Route } from './http/route.ts';
 import { FIGURES, READING } from './http/route.ts';
-import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys/keys.ts';
+import { countKeys, type InDatabase, Keys, listKeys, oneKey } from './keys/keys.ts';
 import { branches, indexes, range } from './keys/ranges.ts';
 import { Watches } from './keys/watches.ts';
 import { MemberRoutes } from './membership/routes.ts';
@@ -107,7 +107,7 @@ export class Api {
     this.#consoles = grammar && new Consoles(grammar, this.#connectors);
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
     this.groups = new GroupRoutes(node, members, this.#connectors);
-    const keys = new Keys();
+    const keys = new Keys(this.#connectors);
     const trail = new TrailWriter(sources);
     this.#routes = [
       ...this.#pageRoutes(),
@@ -116,7 +116,7 @@ export class Api {
       ...new MemberRoutes(sources, members, this.#connectors).routes(),
       ...this.groups.routes(),
       settingRoute(this.#connectors),
-      ...new DoctorRoutes(sources, members, this.syncs).routes(),
+      ...doctorRoutes(sources, members, this.syncs),
       ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
       ...userRoutes(node, members),
       ...keyRoutes(keys, this.#connectors),
@@ -237,19 +237,11 @@ const preflight = (methods: string): Answer =>
 
 function keyRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
-  const opened = (exchange: Exchange, caller: Caller | null): KeyExchange => ({
-    ...exchange,
-    connector: connectors.of(caller!),
-    isAllowed: caller!.isValid,
-  });
-  const by =
-    (work: InDatabase): Route['answer'] =>
-    (...args) =>
-      keys.inDatabase(opened(...args), work);
-  const one: Route['answer'] = (exchange, caller) =>
-    by((own, db) => oneKey(own, db, caller!.user.rights))(exchange, caller);
+  const by = (work: InDatabase) => keys.inDatabase(work);
+  const count: Route['answer'] = (_, caller) =>
+    keys.guarded(() => countKeys(connectors.of(caller!)));
   return [
-    { ...DATA, path: '/api/v1/databases', answer: (...args) => keys.count(opened(...args)) },
+    { ...DATA, path: '/api/v1/databases', answer: count },
     { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by(describeKeys) },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by(elements) },
@@ -260,7 +252,7 @@ function keyRoutes(keys: Keys, connectors: LocalConnectors): Route[] {
     { ...DATA, path: '/api/v1/range', answer: by(range) },
     { ...DATA, path: '/api/v1/branches', answer: by(branches) },
     { ...DATA, path: '/api/v1/indexes', methods, answer: by(indexes) },
-    { ...DATA, path: '/api/v1/kv/*', methods, answer: one },
+    { ...DATA, path: '/api/v1/kv/*', methods, answer: by(oneKey) },
   ];
 }
 

@@ -1,6 +1,8 @@
 /** Group 0, which every node holds: the only group, or the one with the catalog. */
+
 import { etcdOf } from '../core/features/etcd/share.ts';
 import type { EtcdSpace } from '../core/features/etcd/space.ts';
+import { lastIndex } from '../core/raft/log.ts';
 import { CATALOG_GROUP, type Settings } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
 import type { Replicas } from './node-facts.ts';
@@ -32,3 +34,17 @@ export function etcdSpaceOf(node: Replicas): EtcdSpace | null {
 /** The groups that may each fill a quota on this node. Group 0 is one once it has etcd's keys. */
 export const fillingGroups = (node: Replicas): number =>
   node.groups.length - Number(hasSeveralGroups(node) && etcdSpaceOf(node)?.isUsed !== true);
+
+/** Returns a test of whether each store has applied the log that it had at the first call of that test. */
+export function replayTest(node: Replicas): () => boolean {
+  let ends: Map<Group['id'], number> | null = null;
+  return () => {
+    ends ??= new Map(node.groups.map(({ id, raft }) => [id, lastIndex(raft.log)]));
+    const left = ends;
+    for (const { id, raft, store } of node.groups) {
+      // A leader may have removed the end of the recovered log.
+      if (store.appliedIndex >= Math.min(left.get(id) ?? 0, lastIndex(raft.log))) left.delete(id);
+    }
+    return !node.groups.some(({ id }) => left.has(id));
+  };
+}

@@ -37,11 +37,7 @@ export class Deletions {
     this.#clock = clock;
   }
 
-  async step(
-    { query, search, connector }: KeyExchange,
-    db: number,
-    caller: Caller,
-  ): Promise<Answer> {
+  async step({ query, search, connector, caller }: KeyExchange, db: number): Promise<Answer> {
     const pattern = bytesParameter(search, 'pattern');
     const from = query.get('cursor') ?? '0';
     if (pattern === null || pattern.length === 0 || pattern.length > WORD_BYTES_MAX) {
@@ -66,12 +62,10 @@ export class Deletions {
       found.deleted = Number(await connector.client.call([DEL, ...keys], { db }));
     }
     this.#expected.delete(stepAt(from));
-    if (found.cursor !== null && (isRecorded || keys.length > 0)) this.#expect(stepAt(to));
+    if (found.cursor !== null && (isRecorded || keys.length > 0)) {
+      remember(this.#expected, [stepAt(to), this.#clock.now() + PAUSE_MS_MAX], RUNNING_MAX);
+    }
     return json(200, found satisfies MatchStep);
-  }
-
-  #expect(step: string): void {
-    remember(this.#expected, [step, this.#clock.now() + PAUSE_MS_MAX], RUNNING_MAX);
   }
 }
 

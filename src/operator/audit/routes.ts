@@ -27,12 +27,9 @@ interface Parts {
 }
 
 export function auditRoutes(parts: Parts): Route[] {
-  const { keys, connectors, trail, clock } = parts;
+  const { keys, trail, clock } = parts;
   const deletions = new Deletions(trail, clock);
-  const remove: Route['answer'] = (exchange, caller) => {
-    const opened = { ...exchange, connector: connectors.of(caller!), isAllowed: caller!.isValid };
-    return keys.inDatabase(opened, (_, db) => deletions.step(opened, db, caller!));
-  };
+  const remove = keys.inDatabase((exchange, db) => deletions.step(exchange, db));
   const read: Route['answer'] = (exchange, caller) =>
     keys.guarded(() => listTrail(parts, exchange, caller!));
   return [

@@ -1,8 +1,7 @@
 /** Logs when a node begins to refuse writes, and when it has stopped. */
-import type { LogIndex } from '../../base/units.ts';
-import { lastIndex } from '../../core/raft/log.ts';
-import type { Group } from '../../node/group.ts';
+
 import type { LogSpaceView } from '../../node/storage/view.ts';
+import { replayTest } from '../../runtime/catalog.ts';
 import { ConditionLog } from '../../runtime/log/conditions.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import type { NodeFacts } from '../../runtime/node-facts.ts';
@@ -33,12 +32,13 @@ export class RefusalWatch {
   lookAt = 0;
   #overloaded = 0;
   #overloadedLooks = 0;
-  /** The last index of each log that the node found at its start, until its store has applied it. */
-  #recovered: Map<Group['id'], LogIndex> | null = null;
+  /** After a start, a store shows the past until it has applied its log, which may end a refusal. */
+  readonly #hasReplayed: () => boolean;
   #firstLookAt: number | null = null;
 
   constructor(node: Facts, log: DaemonLog) {
     this.#node = node;
+    this.#hasReplayed = replayTest(node);
     this.#log = new ConditionLog(log);
   }
 
@@ -54,28 +54,14 @@ export class RefusalWatch {
     this.lookAt = now + LOOK_EVERY_MS;
     this.#overloadedLooks = counters.overloaded > this.#overloaded ? this.#overloadedLooks + 1 : 0;
     this.#overloaded = counters.overloaded;
-    const isReplaying = this.#isReplaying(now);
+    this.#firstLookAt ??= now;
+    const isReplaying = now - this.#firstLookAt < REPLAY_MS_MAX && !this.#hasReplayed();
     const conditions = this.#reasons('recent')
       .filter(({ reason }) => !isReplaying || reason === 'disk' || reason === 'overloaded')
       .map(({ reason, text }) => {
         return { event: 'writes.refused', reason, text, endText: END_TEXTS[reason] };
       });
     this.#log.update(conditions, now);
-  }
-
-  /** After a start, a store shows the past until it has applied its log, which may end a refusal. */
-  #isReplaying(now: number): boolean {
-    this.#firstLookAt ??= now;
-    if (now - this.#firstLookAt >= REPLAY_MS_MAX) return false;
-    const { groups } = this.#node;
-    this.#recovered ??= new Map(groups.map(({ id, raft }) => [id, lastIndex(raft.log)]));
-    const recovered = this.#recovered;
-    for (const { id, raft, store } of groups) {
-      // A leader may have removed the end of the recovered log.
-      const goal = Math.min(recovered.get(id) ?? 0, lastIndex(raft.log));
-      if (store.appliedIndex >= goal) recovered.delete(id);
-    }
-    return groups.some(({ id }) => recovered.has(id));
   }
 
   #reasons(span: 'now' | 'recent') {

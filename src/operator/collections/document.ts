@@ -43,10 +43,10 @@ async function read(key: StoredKey): Promise<Answer> {
 }
 
 async function replace(key: StoredKey, exchange: KeyExchange): Promise<Answer> {
-  const { request, transfer, query, isAllowed } = exchange;
+  const { request, transfer, query, caller } = exchange;
   const text = await transfer.readBody(VALUE_LIMIT);
   if ('status' in text) return text;
-  if (!isAllowed()) return LOGIN_ENDED;
+  if (!caller.isValid()) return LOGIN_ENDED;
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition !== 'object' || condition?.is !== 'revision')

@@ -43,15 +43,11 @@ export async function elements(exchange: KeyExchange, db: number): Promise<Answe
   const name = bytesParameter(search, 'key');
   if (name === null) return malformed('name a key with ?key=');
   const match = bytesParameter(search, 'match');
-  if (request.method !== 'POST')
-    return await read(new StoredKey(connector.client, db, name), query, match);
+  const key = new StoredKey(connector.client, db, name);
+  if (request.method !== 'POST') return await read(key, query, match);
   const body = await readJson(exchange, CHANGE_LIMIT);
   if ('status' in body) return body;
-  return await applyChange(
-    new StoredKey(connector.client, db, name),
-    body.sent as ElementChange,
-    match,
-  );
+  return await applyChange(key, body.sent as ElementChange, match);
 }
 
 async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | null) {
@@ -85,12 +81,12 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
 }
 
 async function readJson(
-  { transfer, isAllowed }: KeyExchange,
+  { transfer, caller }: KeyExchange,
   limit: BodyLimit,
 ): Promise<{ sent: object } | Answer> {
   const body = await transfer.readBody(limit);
   if ('status' in body) return body;
-  if (!isAllowed()) return LOGIN_ENDED;
+  if (!caller.isValid()) return LOGIN_ENDED;
   const read = attempt(() => ({ sent: Object(JSON.parse(body.toString())) }));
   return read ?? malformed('the body is not JSON');
 }

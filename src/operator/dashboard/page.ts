@@ -1,12 +1,14 @@
 /** /ui/: the files of the dashboard, compressed once and kept in memory. */
+import { readFile } from 'node:fs/promises';
 import type { IncomingHttpHeaders } from 'node:http';
 import { extname } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { type Answer, text } from '../http/answer.ts';
 import type { NodeAddress } from '../status/types.ts';
-import { readPageFile } from './page-files.ts';
 
+/** `node ui/build.ts` writes the files to this flat folder. */
+const FOLDER = new URL('../../../ui/dist/', import.meta.url);
 const INDEX = 'index.html';
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -66,7 +68,7 @@ export class Page {
   async #file(name: string): Promise<PageFile | null> {
     const known = this.#files.get(name);
     if (known !== undefined) return known;
-    const plain = await readPageFile(name);
+    const plain = await readFile(new URL(name, FOLDER)).catch(() => null);
     if (plain === null) return null;
     const file = { plain, zipped: await promisify(gzip)(plain) };
     if (name !== INDEX) this.#files.set(name, file);

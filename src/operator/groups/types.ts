@@ -14,11 +14,10 @@ export interface GroupPlace extends GroupStatus {
 }
 
 export type NodePlace = NodeStatus;
-export type GroupMove = MoveStatus;
 
 /** How far the cluster is from the wanted placement. */
 export interface Moves {
-  readonly move: GroupMove | null;
+  readonly move: MoveStatus | null;
   /** The planned moves, including the one that runs. */
   readonly movesLeft: number;
 }

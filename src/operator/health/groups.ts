@@ -17,15 +17,14 @@ import { catalogOf, hasSeveralGroups } from '../../runtime/catalog.ts';
 import { listText } from '../groups/texts.ts';
 import { troublesOf } from '../groups/troubles.ts';
 import { groupsView, isAnnounced } from '../groups/view.ts';
-import type { Check } from './health.ts';
+import type { Verdict } from './health.ts';
 
 const routesWithKeys = (node: HostsView): Route[] =>
   hasSeveralGroups(node) ? node.routes.slice(1) : [];
 
-export function groupsCheck(node: HostsView, linksDown: readonly number[]): Check {
-  const name = 'groups';
+export function groupsCheck(node: HostsView, linksDown: readonly number[]): Verdict {
   const { record } = node.placement;
-  if (record === null) return { name, isGood: false, detail: 'the groups are being placed' };
+  if (record === null) return { isGood: false, detail: 'the groups are being placed' };
   const canElect = ({ id }: Route): boolean => {
     const homes = record.homes[id] ?? [];
     return homes.filter((home) => !linksDown.includes(home)).length >= majorityOf(homes.length);
@@ -34,10 +33,10 @@ export function groupsCheck(node: HostsView, linksDown: readonly number[]): Chec
   const awaited = routes.filter((route) => route.heard === null && canElect(route));
   if (awaited.length > 0) {
     const ids = awaited.map(({ id }) => id);
-    return { name, isGood: false, detail: `no leader of ${listText('group', ids)} is known yet` };
+    return { isGood: false, detail: `no leader of ${listText('group', ids)} is known yet` };
   }
   const led = routes.filter((route) => isAnnounced(node, route));
-  return { name, isGood: true, detail: `${led.length} of ${routes.length} have a leader` };
+  return { isGood: true, detail: `${led.length} of ${routes.length} have a leader` };
 }
 
 /** The replicas with keys that must keep up: those with a vote and a leader to follow. */
@@ -50,12 +49,11 @@ export const followingReplicas = (node: HostsView): Group[] =>
  * A node need not vote in any group. But one that replaces a lost store is not ready while that
  * store still has a vote, so that an operator does not replace the next node too early.
  */
-export function groupsVote(node: HostsView): Check {
-  const name = 'vote';
+export function groupsVote(node: HostsView): Verdict {
   const self = node.self!;
   const catalog = currentConfiguration(catalogOf(node)!.raft);
   if (!includesMember(allMembers(catalog), self)) {
-    return { name, isGood: false, detail: 'this store has no full vote yet' };
+    return { isGood: false, detail: 'this store has no full vote yet' };
   }
   const hasLostStore = ({ voters, outgoing }: Configuration): boolean =>
     [...voters, ...outgoing].some(({ id, store }) => id === self.id && store !== self.store);
@@ -63,9 +61,9 @@ export function groupsVote(node: HostsView): Check {
     .filter((route) => isAnnounced(node, route) && hasLostStore(route.heard!.configuration))
     .map(({ id }) => id as number);
   if (hasLostStore(catalog)) ids.unshift(0);
-  if (ids.length === 0) return { name, isGood: true, detail: 'this store has all its votes' };
+  if (ids.length === 0) return { isGood: true, detail: 'this store has all its votes' };
   const detail = `this store has no full vote yet in ${listText('group', ids)}`;
-  return { name, isGood: false, detail };
+  return { isGood: false, detail };
 }
 
 /** A node that is cut off would call every group lost, so it says nothing. */

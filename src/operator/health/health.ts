@@ -40,55 +40,59 @@ const AWAITS_DISCARD =
   'a quorum without this node, so start the nodes that are down. If that cannot give a quorum, ' +
   'follow docs/operate/runbooks.md#a-volume-was-put-back';
 
-export interface Check {
-  readonly name: string;
+export interface Verdict {
   readonly isGood: boolean;
   readonly detail: string;
 }
 
+export interface Check extends Verdict {
+  readonly name: string;
+}
+
 /** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */
 export function checksOf(node: HealthFacts, around: Surroundings): Check[] {
-  const voteCheck = vote(node);
-  const spaceCheck = diskSpace(node);
-  return [
-    serving(node),
-    leader(node, around),
-    formed(node),
-    { ...voteCheck, name: 'seat' },
-    quorum(node, around.now),
-    applied(node, around),
-    stateCheck(node),
-    { ...spaceCheck, name: 'room' },
-    synced(around),
-    peers(node, around),
-    helpers(around),
-    clock(node),
-    cluster(node, around),
-    voteCheck,
-    spaceCheck,
-    ...(hasSeveralGroups(node) ? [groupsCheck(node, around.linksDown)] : []),
-  ];
+  const [voting, space] = [vote(node), diskSpace(node)];
+  const verdicts = {
+    serving: serving(node),
+    leader: leader(node, around),
+    formed: formed(node),
+    seat: voting,
+    quorum: quorum(node, around.now),
+    apply: applied(node, around),
+    state: stateCheck(node),
+    room: space,
+    fsync: synced(around),
+    peers: peers(node, around),
+    helpers: helpers(around),
+    // A node with a wrong clock serves, but does not campaign.
+    clock: { isGood: true, detail: checkClock(node).detail },
+    cluster: cluster(node, around),
+    vote: voting,
+    space,
+    ...(hasSeveralGroups(node) && { groups: groupsCheck(node, around.linksDown) }),
+  };
+  return Object.entries(verdicts).map(([name, verdict]) => ({ name, ...verdict }));
 }
 
 export const isReady = (checks: readonly Check[]): boolean => checks.every(({ isGood }) => isGood);
 
-function serving(node: HealthFacts): Check {
+function serving(node: HealthFacts): Verdict {
   const { phase, failure } = node;
   const isStopping = node.stopping !== null;
   const outside = phase === 'serving' ? standingText(node) : null;
   const isGood = phase === 'serving' && !isStopping && outside === null;
   if (isGood && node.oldLevel.refusesClients) {
     const detail = `admits nobody until a leader with --raise-level has raised the feature level to ${SERVED_LEVEL_MIN}`;
-    return { name: 'serving', isGood: false, detail };
+    return { isGood: false, detail };
   }
   // Without a group, the other checks say what the node waits for.
   const { users, accessControl } = node.connections.logins;
   if (isGood && (!users.isKnown || accessControl.isSeeding) && catalogOf(node) !== null) {
-    return { name: 'serving', isGood: false, detail: 'admits nobody until its users are current' };
+    return { isGood: false, detail: 'admits nobody until its users are current' };
   }
   const state = isStopping ? 'stopping' : (outside ?? phaseText(node));
   const detail = failure === null ? state : failureText(failure);
-  return { name: 'serving', isGood, detail };
+  return { isGood, detail };
 }
 
 function phaseText({ phase, repair, storedIdentity }: HealthFacts): string {
@@ -101,38 +105,36 @@ function phaseText({ phase, repair, storedIdentity }: HealthFacts): string {
 
 const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
 
-function leader(node: HealthFacts, { linksDown, diagnosis }: Surroundings): Check {
-  const name = 'leader';
+function leader(node: HealthFacts, { linksDown, diagnosis }: Surroundings): Verdict {
   const id = catalogOf(node)?.raft.leader ?? NOBODY;
   if (id === NOBODY) {
-    return { name, isGood: false, detail: explainNoLeader(node, linksDown, diagnosis) };
+    return { isGood: false, detail: explainNoLeader(node, linksDown, diagnosis) };
   }
-  return { name, isGood: true, detail: `node ${id}` };
+  return { isGood: true, detail: `node ${id}` };
 }
 
 /** The cluster accepts commands once every initial member holds entry 1. */
-function formed(node: HealthFacts): Check {
-  const name = 'formed';
+function formed(node: HealthFacts): Verdict {
   const group = catalogOf(node);
-  if (group === null) return { name, isGood: false, detail: 'no group yet' };
+  if (group === null) return { isGood: false, detail: 'no group yet' };
   if (isFormed(group.raft)) {
-    return { name, isGood: true, detail: 'every initial member holds the first entry' };
+    return { isGood: true, detail: 'every initial member holds the first entry' };
   }
-  return { name, isGood: false, detail: failureText(unformedFailure(group)) };
+  return { isGood: false, detail: failureText(unformedFailure(group)) };
 }
 
 /**
  * A replacement store is not ready until it is a full voter. Otherwise an operator might replace
  * the next node too early and lose the quorum.
  */
-function vote(node: HealthFacts): Check {
+function vote(node: HealthFacts): Verdict {
   if (hasSeveralGroups(node)) return groupsVote(node);
-  if (isLearnerForGood(node)) return { name: 'vote', isGood: true, detail: 'a learner needs none' };
+  if (isLearnerForGood(node)) return { isGood: true, detail: 'a learner needs none' };
   const isOurs = ({ store }: Member): boolean => store === node.self?.store;
   const group = catalogOf(node);
   const isGood = group !== null && halvesOf(group.raft).every((half) => half.some(isOurs));
   const detail = isGood ? 'this store has a vote' : 'this store has no full vote yet';
-  return { name: 'vote', isGood, detail };
+  return { isGood, detail };
 }
 
 /** The sets that each need a majority: the voters and, in joint consensus, the outgoing voters. */
@@ -269,16 +271,15 @@ function explainAbsence(
     : 'the node runs with another store';
 }
 
-function quorum(node: HealthFacts, now: number): Check {
-  const name = 'quorum';
+function quorum(node: HealthFacts, now: number): Verdict {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   const group = catalogOf(node);
-  if (group === null) return { name, isGood: false, detail: 'no group yet' };
+  if (group === null) return { isGood: false, detail: 'no group yet' };
   if (group.raft.leader === NOBODY) {
-    return { name, isGood: false, detail: leaderlessText(node, group, now) };
+    return { isGood: false, detail: leaderlessText(node, group, now) };
   }
   const ms = quietMs(group, now);
-  return { name, isGood: ms <= boundMs, detail: `heard ${Math.floor(ms)} ms ago` };
+  return { isGood: ms <= boundMs, detail: `heard ${Math.floor(ms)} ms ago` };
 }
 
 /** Raft knows when it last heard another leader. The node also knows when it led itself. */
@@ -302,7 +303,7 @@ function quietMs({ raft }: Group, now: number): number {
   return Math.max(0, now - (contacts[Math.floor(voters.length / 2)] ?? now));
 }
 
-function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Check {
+function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Verdict {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   let lag = 0;
   let isLate = false;
@@ -320,18 +321,18 @@ function applied(node: HealthFacts, { now, lastAppliedAt }: Surroundings): Check
   const last =
     lastAppliedAt === null ? 'nothing yet' : `last ${Math.floor(now - lastAppliedAt)} ms ago`;
   const isGood = lag <= APPLY_LAG_MAX && !isLate;
-  return { name: 'apply', isGood, detail: `${lag} entries behind, ${last}` };
+  return { isGood, detail: `${lag} entries behind, ${last}` };
 }
 
 /** Low space passes, because reads and deletes still work. With no space the log stalls. */
-function diskSpace(node: HealthFacts): Check {
+function diskSpace(node: HealthFacts): Verdict {
   const { level, freeBytes } = node.space;
   const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
-  return { name: 'space', isGood: level !== 'exhausted', detail };
+  return { isGood: level !== 'exhausted', detail };
 }
 
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
-export function stateCheck(node: HealthFacts): Check {
+export function stateCheck(node: HealthFacts): Verdict {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
     // The replica is being filled, because it has returned after a drop or is far behind.
     if (rebuild?.code === 'UNAVAILABLE') return [];
@@ -340,30 +341,21 @@ export function stateCheck(node: HealthFacts): Check {
     return [`STATE_DIVERGED: group ${id}: no majority at index ${hashes.tiedIndex}`];
   });
   const detail = faults.length === 0 ? 'sound' : faults.join('; ');
-  return { name: 'state', isGood: faults.length === 0, detail };
+  return { isGood: faults.length === 0, detail };
 }
 
 /** Always passes: an idle log has nothing to sync, and a failed sync stops the node. */
-function synced({ now, lastSyncedAt }: Surroundings): Check {
+function synced({ now, lastSyncedAt }: Surroundings): Verdict {
   const detail =
     lastSyncedAt === null
       ? 'nothing synced yet'
       : `synced ${Math.floor(now - lastSyncedAt)} ms ago`;
-  return { name: 'fsync', isGood: true, detail };
-}
-
-/** Always passes: a node with a wrong clock serves, but does not campaign. */
-function clock(node: HealthFacts): Check {
-  return { name: 'clock', isGood: true, detail: checkClock(node).detail };
+  return { isGood: true, detail };
 }
 
 /** Always passes: the other node may be the misconfigured one. */
-function cluster(node: HealthFacts, { links }: Surroundings): Check {
-  return {
-    name: 'cluster',
-    isGood: true,
-    detail: foreignText(node, links) ?? 'no peer of another cluster',
-  };
+function cluster(node: HealthFacts, { links }: Surroundings): Verdict {
+  return { isGood: true, detail: foreignText(node, links) ?? 'no peer of another cluster' };
 }
 
 /**
@@ -371,7 +363,7 @@ function cluster(node: HealthFacts, { links }: Surroundings): Check {
  * and an operator who stops the next node would take the cluster down. For the same reason,
  * a node that has just started must first be connected with every live peer, in both directions.
  */
-function peers(node: HealthFacts, around: Surroundings): Check {
+function peers(node: HealthFacts, around: Surroundings): Verdict {
   const { config } = node;
   const { linksDown } = around;
   const isHeardBy = ({ id }: Member): boolean =>
@@ -391,7 +383,7 @@ function peers(node: HealthFacts, around: Surroundings): Check {
   const fault = isGood
     ? explainAwaited(node, around)
     : `${down}; this node cannot reach a majority of the voters`;
-  return { name: 'peers', isGood: fault === null, detail: fault ?? down };
+  return { isGood: fault === null, detail: fault ?? down };
 }
 
 /**
@@ -411,11 +403,11 @@ function explainAwaited({ swim }: HealthFacts, around: Surroundings): string | n
 }
 
 /** An unreachable node is not ready. A node without gossip or HTTP is. */
-function helpers({ helpers: all }: Surroundings): Check {
+function helpers({ helpers: all }: Surroundings): Verdict {
   const out = all.filter(({ state }) => state !== 'running');
   const words = out.map(({ name, state, lastFailure }) =>
     lastFailure === null ? `${name} is ${state}` : `${name} is ${state}: ${lastFailure}`,
   );
   const detail = words.length === 0 ? 'all running' : words.join('; ');
-  return { name: 'helpers', isGood: !out.some(({ isVital }) => isVital), detail };
+  return { isGood: !out.some(({ isVital }) => isVital), detail };
 }

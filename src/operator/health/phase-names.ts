@@ -11,6 +11,5 @@ export interface PhaseNames {
 export const REPAIR_NAMES: PhaseNames = { phase: 'mending', phaseName: 'repairing' };
 
 export function phaseNames(phase: Phase): PhaseNames {
-  const isRepair = phase === REPAIR_NAMES.phase || phase === REPAIR_NAMES.phaseName;
-  return isRepair ? REPAIR_NAMES : { phase, phaseName: phase };
+  return phase === 'repairing' ? REPAIR_NAMES : { phase, phaseName: phase };
 }

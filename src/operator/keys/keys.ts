@@ -18,7 +18,6 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Connector } from '../../client/connector.ts';
-import type { Rights } from '../../core/access/rights.ts';
 import { KEY_TYPE_NAMES } from '../../core/apply/data-types.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -33,8 +32,10 @@ import {
   withHeaders,
   wrongType,
 } from '../http/answer.ts';
+import type { Caller } from '../http/callers.ts';
+import type { LocalConnectors } from '../http/connectors.ts';
 import { bytesParameter, decodeKey, encodeKey } from '../http/key-text.ts';
-import type { Exchange } from '../http/route.ts';
+import type { Exchange, Route } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
 import { scanType } from './typed-scan.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
@@ -59,28 +60,27 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 
 export interface KeyExchange extends Exchange {
   readonly connector: Connector;
-  /** Whether the caller's login still holds. An upload may take long. */
-  readonly isAllowed: () => boolean;
+  readonly caller: Caller;
 }
 
 export type InDatabase = (exchange: KeyExchange, db: number) => Promise<Answer>;
 
 export class Keys {
+  readonly #connectors: LocalConnectors;
   #requests = 0;
 
-  count({ connector }: KeyExchange): Promise<Answer> {
-    return this.guarded(async () => {
-      // The counts are not of one moment.
-      const keys = await Promise.all(
-        Array.from({ length: DATABASES }, (_, db) => connector.client.count({ db })),
-      );
-      return json(200, { keys } satisfies DatabaseCounts);
-    });
+  constructor(connectors: LocalConnectors) {
+    this.#connectors = connectors;
   }
 
-  async inDatabase(exchange: KeyExchange, work: InDatabase): Promise<Answer> {
-    const db = databaseIn(exchange.query);
-    return typeof db === 'number' ? await this.guarded(() => work(exchange, db)) : db;
+  /** The answer of a route that works in the database that the query names. */
+  inDatabase(work: InDatabase): Route['answer'] {
+    return (exchange, caller) => {
+      const db = databaseIn(exchange.query);
+      if (typeof db !== 'number') return db;
+      const connector = this.#connectors.of(caller!);
+      return this.guarded(() => work({ ...exchange, connector, caller: caller! }, db));
+    };
   }
 
   /** Limits the requests in progress, and turns the library's errors into answers. */
@@ -100,13 +100,21 @@ export class Keys {
   }
 }
 
-export async function oneKey(exchange: KeyExchange, db: number, rights: Rights): Promise<Answer> {
-  const { request, rest, search, connector } = exchange;
+/** The counts are not of one moment. */
+export async function countKeys({ client }: Connector): Promise<Answer> {
+  const keys = await Promise.all(
+    Array.from({ length: DATABASES }, (_, db) => client.count({ db })),
+  );
+  return json(200, { keys } satisfies DatabaseCounts);
+}
+
+export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer> {
+  const { request, rest, search } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
   if (key === null) return malformed('name a key, or list keys at /api/v1/keys');
   const isReading = request.method === 'GET' || request.method === 'HEAD';
-  return await (isReading ? read(db, key, connector, rights) : change(db, key, exchange));
+  return await (isReading ? read(db, key, exchange) : change(db, key, exchange));
 }
 
 export async function listKeys(
@@ -133,11 +141,10 @@ export async function listKeys(
 async function read(
   db: number,
   key: Uint8Array,
-  connector: Connector,
-  rights: Rights,
+  { connector, caller }: KeyExchange,
 ): Promise<Answer> {
   const reads: Command[] = [{ op: 'get', key }];
-  if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
+  if (mayRun(caller.user.rights, 'ttl')) reads.push({ op: 'ttl', key });
   const { results } = await connector.client.transaction([], reads, { db });
   const [entry, ttl] = results;
   if (entry?.type) return wrongType(entry.type);
@@ -158,11 +165,11 @@ export function valueAnswer(value: Uint8Array, revision: number, ttlMs: number):
 async function change(
   db: number,
   key: Uint8Array,
-  { request, transfer, query, connector, isAllowed }: KeyExchange,
+  { request, transfer, query, connector, caller }: KeyExchange,
 ): Promise<Answer> {
   const value = await transfer.readBody(VALUE_LIMIT);
   if ('status' in value) return value;
-  if (!isAllowed()) return LOGIN_ENDED;
+  if (!caller.isValid()) return LOGIN_ENDED;
   const condition = conditionOf(request.headers);
   const expiry = expiryOf(query.get('ttlMs'));
   if (typeof condition === 'string') return malformed(condition);
@@ -170,13 +177,8 @@ async function change(
   const command: Command =
     request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
   const conditions = condition === null ? [] : [{ key, ...condition }];
-  const { succeeded, revision, results } = await connector.client.transaction(
-    conditions,
-    [command],
-    {
-      db,
-    },
-  );
+  const { client } = connector;
+  const { succeeded, revision, results } = await client.transaction(conditions, [command], { db });
   if (!succeeded) {
     const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
     return refusal(412, 'CONDITION_FAILED', `the key ${found}`);

@@ -1,4 +1,5 @@
 /** The JSON of /api/v1/members. docs/reference/api.md lists the routes. */
+import type { PlanStep } from '../../node/membership/plan.ts';
 import type { Moves } from '../groups/types.ts';
 
 export type MemberRole = 'voter' | 'learner';
@@ -63,14 +64,8 @@ export type MemberRequest = { readonly plan?: boolean } & (
   | { readonly move: { readonly id: number; readonly address: string } }
 );
 
-export interface MemberStep {
-  readonly text: string;
-  readonly voters: readonly number[];
-  readonly survives: number;
-}
-
 export interface MemberPlan {
-  readonly steps: readonly MemberStep[];
+  readonly steps: readonly PlanStep[];
   readonly isRecorded: boolean;
 }
 

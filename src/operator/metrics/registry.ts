@@ -286,7 +286,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   const { node, freeBytes, surroundings } = sources;
   const raft = () => catalogOf(node)?.raft;
   const total = (read: (group: Group) => number) => (): number => sumOf(node.groups, read);
-  const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
+  const hasLeader = (): boolean => (raft()?.leader ?? NOBODY) !== NOBODY;
   const quota = (): number =>
     (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, fillingGroups(node));
   gauge(
@@ -533,11 +533,9 @@ const startSeconds = (): number => Math.floor(performance.timeOrigin / 1000);
 
 function sampleLag(histogram: Histogram): NodeJS.Timeout {
   let expected = performance.now() + LAG_EVERY_MS;
-  const timer = setInterval(() => {
+  return setInterval(() => {
     const now = performance.now();
     histogram.observe(Math.max(0, now - expected) / 1000);
     expected = now + LAG_EVERY_MS;
-  }, LAG_EVERY_MS);
-  timer.unref();
-  return timer;
+  }, LAG_EVERY_MS).unref();
 }

@@ -1,5 +1,6 @@
 /** What a node's own replicas say about a move. Every node holds group 0, which has the report. */
 
+import { attempt } from '../../base/attempt.ts';
 import { readCatalog } from '../../core/engine/catalog.ts';
 import { incompletenessOf } from '../../core/features/follow/completeness.ts';
 import { followRecordOf, isFenced } from '../../core/features/follow/fence.ts';
@@ -14,13 +15,8 @@ import { KEYS_OF_API, type StandbyView, standbyTroubleOf } from './view.ts';
 const UNREPORTED = { source: null, reportAgeMs: null, isSourceUp: false, lagMs: null };
 
 /** FOLLOW APPLY stores any text as a position, so this may not be a list of marks. */
-function isDiverged(position: string): boolean {
-  try {
-    return [...marksIn(position).values()].some(hasDiverged);
-  } catch {
-    return false;
-  }
-}
+const isDiverged = (position: string): boolean =>
+  attempt(() => [...marksIn(position).values()].some(hasDiverged)) ?? false;
 
 /** Null: the cluster takes writes. */
 export function standbyOf(node: Replicas, now = Date.now()): StandbyView | null {

@@ -1,11 +1,7 @@
 /** The bodies of the routes for logins, users and refusals. Types only. Keys and channels are percent-encoded. */
 
-export interface GrantView {
-  readonly name: string;
-  readonly isPrefix: boolean;
+export interface GrantView extends Readable {
   readonly access: 'read' | 'write' | 'read-write';
-  /** Null: every database. */
-  readonly db: number | null;
 }
 
 export interface UserView {
@@ -64,7 +60,7 @@ export interface LoginReply {
   readonly token: string;
 }
 
-/** A key or a prefix that a user may read. */
+/** A key, a channel or a prefix to which a user has some right. */
 export interface Readable {
   /** Percent-encoded. */
   readonly name: string;

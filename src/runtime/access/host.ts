@@ -29,12 +29,16 @@ export class AccessHost extends Audit implements AccessPort {
   readonly passwords: Passwords;
   readonly signToken = signToken;
   readonly isTokenSigned = isTokenSigned;
+  readonly arePeersProtected: AccessPort['arePeersProtected'];
+  readonly membersWithKey: AccessPort['membersWithKey'];
   readonly #options: AccessOptions;
 
   constructor(options: AccessOptions) {
     const { clock, log, derive } = options;
     super(log, clock);
     this.#options = options;
+    this.arePeersProtected = options.arePeersProtected;
+    this.membersWithKey = options.membersWithKey;
     this.passwords = new Passwords({ clock, derive, localSecret: tryLocalSecret(options) });
   }
 
@@ -42,14 +46,6 @@ export class AccessHost extends Audit implements AccessPort {
     void this.passwords.check(job, address).then((answer) => {
       this.#options.deliver({ kind: 'passwords', connection: job.connection, answer });
     });
-  }
-
-  arePeersProtected(): boolean {
-    return this.#options.arePeersProtected();
-  }
-
-  membersWithKey(digest: string): readonly number[] {
-    return this.#options.membersWithKey(digest);
   }
 
   /** Counts and logs a refusal that did not pass through the node. */

@@ -12,11 +12,11 @@
  * 4. A node that ends by itself removes the file. Only a log line depends on the file, so a node
  *    that cannot read or write it goes on.
  */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
-import { lastIndex } from '../../core/raft/log.ts';
-import type { Group } from '../../node/group.ts';
+import { replayTest } from '../catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { NodeFacts } from '../node-facts.ts';
 import { killedText, type NamedEntry, nameRunningEntry, recoverCommand } from './report.ts';
@@ -45,12 +45,12 @@ export class EntryNote {
   #descriptor: number | null;
   #noted: Uint8Array | null = null;
   #isReplaying = true;
-  /** Where each group's log ended at the start. Null until the node has loaded its groups. */
-  #replayEnds: Map<Group['id'], number> | null = null;
+  readonly #hasReplayed: () => boolean;
 
   /** Logs what the last run has left. Call it before the node's first turn. */
   constructor(node: Facts, directory: string, log: DaemonLog) {
     this.#node = node;
+    this.#hasReplayed = replayTest(node);
     this.#path = join(directory, NOTE_FILE);
     const { entry, isReplaying } = this.#read();
     if (entry && Number.isInteger(entry.group) && Number.isInteger(entry.index)) {
@@ -65,9 +65,9 @@ export class EntryNote {
 
   /** Call it after a turn, if `isActive` or an entry is paused. */
   look(): void {
-    const { running } = this.#node;
+    const { running, phase } = this.#node;
     const { entry, work } = running;
-    const endsReplay = this.#isReplaying && this.#hasReplayed();
+    const endsReplay = this.#isReplaying && phase === 'serving' && this.#hasReplayed();
     if (endsReplay) {
       this.#isReplaying = false;
       running.onBegin = null;
@@ -82,18 +82,6 @@ export class EntryNote {
     this.#descriptor = null;
     if (descriptor !== null) attempt(() => fs.closeSync(descriptor));
     attempt(() => fs.unlinkSync(this.#path));
-  }
-
-  #hasReplayed(): boolean {
-    const { phase, groups } = this.#node;
-    if (phase !== 'serving') return false;
-    this.#replayEnds ??= new Map(groups.map(({ id, raft }) => [id, lastIndex(raft.log)]));
-    for (const { id, raft, store } of groups) {
-      // A new leader may have cut the log.
-      const end = Math.min(this.#replayEnds.get(id) ?? 0, lastIndex(raft.log));
-      if (store.appliedIndex < end) return false;
-    }
-    return true;
   }
 
   #read(): Partial<Note> {

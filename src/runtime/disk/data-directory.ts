@@ -153,11 +153,8 @@ function checkWritable(file: string): void {
 
 function nameOwner(path: string): void {
   const text = `${JSON.stringify({ pid: process.pid, host: hostname() })}\n`;
-  try {
-    fs.writeFileSync(join(path, OWNER_FILE), text, { mode: 0o600 });
-  } catch {
-    // The disk may be full. The lock works without this file.
-  }
+  // The disk may be full. The lock works without this file.
+  attempt(() => fs.writeFileSync(join(path, OWNER_FILE), text, { mode: 0o600 }));
 }
 
 function describeOwner(path: string): string {

@@ -8,8 +8,10 @@
  * 3. Where the file system has no O_DIRECT, the read is an ordinary one. It then shows what the kernel
  *    holds, which may be newer than the disk, but never older.
  */
+
 import fs from 'node:fs';
-import { closeFile, openFile, readBytes, readOnce } from './file-io.ts';
+import { open } from 'node:fs/promises';
+import { readBytes, readOnce } from './file-io.ts';
 
 const BLOCK_BYTES = 4096;
 
@@ -27,13 +29,8 @@ async function readDirectly(
   offset: number,
   length: number,
 ): Promise<Uint8Array | null> {
-  const fd = await unlessRefused(openFile(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT));
-  if (fd === null) return null;
-  try {
-    return await unlessRefused(readBlocks(fd, offset, length));
-  } finally {
-    await closeFile(fd);
-  }
+  await using file = await unlessRefused(open(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT));
+  return file && (await unlessRefused(readBlocks(file.fd, offset, length)));
 }
 
 async function readBlocks(fd: number, offset: number, length: number): Promise<Uint8Array> {
@@ -58,12 +55,8 @@ async function readBlocks(fd: number, offset: number, length: number): Promise<U
 }
 
 async function readAsUsual(path: string, offset: number, length: number): Promise<Uint8Array> {
-  const fd = await openFile(path, 'r');
-  try {
-    return await readBytes(fd, offset, length);
-  } finally {
-    await closeFile(fd);
-  }
+  await using file = await open(path, 'r');
+  return await readBytes(file.fd, offset, length);
 }
 
 /** EINVAL means that this file does not support O_DIRECT, or this alignment. */

@@ -3,13 +3,14 @@
  *
  * They use Node's thread pool, so only `writePartsNow` blocks the event loop.
  */
+
 import fs from 'node:fs';
+import { open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 
 export const openFile = promisify(fs.open);
 export const closeFile = promisify(fs.close);
 export const syncData = promisify(fs.fdatasync);
-export const syncAll = promisify(fs.fsync);
 export const statFile = promisify(fs.fstat);
 export const readOnce = promisify(fs.read);
 const writev = promisify(fs.writev);
@@ -75,4 +76,10 @@ export async function extendWithZeros(fd: number, end: number): Promise<void> {
     await writeParts(fd, size, [chunk]);
     size += chunk.length;
   }
+}
+
+/** Syncs a file, or the entries of a directory. */
+export async function syncPath(path: string): Promise<void> {
+  await using file = await open(path, 'r');
+  await file.sync();
 }

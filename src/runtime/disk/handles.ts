@@ -4,13 +4,11 @@
  * The caller runs one operation per file at a time. A handle in use is never closed: the cache
  * exceeds its limit rather than refuse an operation.
  */
-import fs from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { closeFile, openFile } from './file-io.ts';
 
-const rename = promisify(fs.rename);
-const unlink = promisify(fs.unlink);
+import fs from 'node:fs';
+import { rename, unlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { closeFile, openFile } from './file-io.ts';
 
 interface Handle {
   readonly fd: number;

@@ -10,8 +10,9 @@
  *
  * It does not know what the files mean.
  */
+
 import fs from 'node:fs';
-import { promisify } from 'node:util';
+import { readdir, stat, statfs } from 'node:fs/promises';
 import { unreachable } from '../../base/assert.ts';
 import type { DiskCode, DiskFile, DiskOperation } from '../../core/disk.ts';
 import type { DiskWrite } from '../../ports/disk.ts';
@@ -20,33 +21,20 @@ import type { DaemonDisk, DiskOptions, SyncWay } from './contract.ts';
 import { LOCK_FILE } from './data-directory.ts';
 import { readPastCache } from './direct-reads.ts';
 import {
-  closeFile,
   extendWithZeros,
-  openFile,
   readBytes,
   statFile,
-  syncAll,
   syncData,
+  syncPath,
   writeParts,
   writePartsNow,
 } from './file-io.ts';
 import { FileHandles } from './handles.ts';
 
-const readdir = promisify(fs.readdir);
-const stat = promisify(fs.stat);
-const statfs = promisify(fs.statfs);
-
 const HANDLES_MAX = 64;
 const FREE_REFRESH_MS = 1000;
 const NO_BYTES = new Uint8Array(0);
 const NO_FILES: readonly DiskFile[] = [];
-
-interface Found {
-  readonly bytes: Uint8Array;
-  readonly files: readonly DiskFile[];
-}
-
-const NOTHING: Found = { bytes: NO_BYTES, files: NO_FILES };
 
 export class PlainDisk implements DaemonDisk {
   readonly #directory: string;
@@ -133,41 +121,32 @@ export class PlainDisk implements DaemonDisk {
   /** Never rejects: a failure is a completion too. */
   async #complete(ticket: number, operation: DiskOperation): Promise<void> {
     let code: DiskCode = 'OK';
-    let found = NOTHING;
+    let [bytes, files]: [Uint8Array, readonly DiskFile[]] = [NO_BYTES, NO_FILES];
     try {
-      found = await this.#perform(operation);
+      if (operation.kind === 'read') bytes = await this.#read(operation);
+      else if (operation.kind === 'list') files = await this.#list();
+      else await this.#change(operation);
     } catch (error) {
       code = codeOf(error);
       this.#options.report(operation, error);
     }
-    const { bytes, files } = found;
     if (!this.#isClosed) this.#options.deliver({ ticket, code, bytes, files });
   }
 
-  async #perform(operation: DiskOperation): Promise<Found> {
+  #change(operation: Exclude<DiskOperation, { kind: 'read' | 'list' }>): Promise<void> {
     switch (operation.kind) {
       case 'create':
-        await this.#handles.use(operation.file, true, (fd) => this.#create(fd, operation.bytes));
-        return NOTHING;
+        return this.#handles.use(operation.file, true, (fd) => this.#create(fd, operation.bytes));
       case 'write':
-        await this.#handles.use(operation.file, false, (fd) => this.#write(fd, operation));
-        return NOTHING;
-      case 'read':
-        return { bytes: await this.#read(operation), files: NO_FILES };
+        return this.#handles.use(operation.file, false, (fd) => this.#write(fd, operation));
       case 'sync':
-        await this.#handles.use(operation.file, false, (fd) => this.#sync(fd));
-        return NOTHING;
+        return this.#handles.use(operation.file, false, (fd) => this.#sync(fd));
       case 'rename':
-        await this.#handles.rename(operation.source, operation.target);
-        return NOTHING;
+        return this.#handles.rename(operation.source, operation.target);
       case 'remove':
-        await this.#handles.remove(operation.file);
-        return NOTHING;
+        return this.#handles.remove(operation.file);
       case 'sync-directory':
-        await this.#syncDirectory();
-        return NOTHING;
-      case 'list':
-        return { bytes: NO_BYTES, files: await this.#list() };
+        return syncPath(this.#directory);
       default:
         return unreachable(operation);
     }
@@ -205,15 +184,6 @@ export class PlainDisk implements DaemonDisk {
     const { file, offset, length, fresh } = operation;
     if (fresh) return readPastCache(this.#handles.pathOf(file), offset, length);
     return this.#handles.use(file, false, (fd) => readBytes(fd, offset, length));
-  }
-
-  async #syncDirectory(): Promise<void> {
-    const fd = await openFile(this.#directory, 'r');
-    try {
-      await syncAll(fd);
-    } finally {
-      await closeFile(fd);
-    }
   }
 
   async #list(): Promise<DiskFile[]> {

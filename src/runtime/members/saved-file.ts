@@ -1,6 +1,8 @@
 /** Replaces a small JSON file of the data directory, so that a crash leaves the old or the new one. */
+
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { syncPath } from '../disk/file-io.ts';
 
 export async function saveJson(directory: string, name: string, value: object): Promise<void> {
   const path = join(directory, name);
@@ -10,6 +12,5 @@ export async function saveJson(directory: string, name: string, value: object): 
     await file.sync();
   }
   await rename(`${path}.tmp`, path);
-  await using folder = await open(directory, 'r');
-  await folder.sync();
+  await syncPath(directory);
 }

@@ -5,10 +5,11 @@
  * The files are written at once and synced later, so a slow disk does not hold up a turn. The secret
  * has a file of its own, which a power cut during a change of the other one cannot damage.
  */
+
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../../base/bytes.ts';
+import { syncPath } from '../disk/file-io.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { PeerSecret } from '../peers/secret.ts';
 
@@ -46,8 +47,6 @@ export async function saveSecret(
     writeFileSync(`${path}.tmp`, `${toHex(value)}\n`, { mode: 0o600 });
     renameSync(`${path}.tmp`, path);
   }
-  for (const written of isNew ? [path, directory] : [directory]) {
-    await using file = await open(written, 'r');
-    await file.sync();
-  }
+  if (isNew) await syncPath(path);
+  await syncPath(directory);
 }

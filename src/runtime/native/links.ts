@@ -34,29 +34,8 @@ export class NativeLinks {
     return socket;
   };
 
-  secured(id: number, handshake: Handshake): void {
-    this.#sockets.get(id)?.secured(handshake);
-  }
-
-  failed(id: number, reason: string): void {
-    this.#sockets.get(id)?.failed(reason);
-  }
-
-  up(id: number, address: string): void {
-    this.#sockets.get(id)?.up(address === '' ? null : address);
-  }
-
-  received(id: number, bytes: Uint8Array): void {
-    this.#sockets.get(id)?.received(bytes);
-  }
-
-  /** Returns false if `id` is not a link. */
-  closed(id: number): boolean {
-    const socket = this.#sockets.get(id);
-    if (socket === undefined) return false;
-    this.#sockets.delete(id);
-    socket.closed();
-    return true;
+  find(id: number): NativeLinkSocket | undefined {
+    return this.#sockets.get(id);
   }
 }
 
@@ -69,9 +48,7 @@ interface Dialling {
 class NativeLinkSocket implements LinkSocket {
   readonly #poller: NativePoller;
   readonly #sockets: Map<number, NativeLinkSocket>;
-  readonly #endpoint: PeerEndpoint;
-  readonly #events: LinkEvents;
-  readonly #isTls: boolean;
+  readonly #dialling: Dialling;
   #handshake: Handshake | null = null;
   /** The connection under way or up; null: none now. */
   #id: number | null = null;
@@ -80,16 +57,10 @@ class NativeLinkSocket implements LinkSocket {
   #isUp = false;
   #isOver = false;
 
-  constructor(
-    poller: NativePoller,
-    sockets: Map<number, NativeLinkSocket>,
-    { endpoint, events, isTls }: Dialling,
-  ) {
+  constructor(poller: NativePoller, sockets: Map<number, NativeLinkSocket>, dialling: Dialling) {
     this.#poller = poller;
     this.#sockets = sockets;
-    this.#endpoint = endpoint;
-    this.#events = events;
-    this.#isTls = isTls;
+    this.#dialling = dialling;
   }
 
   get id(): number | null {
@@ -131,21 +102,22 @@ class NativeLinkSocket implements LinkSocket {
   /** This address has answered, so no other is tried. */
   failed(reason: string): void {
     this.#left = [];
-    if (!this.#isUp) this.#events.failed(reason);
+    if (!this.#isUp) this.#dialling.events.failed(reason);
   }
 
-  up(address: string | null): void {
+  up(address: string): void {
     this.#isUp = true;
-    this.#events.connected(address, this.#handshake);
+    this.#dialling.events.connected(address || null, this.#handshake);
   }
 
   received(bytes: Uint8Array): void {
-    this.#events.received(bytes);
+    this.#dialling.events.received(bytes);
   }
 
   closed(): void {
+    this.#sockets.delete(this.#id!);
     this.#id = null;
-    if (this.#isUp || this.#isOver) this.#events.closed();
+    if (this.#isUp || this.#isOver) this.#dialling.events.closed();
     else this.#next();
   }
 
@@ -156,13 +128,13 @@ class NativeLinkSocket implements LinkSocket {
       this.#reportClosed();
       return;
     }
-    this.#id = this.#poller.dial(ip, this.#endpoint.port, this.#isTls);
+    this.#id = this.#poller.dial(ip, this.#dialling.endpoint.port, this.#dialling.isTls);
     if (this.#id === null) this.#next();
     else this.#sockets.set(this.#id, this);
   }
 
   /** Never before `dial` has returned. */
   #reportClosed(): void {
-    setImmediate(this.#events.closed);
+    setImmediate(this.#dialling.events.closed);
   }
 }

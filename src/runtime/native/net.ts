@@ -15,10 +15,12 @@
 
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
-import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
+import { RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { ReaderEvent, Terms } from '../../ports/reader.ts';
 import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
+import type { SocketEnds } from '../net/send-queues.ts';
+import { type Failed, gossipHelper, threadHelper } from '../net/supervised.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
@@ -34,7 +36,7 @@ import { DIALLED_IDS, LISTENER, type Listener, ORDER, RECORD, STAT } from './net
 import { type NativePoller, systemError } from './poller.ts';
 import { NativeReader } from './reader.ts';
 import { handshakeOf } from './tls.ts';
-import { type Ends, endsOf, type Speaker, TlsAdmission } from './tls-admission.ts';
+import { endsOf, type Speaker, TlsAdmission } from './tls-admission.ts';
 
 export interface NativeNetOptions extends DaemonNetOptions {
   readonly listeners: NativeListeners;
@@ -44,8 +46,6 @@ interface Client {
   isClosing: boolean;
   terms: Terms | null;
 }
-
-type Failed = (name: HelperName, error: unknown) => void;
 
 /** Without TLS nothing asks who a peer is. */
 const UNKNOWN: Speaker = { address: '', localAddress: '', handshake: null };
@@ -146,19 +146,15 @@ export class NativeNet implements DaemonNet {
 
   helpers(failed: Failed): Helper[] {
     this.#failed = failed;
-    this.gossip.failed = (error) => failed('gossip', error);
     const { port, peerPort } = this.#options.listeners.ports;
     const helpers = [this.#listenerHelper(LISTENER.CLIENTS, port)];
     if (peerPort !== null) helpers.push(this.#listenerHelper(LISTENER.PEERS, peerPort));
-    const gossip: Helper = {
-      name: 'gossip',
-      policy: RESTARTS,
-      isVital: false,
-      isUp: () => this.gossip.isUp,
-      reopen: async () => this.gossip.reopen(),
-      close: () => this.gossip.close(),
-    };
-    return [...this.#threadHelper(), ...helpers, gossip];
+    const thread = this.isThreaded ? [threadHelper('net-thread', () => this.#poller.isUp())] : [];
+    return [
+      ...thread,
+      ...helpers,
+      gossipHelper(this.gossip, async () => this.gossip.reopen(), failed),
+    ];
   }
 
   stopListening(): void {
@@ -195,14 +191,6 @@ export class NativeNet implements DaemonNet {
 
   #deliver(event: NetEvent): void {
     if (!this.#isClosed) this.#options.deliver(event);
-  }
-
-  /** Never restarted: it is unknown which bytes the thread had sent. */
-  #threadHelper(): Helper[] {
-    if (!this.isThreaded) return [];
-    const isUp = (): boolean => this.#poller.isUp();
-    const policy = NO_RESTART;
-    return [{ name: 'net-thread', policy, isVital: true, isUp, reopen: null, close: () => {} }];
   }
 
   #listenerHelper(listener: Listener, port: number): Helper {
@@ -254,7 +242,7 @@ export class NativeNet implements DaemonNet {
         this.#adopt(id, a as NodeId, b === 1);
         break;
       case RECORD.LINK_UP:
-        this.#dialled.up(id, this.#poller.text(a, b));
+        this.#dialled.find(id)?.up(this.#poller.text(a, b));
         break;
       case RECORD.GOSSIP:
         this.#gossiped(this.gossip.open(this.#poller.copy(a, b)));
@@ -285,16 +273,16 @@ export class NativeNet implements DaemonNet {
 
   #secured(id: number, handshake: Handshake): void {
     if (id < DIALLED_IDS) this.#admission!.secured(id, handshake);
-    else this.#dialled.secured(id, handshake);
+    else this.#dialled.find(id)?.secured(handshake);
   }
 
   #tlsFailed(id: number, text: string): void {
     const [address = '', ...words] = text.split(' ');
     if (id < DIALLED_IDS) this.#admission!.tls.handshakeFailed(address, words.join(' '));
-    else this.#dialled.failed(id, words.join(' '));
+    else this.#dialled.find(id)?.failed(words.join(' '));
   }
 
-  #announce(connection: ConnectionId, { address, localAddress }: Ends): void {
+  #announce(connection: ConnectionId, { address, localAddress }: SocketEnds): void {
     this.#clients.set(connection, { isClosing: false, terms: null });
     this.#deliver({ kind: 'connected', connection, address, localAddress });
   }
@@ -321,7 +309,7 @@ export class NativeNet implements DaemonNet {
     const speaker = this.#admission?.takeSpeaker() ?? null;
     if (speaker !== null) this.#admit(connection, speaker, bytes);
     if (this.#isOpen(connection)) this.#deliver({ kind: 'received', connection, bytes });
-    else this.#dialled.received(connection, bytes);
+    else this.#dialled.find(connection)?.received(bytes);
   }
 
   #adopt(id: ConnectionId, node: NodeId, isExpress: boolean): void {
@@ -350,7 +338,6 @@ export class NativeNet implements DaemonNet {
     }
     const stream = this.#streams.get(id);
     this.#streams.delete(id);
-    stream?.closed();
-    if (stream === undefined) this.#dialled.closed(id);
+    (stream ?? this.#dialled.find(id))?.closed();
   }
 }

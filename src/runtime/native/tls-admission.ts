@@ -8,24 +8,20 @@
  *   [SECURED] ─► SPOKE ─► RECEIVED: a client
  *                     └─► PEER_OPENED: a peer
  */
+
 import type { Failure } from '../../base/errors.ts';
+import type { SocketEnds } from '../net/send-queues.ts';
 import type { Admitted, Handshake, NodeTls, Remote } from '../tls/node-tls.ts';
 import type { NativePoller } from './poller.ts';
 import { nodeSettings } from './tls.ts';
 
-/** The two ends of an accepted connection. */
-export interface Ends {
-  readonly address: string;
-  readonly localAddress: string;
-}
-
 /** Reads the text of a record CONNECTED or SPOKE. */
-export function endsOf(text: string): Ends {
+export function endsOf(text: string): SocketEnds {
   const [address = '', localAddress = ''] = text.split(' ');
   return { address, localAddress };
 }
 
-export type Speaker = Ends & Pick<Remote, 'handshake'>;
+export type Speaker = SocketEnds & Pick<Remote, 'handshake'>;
 
 export class TlsAdmission {
   readonly tls: NodeTls;

@@ -156,7 +156,7 @@ export class ClientSockets {
     return this.#rows.get(id) ?? null;
   }
 
-  /** Registers a client's socket. The caller reads it, and calls `received` and, once, `gone`. */
+  /** Registers a client's socket. The caller reads it, and calls the client's `received` and, once, `gone`. */
   open(socket: Socket): ConnectionId {
     const id = ++this.#lastId;
     const client = new ClientSocket(id, socket, this.#deliver);
@@ -174,10 +174,6 @@ export class ClientSockets {
       const bytes = Math.min(unsentBytes + queued, Number.MAX_SAFE_INTEGER);
       if (this.#rows.has(connection)) this.#deliver({ kind: 'unacknowledged', connection, bytes });
     });
-  }
-
-  received(id: ConnectionId, chunk: Uint8Array): void {
-    this.#rows.get(id)?.received(chunk);
   }
 
   gone(id: ConnectionId): void {

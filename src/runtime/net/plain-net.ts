@@ -225,9 +225,11 @@ export class PlainNet implements DaemonNet {
       if (accepted.handshake !== null) this.#deliver({ kind: 'secured', connection: id });
       if (user !== null) this.#deliver({ kind: 'identified', connection: id, user });
     }
-    if (accepted.unread.length > 0) this.clients.received(id, accepted.unread);
+    if (accepted.unread.length > 0) this.clients.find(id)?.received(accepted.unread);
     accepted.unread = new Uint8Array(0);
-    accepted.socket.on('data', (chunk: Buffer) => this.clients.received(id, plainBytes(chunk)));
+    accepted.socket.on('data', (chunk: Buffer) =>
+      this.clients.find(id)?.received(plainBytes(chunk)),
+    );
   }
 
   #becomePeer(accepted: Accepted, { node, isExpress, bytes: greetingBytes }: PeerGreeting): void {

@@ -18,7 +18,7 @@ import type { DaemonNet } from './contract.ts';
 import type { Gossip } from './gossip.ts';
 import { type HttpListener, type Listeners, listen, reopenGossip } from './listeners.ts';
 
-type Failed = (name: HelperName, error: unknown) => void;
+export type Failed = (name: HelperName, error: unknown) => void;
 
 export interface HelperParts {
   readonly listeners: HttpListener;
@@ -30,7 +30,7 @@ export interface HelperParts {
 export function helpersOf({ listeners, net, disk }: HelperParts, failed: Failed): Helper[] {
   const { host, ports, http } = listeners;
   const httpHelper = serverHelper('http', { server: http, host, port: ports.httpPort }, failed);
-  return [diskHelper(disk), ...net.helpers(failed), httpHelper];
+  return [threadHelper('disk', () => disk.isUp()), ...net.helpers(failed), httpHelper];
 }
 
 /** The helpers of the plain net. */
@@ -40,8 +40,8 @@ export function plainNetHelpers(listeners: Listeners, gossip: Gossip, failed: Fa
   if (peers !== null) {
     helpers.push(serverHelper('peers', { server: peers, host, port: ports.peerPort! }, failed));
   }
-  gossip.failed = (error) => failed('gossip', error);
-  return [...helpers, gossipHelper(listeners, gossip)];
+  const reopen = async () => gossip.adopt(await reopenGossip(listeners));
+  return [...helpers, gossipHelper(gossip, reopen, failed)];
 }
 
 function serverHelper(
@@ -61,25 +61,23 @@ function serverHelper(
   };
 }
 
-/** The machines handle failed operations. This detects only dead threads. */
-function diskHelper(disk: DaemonDisk): Helper {
-  return {
-    name: 'disk',
-    policy: NO_RESTART,
-    isVital: true,
-    isUp: () => disk.isUp(),
-    reopen: null,
-    close: () => {},
-  };
+/** This detects only dead threads. They are never restarted: it is unknown what they had written. */
+export function threadHelper(name: HelperName, isUp: () => boolean): Helper {
+  return { name, policy: NO_RESTART, isVital: true, isUp, reopen: null, close: () => {} };
 }
 
-function gossipHelper(listeners: Listeners, gossip: Gossip): Helper {
+export function gossipHelper(
+  gossip: Pick<Gossip, 'isUp' | 'failed' | 'close'>,
+  reopen: Helper['reopen'],
+  failed: Failed,
+): Helper {
+  gossip.failed = (error) => failed('gossip', error);
   return {
     name: 'gossip',
     policy: RESTARTS,
     isVital: false,
     isUp: () => gossip.isUp,
-    reopen: async () => gossip.adopt(await reopenGossip(listeners)),
+    reopen,
     close: () => gossip.close(),
   };
 }

@@ -87,7 +87,8 @@ export class Supervisor {
 
   /** Reports that a helper has stopped working. */
   failed(name: HelperName, error: unknown): void {
-    const row = this.#row(name);
+    const row = this.#rows.find(({ helper }) => helper.name === name);
+    assert(row !== undefined, 'internal', 'unknown helper');
     if (row.supervised.lifecycle.state === 'running') this.#failed(row, reasonOf(error));
   }
 
@@ -102,12 +103,6 @@ export class Supervisor {
   stopAll(): void {
     this.#cancelLook();
     for (const { supervised } of this.#rows) stopHelper(supervised);
-  }
-
-  #row(name: HelperName): Row {
-    const row = this.#rows.find(({ helper }) => helper.name === name);
-    assert(row !== undefined, 'internal', 'unknown helper');
-    return row;
   }
 
   #look(): void {

@@ -26,26 +26,24 @@ interface Tally {
   readonly logged: Set<string>;
 }
 
+const newTally = (): Tally => ({ total: 0, unlogged: 0, periodStart: 0, logged: new Set() });
+
 export class RefusalLog {
   readonly #log: DaemonLog;
-  readonly #tallies = new Map<Refusal, Tally>(
-    REFUSALS.map((reason) => [
-      reason,
-      { total: 0, unlogged: 0, periodStart: 0, logged: new Set() },
-    ]),
-  );
+  readonly #tallies = new Map<Refusal, Tally>();
 
   constructor(log: DaemonLog) {
     this.#log = log;
   }
 
   total(reason: Refusal): number {
-    return this.#tallies.get(reason)!.total;
+    return this.#tallies.get(reason)?.total ?? 0;
   }
 
   /** `message` leaves out the address, so that repeats are recognised. */
   add(reason: Refusal, message: string, address: string | null): void {
-    const tally = this.#tallies.get(reason)!;
+    const tally = this.#tallies.get(reason) ?? newTally();
+    this.#tallies.set(reason, tally);
     const now = performance.now();
     tally.total++;
     if (now - tally.periodStart >= PERIOD_MS) {

@@ -82,12 +82,5 @@ function unlessClosed(
   });
 }
 
-function drained(response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      response.off('drain', end).off('close', end);
-      resolve();
-    };
-    response.on('drain', end).on('close', end);
-  });
-}
+const drained = (response: ServerResponse): Promise<unknown> =>
+  unlessClosed(response, (end) => response.once('drain', () => end([])));

@@ -35,7 +35,7 @@ import {
   STREAM_HEADERS,
   unavailable,
 } from '../http/answer.ts';
-import { addressOf, type Caller } from '../http/callers.ts';
+import { type Caller, logAction } from '../http/callers.ts';
 import type { Members } from '../http/members.ts';
 import type { Exchange, Route } from '../http/route.ts';
 import { Fetches } from './fetches.ts';
@@ -237,7 +237,7 @@ export class BackupRoutes {
     const pin = { kind: 'pin', group: group.id, index: file.index } as const;
     ask({ ...pin, isPinned: true });
     await this.#notes.record(caller, 'SNAPSHOT', group.id);
-    this.#note(exchange, caller, `the snapshot of group ${group.id}`);
+    logAction(this.#sources.log, caller, 'backup.read', `reads the snapshot of group ${group.id}`);
     response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
     const stream = createReadStream(join(directory, file.name), { highWaterMark: READ_BYTES });
     stream.on('data', () => this.#mayRead(caller) || response.destroy());
@@ -269,7 +269,7 @@ export class BackupRoutes {
       return refusal(410, 'BACKUP_GAP', `its log starts after entry ${raft.log.baseIndex}`);
     }
     exchange.response.setHeader(STAMP_CHECKED_HEADER, '1');
-    this.#note(exchange, caller, `the log of group ${group.id}`);
+    logAction(this.#sources.log, caller, 'backup.read', `reads the log of group ${group.id}`);
     const mayGoOn = () => this.#replicaOf(group.id) === group && this.#mayRead(caller);
     const onCurrent = () => isBackup(exchange) && this.#fetches.noteLog(group.id);
     const { ask } = this.#sources;
@@ -281,11 +281,5 @@ export class BackupRoutes {
     const { users } = this.#sources.node.connections.logins;
     const current = users.find(user.name);
     return users.isKnown && isValid() && current !== null && mayBackUp(current.rights);
-  }
-
-  #note({ request }: Exchange, caller: Caller, what: string): void {
-    const [user, address] = [caller.user.name, addressOf(request)];
-    const line = { component: 'http', event: 'backup.read', user, address } as const;
-    this.#sources.log.info(line, `${user} at ${address} reads ${what}`);
   }
 }

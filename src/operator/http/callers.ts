@@ -1,8 +1,10 @@
 /** Who sends a request: by the dashboard's token, HTTP Basic or a client certificate, in this order. */
+
 import type { IncomingMessage } from 'node:http';
 import { type Failure, failure } from '../../base/errors.ts';
 import { isUserName } from '../../core/access/record.ts';
 import type { User, Users } from '../../core/access/users.ts';
+import type { DaemonLog } from '../../runtime/log/log.ts';
 import { securityOf } from '../../runtime/tls/http.ts';
 import type { CallerFacts } from '../facts.ts';
 import type { Host, Sources } from '../host.ts';
@@ -130,4 +132,15 @@ export class Callers {
     if (user === null) return failure('AUTH_REQUIRED', 'this cluster needs a login');
     return { user, proof: 'none', id: '', isValid: () => this.#users.anonymous !== null };
   }
+}
+
+/** Logs what a caller does. `what` continues a sentence whose subject is the caller. */
+export function logAction(
+  log: DaemonLog,
+  { user, address }: Actor,
+  event: string,
+  what: string,
+): void {
+  const line = { component: 'http', event, user: user.name, address } as const;
+  log.info(line, `${user.name} at ${address} ${what}`);
 }

@@ -7,7 +7,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Failure } from '../../base/errors.ts';
 import { type Fields, fieldsIn } from '../../base/json.ts';
 import type { NodeId } from '../../base/units.ts';
-import { textOf } from '../../core/protocol/resp/client.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { type MemberChange, readChange, wordsOf } from '../../core/roster/change.ts';
 import { readId } from '../../core/roster/record.ts';
@@ -29,12 +28,13 @@ import {
   refusal,
   unavailable,
 } from '../http/answer.ts';
-import { addressOf, type Caller } from '../http/callers.ts';
+import { type Caller, logAction } from '../http/callers.ts';
 import type { LocalConnectors } from '../http/connectors.ts';
 import type { Members } from '../http/members.ts';
 import type { Exchange, Route } from '../http/route.ts';
 import { FIGURES } from '../http/route.ts';
 import type { BodyLimit } from '../http/transfer.ts';
+import { sendChanges } from '../settings/setting-route.ts';
 import { MEMBERS_PATH, type MemberPlan, type MembersView } from './types.ts';
 import { Estimates, membersView, type NodeReport, newestReports, nodeReport } from './view.ts';
 
@@ -71,7 +71,7 @@ export class MemberRoutes {
 
   routes(): Route[] {
     const { node, moving } = this.#sources;
-    const changing = (act: (body: Fields, who: Who) => Promise<Answer>) =>
+    const changing = (act: (body: Fields, caller: Caller) => Promise<Answer>) =>
       ({
         methods: ['POST'],
         needs: 'members',
@@ -84,8 +84,8 @@ export class MemberRoutes {
     };
     return [
       { ...FIGURES, path: MEMBERS_PATH, answer: () => this.#list() },
-      { ...changing((body, who) => this.#change(body, who)), path: MEMBERS_PATH },
-      { ...changing((body, who) => this.#lead(body, who)), path: `${MEMBERS_PATH}/leader` },
+      { ...changing((body, caller) => this.#change(body, caller)), path: MEMBERS_PATH },
+      { ...changing((body, caller) => this.#lead(body, caller)), path: `${MEMBERS_PATH}/leader` },
       { ...FIGURES, path: REPORT_PATH, answer: () => json(200, nodeReport(node, moving())) },
       { methods: ['PUT'], needs: 'peer', path: `${TRANSFER_PATH}*`, answer: transfer },
     ];
@@ -120,26 +120,21 @@ export class MemberRoutes {
   }
 
   async #post(
-    { request, transfer }: Exchange,
+    { transfer }: Exchange,
     caller: Caller,
-    act: (body: Fields, who: Who) => Promise<Answer>,
+    act: (body: Fields, caller: Caller) => Promise<Answer>,
   ): Promise<Answer> {
-    const { node, log } = this.#sources;
+    const { node } = this.#sources;
     const bytes = await transfer.readBody(BODY_LIMIT);
     if ('status' in bytes) return bytes;
     const body = fieldsIn(`${bytes}` || '{}');
     if (body === null || Array.isArray(body)) return bad('the body is not a JSON object');
     if (!caller.isValid()) return LOGIN_ENDED;
     if (node.roster.standing !== 'member' || catalogOf(node) === null) return this.#notHere();
-    const [user, address] = [caller.user.name, addressOf(request)];
-    const note = (what: string): void => {
-      const line = { component: 'http', event: 'member.requested', user, address } as const;
-      log.info(line, `${user} at ${address} asks for: ${what}`);
-    };
-    return await act(body, { caller, note });
+    return await act(body, caller);
   }
 
-  async #change(body: Fields, { caller, note }: Who): Promise<Answer> {
+  async #change(body: Fields, caller: Caller): Promise<Answer> {
     const { node } = this.#sources;
     const change = changeIn(body);
     if (typeof change === 'string') return bad(change);
@@ -158,29 +153,19 @@ export class MemberRoutes {
     if ('code' in steps) return refused(steps);
     const { plan } = body;
     if (plan === true) return json(200, { steps, isRecorded: false } satisfies MemberPlan);
-    note(wordsOf(change).join(' '));
+    const words = wordsOf(change);
+    logAction(this.#sources.log, caller, 'member.requested', `asks for: ${words.join(' ')}`);
     // The others will ask it at its new address, where it does not answer yet.
     const successor =
       change.kind === 'move' && change.id === view.leader ? this.#successorIn(view) : null;
     if (successor !== null) await this.#transfer(successor);
-    const problem = await this.#record(change, caller);
-    return problem ?? json(200, { steps, isRecorded: true } satisfies MemberPlan);
+    const failed = await sendChanges(this.#connectors, caller, [words], 'BAD_MEMBER_CHANGE');
+    if (failed === null) return json(200, { steps, isRecorded: true } satisfies MemberPlan);
+    if (failed.code === 'FORBIDDEN') return refusal(403, failed.code, failed.detail);
+    return failed.code === 'BAD_MEMBER_CHANGE' ? refused(failed) : unavailable(failed.detail);
   }
 
-  async #record(change: MemberChange, caller: Caller): Promise<Answer | null> {
-    const connection = await this.#connectors.of(caller).openResp();
-    try {
-      const reply = await connection.call(...wordsOf(change));
-      const text = textOf(reply) ?? '';
-      if (text === 'OK') return null;
-      if (text.startsWith('NOPERM ')) return refusal(403, 'FORBIDDEN', text.slice(7));
-      return text.startsWith('ERR ') ? bad(text.slice(4)) : unavailable(text);
-    } finally {
-      connection.close();
-    }
-  }
-
-  async #lead({ to }: Fields, { note }: Who): Promise<Answer> {
+  async #lead({ to }: Fields, caller: Caller): Promise<Answer> {
     const view = this.#view(await this.#reports());
     if (view.leader === null) return unavailable('no leader answers');
     const id = to ?? this.#successorIn(view);
@@ -195,7 +180,7 @@ export class MemberRoutes {
     if (!target.isReachable) {
       return refused({ code: 'UNSAFE_CHANGE', detail: `node ${id} does not answer the leader` });
     }
-    note(`node ${id} as the leader`);
+    logAction(this.#sources.log, caller, 'member.requested', `asks for: node ${id} as the leader`);
     const hasMoved = await this.#transfer(target.id as NodeId);
     return hasMoved ? json(200, { leader: id }) : unavailable(`node ${id} has not taken over`);
   }
@@ -235,12 +220,6 @@ export class MemberRoutes {
     if (group === null || !isLeading(group) || isTransferring(group)) return;
     if (target !== node.config.id) ask({ kind: 'transfer', group: group.id, target });
   }
-}
-
-interface Who {
-  readonly caller: Caller;
-  /** Logs what the caller asks for. */
-  readonly note: (what: string) => void;
 }
 
 /** It goes through the words of the command, so that both have the same checks. */

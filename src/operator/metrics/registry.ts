@@ -9,7 +9,7 @@
  *    Only group-metrics.ts names groups.
  */
 
-import { Histogram, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { Distribution } from '../../base/histograms/distribution.ts';
 import { sumOf } from '../../base/lists.ts';
 import { NOBODY } from '../../base/units.ts';
@@ -86,17 +86,13 @@ export class Metrics {
     registerHelpers(series, sources);
     registerAccess(series, sources);
     if (sources.tls !== null) registerTlsMetrics(series, sources.tls);
-    const histogram = (name: string, help: string, buckets: number[]): Histogram =>
-      new Histogram({ name, help, buckets, registers: [series.registry] });
     series.histogram(
       'apex_wal_fsync_duration_seconds',
       'Duration of file data syncs.',
       1,
       () => this.#fsync,
     );
-    this.#lagTimer = sampleLag(
-      histogram('apex_eventloop_lag_seconds', 'How late an event loop timer fired.', LAG_BUCKETS),
-    );
+    this.#lagTimer = sampleLag(series);
   }
 
   /** Call it for each scrape. */
@@ -531,11 +527,13 @@ function cpuSeconds(): number {
 
 const startSeconds = (): number => Math.floor(performance.timeOrigin / 1000);
 
-function sampleLag(histogram: Histogram): NodeJS.Timeout {
+function sampleLag({ histogram }: Series): NodeJS.Timeout {
+  const lags = new Distribution(LAG_BUCKETS);
+  histogram('apex_eventloop_lag_seconds', 'How late an event loop timer fired.', 1, () => lags);
   let expected = performance.now() + LAG_EVERY_MS;
   return setInterval(() => {
     const now = performance.now();
-    histogram.observe(Math.max(0, now - expected) / 1000);
+    lags.note(Math.max(0, now - expected) / 1000);
     expected = now + LAG_EVERY_MS;
   }, LAG_EVERY_MS).unref();
 }

@@ -29,11 +29,12 @@ const STATUS_OF: Partial<Record<ErrorCode, number>> = {
 export const refusalOf = ({ code, detail }: Failure): Answer =>
   refusal(STATUS_OF[code] ?? 503, code, detail);
 
-/** Sends commands that change settings, as the caller's user. Null: each was answered with OK. */
+/** Sends commands that change the cluster, as the caller's user. Null: each was answered with OK. */
 export async function sendChanges(
   connectors: LocalConnectors,
   caller: Caller,
   commands: readonly string[][],
+  codeOfErr: ErrorCode = 'BAD_SETTING',
 ): Promise<Failure | null> {
   const connection = await connectors.of(caller).openResp();
   try {
@@ -41,7 +42,7 @@ export async function sendChanges(
       const text = textOf(await connection.call(...words.map((word) => Buffer.from(word)))) ?? '';
       if (text === 'OK') continue;
       if (text.startsWith('ERR '))
-        return failure('BAD_SETTING', text.replace(/^ERR (CONFIG SET failed .*?\) - )?/, ''));
+        return failure(codeOfErr, text.replace(/^ERR (CONFIG SET failed .*?\) - )?/, ''));
       if (text.startsWith('NOPERM ')) return failure('FORBIDDEN', text.slice(7));
       return failure(text.startsWith('UNCERTAIN') ? 'UNCERTAIN' : 'UNAVAILABLE', text);
     }

@@ -104,7 +104,6 @@ export function clusterProblems(
 }
 
 function groupProblems(view: GroupsView | null): Problem[] {
-  if (view === null || view.healing === 'off') return [];
   return troublesOf(view).map(({ severity, nodes, code, detail }) =>
     problem(severity, [...nodes], { code, detail, remedy: errorRow(code).remedy }),
   );

@@ -68,11 +68,7 @@ function settingsStatus(node: StatusFacts): SettingsStatus | null {
   const settings = settingsOf(node);
   if (settings === null) return null;
   const { quotaBytes: quota, durability, groupCount, named } = settings;
-  const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
-  const prefixes = named.spreadPrefixes === '' ? {} : { spreadPrefixes: named.spreadPrefixes };
-  const name = named.clusterName === '' ? {} : { clusterName: named.clusterName };
-  const { redeliverPrefixes } = named;
-  const redelivery = redeliverPrefixes.length === 0 ? {} : { redeliverPrefixes };
+  const { tagPatterns, spreadPrefixes, clusterName, redeliverPrefixes } = named;
   const eviction = {
     maxmemory: named.maxmemory,
     policy: named.maxmemoryPolicy,
@@ -84,10 +80,10 @@ function settingsStatus(node: StatusFacts): SettingsStatus | null {
     durability,
     groups: dataGroupCount(groupCount),
     eviction,
-    ...patterns,
-    ...prefixes,
-    ...name,
-    ...redelivery,
+    ...(tagPatterns !== '' && { tagPatterns }),
+    ...(spreadPrefixes !== '' && { spreadPrefixes }),
+    ...(clusterName !== '' && { clusterName }),
+    ...(redeliverPrefixes.length > 0 && { redeliverPrefixes }),
   };
 }
 

@@ -8,24 +8,22 @@ import type { GossipStatus } from '../net/contract.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { GossipKeys } from '../tls/gossip-keys.ts';
 import { STAT } from './net-binding.ts';
-import { type NativePoller, systemError } from './poller.ts';
+import type { NativePoller } from './poller.ts';
 
 export class NativeGossip implements GossipStatus {
   readonly #poller: NativePoller;
-  readonly #keys: GossipKeys | null;
+  readonly #keys: GossipKeys;
   readonly #ip: string;
   /** The port that was bound first. A reopened socket binds it again. */
   readonly #port: number;
   /** The current address of each target number. */
   readonly #targets = new Map<number, { readonly address: string; readonly port: number }>();
   #dropped = 0;
-  /** Called when the socket stops working. */
-  failed: (error: unknown) => void = () => {};
 
   constructor(
     poller: NativePoller,
     { ip, port }: { readonly ip: string; readonly port: number },
-    keys: GossipKeys | null,
+    keys: GossipKeys,
   ) {
     this.#keys = keys;
     this.#poller = poller;
@@ -48,14 +46,9 @@ export class NativeGossip implements GossipStatus {
   send(link: PeerLink, datagram: Uint8Array): void {
     const { id, host } = link.endpoint;
     const address = isIP(host) > 0 ? host : link.remoteAddress;
-    const bytes = this.#keys === null ? datagram : this.#keys.seal(id, datagram);
+    const bytes = this.#keys.seal(id, datagram);
     if (address === null || bytes === null || !this.#aim(link, address)) this.#dropped++;
     else this.#poller.sendGossip(id, bytes);
-  }
-
-  /** The datagram in `received`; null: it is refused. */
-  open(received: Uint8Array): Uint8Array | null {
-    return this.#keys === null ? received : this.#keys.open(received);
   }
 
   /** Another socket on the same port. */
@@ -65,10 +58,6 @@ export class NativeGossip implements GossipStatus {
 
   close(): void {
     this.#poller.closeGossip();
-  }
-
-  ended(errno: number): void {
-    this.failed(systemError('recv', -errno));
   }
 
   #aim({ endpoint }: PeerLink, address: string): boolean {

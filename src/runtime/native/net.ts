@@ -150,11 +150,7 @@ export class NativeNet implements DaemonNet {
     const helpers = [this.#listenerHelper(LISTENER.CLIENTS, port)];
     if (peerPort !== null) helpers.push(this.#listenerHelper(LISTENER.PEERS, peerPort));
     const thread = this.isThreaded ? [threadHelper('net-thread', () => this.#poller.isUp())] : [];
-    return [
-      ...thread,
-      ...helpers,
-      gossipHelper(this.gossip, async () => this.gossip.reopen(), failed),
-    ];
+    return [...thread, ...helpers, gossipHelper(this.gossip, async () => this.gossip.reopen())];
   }
 
   stopListening(): void {
@@ -245,7 +241,7 @@ export class NativeNet implements DaemonNet {
         this.#dialled.find(id)?.up(this.#poller.text(a, b));
         break;
       case RECORD.GOSSIP:
-        this.#gossiped(this.gossip.open(this.#poller.copy(a, b)));
+        this.#gossiped(this.peers.gossipKeys.open(this.#poller.copy(a, b)));
         break;
       case RECORD.SECURED:
         this.#secured(id, handshakeOf(this.#poller.bytes(a, b)));
@@ -257,7 +253,7 @@ export class NativeNet implements DaemonNet {
         this.#tlsFailed(id, this.#poller.text(a, b));
         break;
       case RECORD.GOSSIP_FAILED:
-        this.gossip.ended(a);
+        this.#failed('gossip', systemError('recv', -a));
         break;
       case RECORD.LISTENER_FAILED:
         this.#failed(LISTENER_NAMES[id as Listener], systemError('accept', -a));

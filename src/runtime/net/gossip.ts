@@ -20,14 +20,14 @@ const DATAGRAM_ERRORS = new Set([
 
 export class Gossip {
   readonly #deliver: (event: NetEvent) => void;
-  readonly #keys: GossipKeys | null;
+  readonly #keys: GossipKeys;
   #socket: Socket | null = null;
   #isIPv6 = false;
   /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
   datagramsDropped = 0;
 
-  constructor(socket: Socket, deliver: (event: NetEvent) => void, keys: GossipKeys | null = null) {
+  constructor(socket: Socket, deliver: (event: NetEvent) => void, keys: GossipKeys) {
     this.#keys = keys;
     this.#deliver = deliver;
     this.adopt(socket);
@@ -48,8 +48,7 @@ export class Gossip {
     this.#socket = socket;
     this.#isIPv6 = socket.address().family === 'IPv6';
     socket.on('message', (message) => {
-      const received = plainBytes(message);
-      const bytes = this.#keys === null ? received : this.#keys.open(received);
+      const bytes = this.#keys.open(plainBytes(message));
       if (bytes !== null) this.#deliver({ kind: 'gossip', bytes });
     });
     socket.on('error', (error) => this.#onError(socket, error));
@@ -60,7 +59,7 @@ export class Gossip {
 
   send(link: PeerLink, datagram: Uint8Array): void {
     const { id, host, gossipPort } = link.endpoint;
-    const bytes = this.#keys === null ? datagram : this.#keys.seal(id, datagram);
+    const bytes = this.#keys.seal(id, datagram);
     const address = isIP(host) > 0 ? host : link.remoteAddress;
     if (address === null || bytes === null || this.#socket === null) {
       this.datagramsDropped++;

@@ -41,7 +41,8 @@ export function plainNetHelpers(listeners: Listeners, gossip: Gossip, failed: Fa
     helpers.push(serverHelper('peers', { server: peers, host, port: ports.peerPort! }, failed));
   }
   const reopen = async () => gossip.adopt(await reopenGossip(listeners));
-  return [...helpers, gossipHelper(gossip, reopen, failed)];
+  gossip.failed = (error) => failed('gossip', error);
+  return [...helpers, gossipHelper(gossip, reopen)];
 }
 
 function serverHelper(
@@ -67,11 +68,9 @@ export function threadHelper(name: HelperName, isUp: () => boolean): Helper {
 }
 
 export function gossipHelper(
-  gossip: Pick<Gossip, 'isUp' | 'failed' | 'close'>,
+  gossip: Pick<Gossip, 'isUp' | 'close'>,
   reopen: Helper['reopen'],
-  failed: Failed,
 ): Helper {
-  gossip.failed = (error) => failed('gossip', error);
   return {
     name: 'gossip',
     policy: RESTARTS,

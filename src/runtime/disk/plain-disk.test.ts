@@ -1,6 +1,8 @@
 /** The plain disk when space is low. sim/conformance tests the rest. */
+
 import fs from 'node:fs';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -8,8 +10,9 @@ import type { DiskCode, DiskOperation } from '../../core/disk.ts';
 
 const left = { bytes: 0 };
 const stats = () => ({ bavail: left.bytes, bsize: 1 });
-const statfs = (_: string, done: (error: null, found: object) => void) => done(null, stats());
-Object.assign(fs, { statfs, statfsSync: stats });
+Object.assign(fs, { statfsSync: stats });
+Object.assign(fs.promises, { statfs: async () => stats() });
+syncBuiltinESMExports();
 const { PlainDisk } = await import('./plain-disk.ts');
 
 let directory: string;

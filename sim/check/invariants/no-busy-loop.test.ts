@@ -14,7 +14,7 @@ const IDLE = {
 /** Runs one turn per millisecond. `dueIn` is the time to the node's next deadline. */
 function run(turns: number, dueIn: number, group: object = {}): void {
   const check = new BusyLoopCheck();
-  const store = { appliedIndex: 3, table: { swapped: null }, ...group };
+  const store = { appliedIndex: 3, table: { swapped: null }, featureStates: [], ...group };
   const groups = [{ files: { save: null }, store, applyThrough: 3, ...group }];
   for (let now = 1_000; now < 1_000 + turns; now++) {
     const node = { config: { id: 1 }, groups: [] as object[], records: [], now, ...IDLE };
